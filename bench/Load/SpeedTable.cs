@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Confluent.Kafka;
+using Millrace.Integration.Connect;
 using Millrace.Shared;
 using Npgsql;
 
-namespace Millrace.Integration.Connect.Speed;
+namespace Millrace.Load;
 
 /// <summary>Rows of 200 bytes in table r of a PostgreSQL server of its own: what speed is measured with.</summary>
 internal sealed class SpeedTable : IAsyncDisposable
@@ -15,6 +16,13 @@ internal sealed class SpeedTable : IAsyncDisposable
     private SpeedTable(PrivatePostgres postgres) => Postgres = postgres;
 
     public PrivatePostgres Postgres { get; }
+
+    /// <summary>MILLRACE_CDC_ROWS, if it is set.</summary>
+    public static int RowsOr(int otherwise) =>
+        int.TryParse(Environment.GetEnvironmentVariable("MILLRACE_CDC_ROWS"), out var rows) ? rows : otherwise;
+
+    /// <summary>A line of figures.</summary>
+    public static void Report(string figures) => TestContext.Current.TestOutputHelper!.WriteLine(figures);
 
     public static async Task<SpeedTable> StartAsync()
     {
@@ -50,9 +58,21 @@ internal sealed class SpeedTable : IAsyncDisposable
     /// <summary>A file with the properties of a connector; the topic is NAME.public.r.</summary>
     public string Connector(string name, params IEnumerable<(string Name, string Value)> settings)
     {
-        var properties = ConnectorUnderTest.Properties(Postgres, "postgres", name);
-        properties["name"] = properties["topic.prefix"] = name;
-        properties["key.converter.schemas.enable"] = properties["value.converter.schemas.enable"] = "false";
+        var properties = new Dictionary<string, string>
+        {
+            ["name"] = name,
+            ["connector.class"] = "io.debezium.connector.postgresql.PostgresConnector",
+            ["topic.prefix"] = name,
+            ["database.hostname"] = "127.0.0.1",
+            ["database.port"] = $"{Postgres.Port}",
+            ["database.user"] = "postgres",
+            ["database.dbname"] = "postgres",
+            ["slot.name"] = name,
+            ["status.update.interval.ms"] = "100",
+            ["offset.storage.topic"] = $"offsets-{name}",
+            ["key.converter.schemas.enable"] = "false",
+            ["value.converter.schemas.enable"] = "false",
+        };
         foreach (var (setting, value) in settings)
             properties[setting] = value;
         var file = Path.GetTempFileName();

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Confluent.Kafka;
 using Millrace.Shared;
 
-namespace Millrace.Integration.Connect.Speed;
+namespace Millrace.Load;
 
 /// <summary>
 /// A program that captures <see cref="SpeedTable"/>, watched from outside: by the end of its topic and by /proc. What

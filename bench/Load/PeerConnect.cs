@@ -1,6 +1,6 @@
 using Millrace.Shared;
 
-namespace Millrace.Integration.Connect.Speed;
+namespace Millrace.Load;
 
 /// <summary>Kafka Connect from the peers' folder with Debezium's connector for PostgreSQL; absent peers are a reason to
 /// skip. It can be killed and started again with the same offsets.</summary>

@@ -1,9 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
-using Millrace.Integration.Faults;
 using Millrace.Shared;
 
-namespace Millrace.Integration.Connect.Speed;
+namespace Millrace.Load;
 
 /// <summary>
 /// How fast changes come into the topic, beside what <c>pg_recvlogical</c> drains of the same slot content to
@@ -11,7 +10,7 @@ namespace Millrace.Integration.Connect.Speed;
 /// </summary>
 public sealed class SpeedTests
 {
-    private static readonly string? Rows = Environment.GetEnvironmentVariable("MILLRACE_CDC_ROWS");
+    private static readonly int Rows = SpeedTable.RowsOr(1_000_000);
 
     /// <summary>"kept": updates of a table whose last rows are kept.</summary>
     [Theory]
@@ -20,8 +19,7 @@ public sealed class SpeedTests
     [InlineData("kept", 1000)]
     public async Task RowsPerSecond(string name, int rowsPerTransaction)
     {
-        Assert.SkipWhen(string.IsNullOrEmpty(Rows), "MILLRACE_CDC_ROWS is not set");
-        var rows = int.Parse(Rows!, CultureInfo.InvariantCulture) / (rowsPerTransaction == 1 ? 5 : 1);
+        var rows = Rows / (rowsPerTransaction == 1 ? 5 : 1);
         await using var table = await SpeedTable.StartAsync();
         var postgres = table.Postgres;
         var kept = name == "kept";
@@ -47,7 +45,7 @@ public sealed class SpeedTests
         var cpu = Cpu(server);
         await postgres.ConfirmedAsync(name, () => server.Errors, end, TimeSpan.FromMinutes(3));
         var ours = clock.Elapsed;
-        FaultRun.Report(string.Create(CultureInfo.InvariantCulture, $"{name}: pg_recvlogical "
+        SpeedTable.Report(string.Create(CultureInfo.InvariantCulture, $"{name}: pg_recvlogical "
             + $"{rows / drain.TotalSeconds:0} rows/s, millrace {rows / ours.TotalSeconds:0} rows/s, "
             + $"ratio {drain / ours:0.00}, {(Cpu(server) - cpu) / rows * 1e6:0.0} CPU-s per million, "
             + $"peak {Memory(server)} MB"));
@@ -58,8 +56,7 @@ public sealed class SpeedTests
     [Fact]
     public async Task Snapshot()
     {
-        Assert.SkipWhen(string.IsNullOrEmpty(Rows), "MILLRACE_CDC_ROWS is not set");
-        var rows = 10 * int.Parse(Rows!, CultureInfo.InvariantCulture);
+        var rows = 10 * Rows;
         await using var table = await SpeedTable.StartAsync();
         var postgres = table.Postgres;
         await table.FillAsync(0, rows, rows);
@@ -76,7 +73,7 @@ public sealed class SpeedTests
             () => Task.FromResult(server.Errors.Contains($": {rows} rows", StringComparison.Ordinal)),
             () => server.Errors, TimeSpan.FromMinutes(3));
         var ours = clock.Elapsed;
-        FaultRun.Report(string.Create(CultureInfo.InvariantCulture,
+        SpeedTable.Report(string.Create(CultureInfo.InvariantCulture,
             $"snapshot: COPY {rows / copy.TotalSeconds:0} rows/s, millrace {rows / ours.TotalSeconds:0} rows/s, "
             + $"ratio {copy / ours:0.00}, {(Cpu(server) - cpu) / rows * 1e6:0.0} CPU-s per million, "
             + $"peak {Memory(server)} MB"));
@@ -86,13 +83,12 @@ public sealed class SpeedTests
     [Fact]
     public async Task CommitToConsumer()
     {
-        Assert.SkipWhen(string.IsNullOrEmpty(Rows), "MILLRACE_CDC_ROWS is not set");
         await using var table = await SpeedTable.StartAsync();
         var file = table.Connector("latency");
         await using var server = await MillraceServer.Start("--connector", file);
         await Streaming(server);
         var (rate, p50, p99) = await table.CommitToConsumerAsync(server.Bootstrap, "latency.public.r", 0);
-        FaultRun.Report(string.Create(CultureInfo.InvariantCulture,
+        SpeedTable.Report(string.Create(CultureInfo.InvariantCulture,
             $"commit to consumer at {rate:0} transactions/s: p50 {p50:0.0} ms, p99 {p99:0.0} ms"));
         File.Delete(file);
     }

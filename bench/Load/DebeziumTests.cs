@@ -1,8 +1,8 @@
 using System.Globalization;
-using Millrace.Integration.Faults;
+using Millrace.Integration.Connect;
 using Millrace.Shared;
 
-namespace Millrace.Integration.Connect.Speed;
+namespace Millrace.Load;
 
 /// <summary>
 /// The same changes through Millrace and through Debezium with Kafka Connect and Kafka, in one table of figures. Runs
@@ -10,7 +10,7 @@ namespace Millrace.Integration.Connect.Speed;
 /// </summary>
 public sealed class DebeziumTests
 {
-    private static readonly string? Rows = Environment.GetEnvironmentVariable("MILLRACE_CDC_ROWS");
+    private static readonly int Rows = SpeedTable.RowsOr(300_000);
 
     private static readonly (string, string)[] Tuned =
     [
@@ -21,11 +21,10 @@ public sealed class DebeziumTests
     [Fact]
     public async Task Beside()
     {
-        Assert.SkipWhen(string.IsNullOrEmpty(Rows), "MILLRACE_CDC_ROWS is not set");
         _ = Peers.Program("connect-standalone");
-        var rows = int.Parse(Rows!, CultureInfo.InvariantCulture);
-        FaultRun.Report("| | rows/s | CPU-s per million | snapshot rows/s | p50 ms | p99 ms | MB | twice |");
-        FaultRun.Report("|---|---|---|---|---|---|---|---|");
+        var rows = Rows;
+        SpeedTable.Report("| | rows/s | CPU-s per million | snapshot rows/s | p50 ms | p99 ms | MB | twice |");
+        SpeedTable.Report("|---|---|---|---|---|---|---|---|");
         var ours = await MillraceAsync(rows);
         Line("Millrace", "#,0.#", ours.All);
         await BesideAsync("Debezium, default settings", "debezium");
@@ -39,7 +38,7 @@ public sealed class DebeziumTests
         }
     }
 
-    private static void Line(string title, string format, IEnumerable<double> figures) => FaultRun.Report(
+    private static void Line(string title, string format, IEnumerable<double> figures) => SpeedTable.Report(
         $"| {title} | {string.Join(" | ", figures.Select(f => f.ToString(format, CultureInfo.InvariantCulture)))} |");
 
     private static async Task<CaptureFigures> MillraceAsync(int rows)
