@@ -240,8 +240,10 @@ internal sealed class PostgresTask : IAsyncDisposable
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
         var tables = new TableCatalog(_sql, _filter, _schemas, _log);
+        var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!);
         await using var snapshots = new StreamSnapshots(_snapshots, _sql, _filter, Signals, _progress, _log)
         {
+            CheckPublication = token => source.CheckAsync(_sql, token),
             PublicationChanged = state => _sink.Publication = state,
             TablesAdded = token => tables.CaptureAsync(_rows, token),
             Rows = _rows,
@@ -265,7 +267,7 @@ internal sealed class PostgresTask : IAsyncDisposable
                 HeartbeatAction = token => SqlSession.TryAsync(_sql, _config, "heartbeat.action.query", _log, token),
             });
         using var stopWatch = new CancellationTokenSource();
-        var watch = WatchAsync(stopWatch.Token);
+        var watch = WatchAsync(source, stopWatch.Token);
         try
         {
             await changes.RunAsync(cancellation, hardStop.Token);
@@ -280,12 +282,11 @@ internal sealed class PostgresTask : IAsyncDisposable
         }
     }
 
-    private async Task WatchAsync(CancellationToken cancellation)
+    private async Task WatchAsync(SourceWatch source, CancellationToken cancellation)
     {
         try
         {
-            var watch = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!);
-            await watch.RunAsync(cancellation);
+            await source.RunAsync(cancellation);
         }
         catch (Exception) when (cancellation.IsCancellationRequested)
         {

@@ -19,12 +19,11 @@ internal sealed class SourceWatch(
         await using var sql = new NpgsqlConnection(endpoint.ConnectionString($"millrace {config.Name} watch", 30));
         await sql.OpenAsync(cancellation);
         while (await timer.WaitForNextTickAsync(cancellation))
-        {
-            await CheckPublicationAsync(sql, cancellation);
-        }
+            await CheckAsync(sql, cancellation);
     }
 
-    private async Task CheckPublicationAsync(NpgsqlConnection sql, CancellationToken cancellation)
+    /// <summary>Fails with <see cref="GapFoundException"/> if the publication gives less than it did.</summary>
+    public async Task CheckAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
         var before = publication(); // First: a table that is added meanwhile is no gap.
         var watched = new Publication(sql, config);

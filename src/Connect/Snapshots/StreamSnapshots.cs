@@ -26,6 +26,9 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     private IncrementalSnapshot? _snapshot;
     private Task _asking = Task.CompletedTask;
 
+    /// <summary>Called before the publication is changed: what somebody else took out of it must not go unseen.</summary>
+    public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
+
     /// <summary>Gets what the publication lets through once tables were added.</summary>
     public Action<PublicationState> PublicationChanged { get; init; } = _ => { };
 
@@ -50,6 +53,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
         notices.Show(queue);
         var tables = new CapturedTables(sql, config, filter)
         {
+            CheckPublication = CheckPublication,
             PublicationChanged = PublicationChanged,
             TablesAdded = TablesAdded,
         };

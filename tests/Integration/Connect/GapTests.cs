@@ -71,6 +71,22 @@ public sealed class GapTests(Servers servers)
         Assert.Contains("public.a was taken out of publication p_gap_live", error.Problem, StringComparison.Ordinal);
     }
 
+    /// <summary>The publication is looked at before the connector itself changes it.</summary>
+    [Fact]
+    public async Task GapIsFoundBeforeATableIsAdded()
+    {
+        servers.Require();
+        var properties = await CreateAsync("gap_added");
+        properties["table.include.list"] = "public.a";
+        properties["gap.check.interval.ms"] = "3600000";
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await connector.CaughtUpAsync(servers.Postgres, "gap_added");
+        await servers.Postgres.SqlAsync("gap_added", "ALTER PUBLICATION p_gap_added SET TABLE a WHERE (id > 5)");
+        connector.Send("add-table", "public.b");
+        await Assert.ThrowsAsync<ConnectorException>(() => connector.Run);
+        Assert.Equal("row_filter_changed", Assert.Single(connector.Status.Gaps).Key);
+    }
+
     /// <summary>Up to version 17 the server ends the stream with an error.</summary>
     [Fact]
     public async Task PublicationThatIsDroppedUnderTheStreamIsMadeAgain()

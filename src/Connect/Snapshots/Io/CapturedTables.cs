@@ -11,6 +11,9 @@ namespace Millrace.Connect.Snapshots.Io;
 /// </summary>
 internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
+    /// <summary>Called before the publication is changed: what somebody else took out of it must not go unseen.</summary>
+    public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
+
     /// <summary>Gets what the publication lets through once tables were added.</summary>
     public Action<PublicationState> PublicationChanged { get; init; } = _ => { };
 
@@ -64,6 +67,7 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
         var found = await new Preflight(sql, config, filter).TablesAsync(tables, cancellation);
         if (found.Count > 0)
             throw new ConnectorException(found);
+        await CheckPublication(cancellation);
         await publication.AddAsync(tables, cancellation);
         if (await publication.StateAsync(cancellation) is { } state)
             PublicationChanged(state);
