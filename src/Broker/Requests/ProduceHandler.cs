@@ -42,7 +42,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
 
     protected override void Handle(PendingRequest pending, ProduceRequest request)
     {
-        if (request.TransactionalId is null || Unverified(pending, request) is not { Count: > 0 } unverified)
+        if (request.TransactionalId is null || Unverified(pending, request) is not { } unverified)
             Answer(pending, request, AppendAll(pending, request, null));
         else
             Verify(pending, request, unverified);
@@ -91,10 +91,10 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
         return kept;
     }
 
-    /// <summary>Where the request would begin a transaction, and whose.</summary>
-    private Dictionary<TopicPartition, ProducerIdAndEpoch> Unverified(PendingRequest pending, ProduceRequest request)
+    /// <summary>Where the request would begin a transaction, and whose; null if nowhere.</summary>
+    private Dictionary<TopicPartition, ProducerIdAndEpoch>? Unverified(PendingRequest pending, ProduceRequest request)
     {
-        var unverified = new Dictionary<TopicPartition, ProducerIdAndEpoch>();
+        Dictionary<TopicPartition, ProducerIdAndEpoch>? unverified = null;
         foreach (var topic in request.TopicData)
         {
             var hosted = Find(pending, topic);
@@ -107,7 +107,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
                     continue;
                 var producer = new ProducerIdAndEpoch(batch.ProducerId, batch.ProducerEpoch);
                 if (!partition.HasOpenTransaction(producer))
-                    unverified[partition.Id] = producer;
+                    (unverified ??= [])[partition.Id] = producer;
             }
         }
 

@@ -6,6 +6,9 @@ namespace Millrace.Core.Log;
 /// <summary>The record section of a batch without compression: the batch's own bytes, or a pooled copy.</summary>
 internal readonly ref struct BatchRecords
 {
+    [ThreadStatic]
+    private static PooledBuffer? s_spare;
+
     private readonly PooledBuffer? _buffer;
 
     private BatchRecords(ReadOnlySpan<byte> bytes, PooledBuffer? buffer)
@@ -24,11 +27,18 @@ internal readonly ref struct BatchRecords
             return DecompressResult.Ok;
         }
 
-        DecompressResult result =
-            Codec.TryDecompress(batch.Compression, batch.RecordBytes, limit, out PooledBuffer? buffer);
-        records = buffer is null ? default : new BatchRecords(buffer.Span, buffer);
+        PooledBuffer buffer = s_spare ?? new PooledBuffer(0);
+        (s_spare, buffer.Limit) = (null, limit);
+        DecompressResult result = Codec.TryDecompress(batch.Compression, batch.RecordBytes, buffer);
+        records = result == DecompressResult.Ok ? new BatchRecords(buffer.Span, buffer) : default;
         return result;
     }
 
-    public void Dispose() => _buffer?.Dispose();
+    public void Dispose()
+    {
+        if (_buffer is null)
+            return;
+        _buffer.Dispose();
+        s_spare = _buffer;
+    }
 }

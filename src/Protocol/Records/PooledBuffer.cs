@@ -4,7 +4,7 @@ namespace Millrace.Protocol.Records;
 
 /// <summary>
 /// A growing array from the shared pool. Owned by whoever made it; <see cref="Dispose"/> gives the array back, and
-/// spans taken from it are dead from then on.
+/// spans taken from it are dead from then on. Written to again, it takes another.
 /// </summary>
 public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) : IBufferWriter<byte>, IDisposable
 {
@@ -12,8 +12,10 @@ public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) :
 
     public int Length { get; private set; }
 
-    /// <summary>Whether the limit is reached.</summary>
-    public bool IsFull => Length >= limit;
+    /// <summary>Bytes beyond which it does not grow.</summary>
+    public int Limit { get; set; } = limit;
+
+    public bool IsFull => Length >= Limit;
 
     /// <summary>What has been written; writable, since headers are patched in place.</summary>
     public Span<byte> Span => _array.AsSpan(0, Length);
@@ -26,7 +28,7 @@ public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) :
     {
         if ((uint)count > (uint)(_array.Length - Length))
             throw new ArgumentOutOfRangeException(nameof(count));
-        if (Length + count > limit)
+        if (Length + count > Limit)
             throw new BufferLimitException();
         Length += count;
     }
@@ -61,7 +63,7 @@ public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) :
         long needed = (long)Length + count;
         if (needed <= _array.Length)
             return;
-        int most = Math.Min(limit, Array.MaxLength);
+        int most = Math.Min(Limit, Array.MaxLength);
         if (needed > most)
             throw new BufferLimitException();
         long doubled = Math.Min(2L * Math.Max(_array.Length, 128), most);

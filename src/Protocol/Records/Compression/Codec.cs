@@ -30,14 +30,21 @@ public static class Codec
     public static DecompressResult TryDecompress(
         CompressionType type, ReadOnlySpan<byte> source, int limit, out PooledBuffer? content)
     {
-        content = null;
-        if (type is < CompressionType.None or > CompressionType.Zstd)
-            return DecompressResult.UnknownCodec;
-        var buffer = new PooledBuffer((int)Math.Min(Math.Max(4L * source.Length, 1024), limit), limit);
+        var buffer = new PooledBuffer(0, limit);
+        DecompressResult result = TryDecompress(type, source, buffer);
+        content = result == DecompressResult.Ok ? buffer : null;
+        return result;
+    }
+
+    /// <summary>The same into an empty buffer, up to its limit. Unless the result is Ok the buffer is disposed.
+    /// </summary>
+    public static DecompressResult TryDecompress(CompressionType type, ReadOnlySpan<byte> source, PooledBuffer target)
+    {
         DecompressResult result;
         try
         {
-            result = Decompress(type, source, buffer, limit);
+            target.GetSpan((int)Math.Min(Math.Max(4L * source.Length, 1024), target.Limit));
+            result = Decompress(type, source, target);
         }
         catch (BufferLimitException)
         {
@@ -49,10 +56,8 @@ public static class Codec
             result = DecompressResult.Corrupt;
         }
 
-        if (result == DecompressResult.Ok)
-            content = buffer;
-        else
-            buffer.Dispose();
+        if (result != DecompressResult.Ok)
+            target.Dispose();
         return result;
     }
 
@@ -80,23 +85,7 @@ public static class Codec
         }
     }
 
-    /// <summary>Copies a decoder's whole output; the buffer's limit ends it.</summary>
-    internal static void Drain(Stream decoder, PooledBuffer target)
-    {
-        while (!target.IsFull)
-        {
-            int count = decoder.Read(target.GetSpan());
-            if (count == 0)
-                return;
-            target.Advance(count);
-        }
-
-        if (decoder.ReadByte() >= 0)
-            throw new BufferLimitException();
-    }
-
-    private static DecompressResult Decompress(
-        CompressionType type, ReadOnlySpan<byte> source, PooledBuffer target, int limit)
+    private static DecompressResult Decompress(CompressionType type, ReadOnlySpan<byte> source, PooledBuffer target)
     {
         switch (type)
         {
@@ -109,8 +98,10 @@ public static class Codec
                 return SnappyCodec.Decompress(source, target);
             case CompressionType.Lz4:
                 return Lz4Codec.Decompress(source, target);
+            case CompressionType.Zstd:
+                return ZstdCodec.Decompress(source, target);
             default:
-                return ZstdCodec.Decompress(source, target, limit);
+                return DecompressResult.UnknownCodec;
         }
     }
 }

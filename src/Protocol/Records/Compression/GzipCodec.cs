@@ -13,10 +13,10 @@ internal static class GzipCodec
         {
             using var input = new UnmanagedMemoryStream(start, source.Length);
             using var decoder = new GZipStream(input, CompressionMode.Decompress);
-            Codec.Drain(decoder, target);
+            while (!target.IsFull && decoder.Read(target.GetSpan()) is > 0 and int count)
+                target.Advance(count);
+            return target.IsFull && decoder.ReadByte() >= 0 ? DecompressResult.TooLarge : DecompressResult.Ok;
         }
-
-        return DecompressResult.Ok;
     }
 
     public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target)

@@ -1,5 +1,4 @@
 using ZstdSharp;
-using ZstdSharp.Unsafe;
 
 namespace Millrace.Protocol.Records.Compression;
 
@@ -10,33 +9,27 @@ namespace Millrace.Protocol.Records.Compression;
 internal static class ZstdCodec
 {
     private const int KafkaDefaultLevel = 3;
+    private const int LeastRoom = 64 * 1024;
 
     [ThreadStatic]
     private static Decompressor? s_decompressor;
 
-    public static DecompressResult Decompress(ReadOnlySpan<byte> source, PooledBuffer target, int limit)
+    public static DecompressResult Decompress(ReadOnlySpan<byte> source, PooledBuffer target)
     {
         if (source.IsEmpty)
             return DecompressResult.Ok; // an empty stream, for zstd alone
         Decompressor decompressor = s_decompressor ??= new Decompressor();
-        int size = Math.Min(limit, Math.Max(4 * Math.Min(source.Length, limit / 4), 64 * 1024));
-        while (true)
+        Span<byte> room = target.GetSpan(Math.Min(LeastRoom, target.Limit));
+        int written;
+        while (!decompressor.TryUnwrap(source, room, out written))
         {
-            Span<byte> room = target.GetSpan(size);
-            if (room.Length > limit)
-                room = room[..limit];
-            try
-            {
-                target.Advance(decompressor.Unwrap(source, room));
-                return DecompressResult.Ok;
-            }
-            catch (ZstdException e) when (e.Code == ZSTD_ErrorCode.ZSTD_error_dstSize_tooSmall)
-            {
-                if (room.Length >= limit)
-                    return DecompressResult.TooLarge;
-                size = (int)Math.Min(limit, 2L * room.Length);
-            }
+            if (room.Length >= target.Limit)
+                return DecompressResult.TooLarge;
+            room = target.GetSpan((int)Math.Min(target.Limit, 2L * room.Length));
         }
+
+        target.Advance(written);
+        return DecompressResult.Ok;
     }
 
     public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target)

@@ -8,6 +8,7 @@ using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Protocol.Messages;
+using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;
 using Millrace.Unit.Core.Log;
@@ -74,6 +75,21 @@ public sealed class AllocationTests : IFlushQueue, IDisposable
 
         Assert.InRange(allocated, 0, OfTheLog);
         Assert.Equal(2 * Requests, _connection.Answers);
+    }
+
+    [Theory]
+    [InlineData(CompressionType.Lz4)]
+    [InlineData(CompressionType.Zstd)]
+    public void ACompressedBatchIsCheckedWithoutGarbage(CompressionType codec)
+    {
+        using var builder = new RecordBatchBuilder { Compression = codec };
+        builder.Append(LogFixture.Now.Milliseconds, "key"u8, new byte[70_000]);
+        var batch = builder.Build().ToArray();
+        BatchVerdict verdict = default;
+
+        var allocated = Allocated(() => verdict = _log.Validate(batch, LogFixture.Now, AppendOrigin.Client));
+
+        Assert.Equal((0, batch.Length), (allocated, verdict.Length));
     }
 
     [Theory]

@@ -1,3 +1,4 @@
+using K4os.Compression.LZ4.Streams;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Records.Compression;
 using Snappier;
@@ -56,6 +57,31 @@ public sealed class Codecs
     {
         byte[] claim = [0xFF, 0xFF, 0xFF, 0xFF, 0x07, 0, 1]; // 2147483647 bytes from 7
         Assert.Equal(DecompressResult.Corrupt, Codec.TryDecompress(CompressionType.Snappy, claim, int.MaxValue, out _));
+    }
+
+    [Theory]
+    [InlineData(false, 1 << 16)]
+    [InlineData(true, 1 << 16)]
+    [InlineData(false, 1 << 22)]
+    public void An_lz4_frame_with_checksums_is_read_unless_it_is_cut_or_changed(bool isChained, int blockSize)
+    {
+        byte[] source = Text(140_000);
+        new Random(1).NextBytes(source.AsSpan(0, 1 << 16)); // such a block is stored as it is
+        using PooledBuffer frame = new(), content = new();
+        LZ4Frame.Encode(source.AsSpan(), frame, new LZ4EncoderSettings
+        {
+            ChainBlocks = isChained, BlockSize = blockSize, BlockChecksum = true, ContentChecksum = true,
+        });
+        Assert.Equal(DecompressResult.Ok, Codec.TryDecompress(CompressionType.Lz4, frame.Span, content));
+        Assert.True(content.Span.SequenceEqual(source));
+        content.Clear();
+        foreach (int at in Enumerable.Range(0, 20).Concat(Enumerable.Range(frame.Length - 20, 20)))
+        {
+            Assert.Equal(DecompressResult.Corrupt, Codec.TryDecompress(CompressionType.Lz4, frame.Span[..at], content));
+            frame.Span[at] ^= 1;
+            Assert.Equal(DecompressResult.Corrupt, Codec.TryDecompress(CompressionType.Lz4, frame.Span, content));
+            frame.Span[at] ^= 1;
+        }
     }
 
     private static byte[] Text(int length)
