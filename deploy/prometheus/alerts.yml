@@ -59,6 +59,16 @@ groups:
           summary: "{{ $labels.instance }} soon disconnects clients"
           description: "Raise queued.max.request.bytes, queued.max.response.bytes or the limit of open files, or find the client that does not take its answers (--trace-requests)."
 
+      - alert: MillraceCoordinatorFillsUp
+        expr: >-
+          millrace_coordinator_groups / millrace_coordinator_groups_limit > 0.8
+          or millrace_coordinator_transactional_ids / millrace_coordinator_transactional_ids_limit > 0.8
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} soon refuses new groups or transactional ids"
+          description: "Find the client that makes up a new name each time (millrace group list, millrace transaction list), or raise group.coordinator.max.groups or transaction.coordinator.max.ids."
+
       - alert: ConsumerGroupBehind
         expr: max by (instance, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
         for: 10m

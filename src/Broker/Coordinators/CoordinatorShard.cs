@@ -140,6 +140,13 @@ internal sealed class CoordinatorShard<TCore>
             return _core is null ? null : read(_core);
     }
 
+    /// <summary>The same for a number; 0 where nothing is served.</summary>
+    public int Count(Func<TCore, int> count)
+    {
+        lock (_lock)
+            return _core is null ? 0 : count(_core);
+    }
+
     /// <summary>
     /// Ends a producer's transaction in the partition, as <see cref="Partition.AppendMarker"/> does. What was decided
     /// in it counts from then on, or never did.

@@ -18,6 +18,7 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
     private readonly TransactionSettings _settings = new()
     {
         MaxTimeoutMs = settings.Int("transaction.max.timeout.ms"),
+        MaxIds = settings.Int("transaction.coordinator.max.ids"),
         IdExpirationMs = settings.Int("transactional.id.expiration.ms"),
         ExpirationCheckIntervalMs = settings.Int("transaction.remove.expired.transaction.cleanup.interval.ms"),
     };

@@ -68,7 +68,24 @@ public static class BrokerMetrics
         { Gauge, "millrace_fetch_session_partitions_limit", "The most of them.", _ => FetchSessions.MostWeight },
         {
             Gauge, "millrace_groups", "Groups that have members or committed offsets.",
-            it => it.Apis.Groups.Shards.Sum(shard => (int)(shard.Read(core => (object)core.GroupCount) ?? 0))
+            it => it.Apis.Groups.Shards.Sum(shard => shard.Count(core => core.GroupCount))
+        },
+        {
+            Gauge, "millrace_coordinator_groups", "Groups of the partition of __consumer_offsets that has most.",
+            it => it.Apis.Groups.Shards.Max(shard => (int?)shard.Count(core => core.GroupCount)) ?? 0
+        },
+        {
+            Gauge, "millrace_coordinator_groups_limit", "The most of them: group.coordinator.max.groups.",
+            it => it.Apis.Settings.Int("group.coordinator.max.groups")
+        },
+        {
+            Gauge, "millrace_coordinator_transactional_ids",
+            "Transactional ids of the partition of __transaction_state that has most.",
+            it => it.Apis.Transactions.Shards.Max(shard => (int?)shard.Count(core => core.IdCount)) ?? 0
+        },
+        {
+            Gauge, "millrace_coordinator_transactional_ids_limit", "The most of them: transaction.coordinator.max.ids.",
+            it => it.Apis.Settings.Int("transaction.coordinator.max.ids")
         },
         {
             Gauge, "millrace_partition_producers", "Idempotent producers known to the partition that knows most.",

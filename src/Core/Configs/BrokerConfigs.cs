@@ -91,6 +91,12 @@ internal static class BrokerConfigs
         new("group.max.session.timeout.ms", ConfigType.Int, "1800000",
             "Longest session timeout that a member may ask for.", AtLeast(1)),
         new("group.max.size", ConfigType.Int, "2147483647", "Most members of a group.", AtLeast(1)),
+        new("group.coordinator.max.groups", ConfigType.Int, "10000",
+            "Most groups of one partition of __consumer_offsets: a further one is refused with "
+            + "GROUP_MAX_SIZE_REACHED.", AtLeast(1)),
+        new("transaction.coordinator.max.ids", ConfigType.Int, "100000",
+            "Most transactional ids of one partition of __transaction_state: a further one is refused with "
+            + "POLICY_VIOLATION.", AtLeast(1)),
         new("producer.id.expiration.ms", ConfigType.Int, "86400000",
             "How long a partition remembers an idle producer.", AtLeast(1)),
         new("metadata.log.max.record.bytes.between.snapshots", ConfigType.Long, "20971520",

@@ -26,6 +26,8 @@ internal sealed partial class GroupCoordinator
         else if (request.SessionTimeoutMs < _settings.MinSessionTimeoutMs
             || request.SessionTimeoutMs > _settings.MaxSessionTimeoutMs)
             join.Refuse(ErrorCode.InvalidSessionTimeout);
+        else if (_table.RefusalOf(request.GroupId) is { } refusal)
+            join.Refuse(refusal.ErrorCode);
         else
             JoinKind(join);
     }

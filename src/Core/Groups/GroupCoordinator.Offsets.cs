@@ -28,7 +28,7 @@ internal sealed partial class GroupCoordinator
         Instant now,
         Effects effects)
     {
-        var error = ValidateCommit(request, context.ApiVersion, now);
+        var error = _table.RefusalOf(request.GroupId)?.ErrorCode ?? ValidateCommit(request, context.ApiVersion, now);
         var before = effects.RecordCount;
         var bytesBefore = effects.RecordBytes;
         if (error == ErrorCode.None)

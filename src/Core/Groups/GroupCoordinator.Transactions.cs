@@ -21,7 +21,7 @@ internal sealed partial class GroupCoordinator
         TxnOffsetCommitRequest request, TxnOffsetCommitResponse response, PendingReply reply, Instant now,
         Effects effects)
     {
-        var error = ValidateCommit(request);
+        var error = _table.RefusalOf(request.GroupId)?.ErrorCode ?? ValidateCommit(request);
         if (error == ErrorCode.None)
         {
             effects.TransactionOf = new ProducerIdAndEpoch(request.ProducerId, request.ProducerEpoch);

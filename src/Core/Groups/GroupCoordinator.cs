@@ -36,7 +36,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
 {
     private readonly GroupSettings _settings;
     private readonly IMemberIds _ids;
-    private readonly GroupTable _table = new();
+    private readonly GroupTable _table;
     private readonly ConsumerGroups _consumers;
     private readonly ShareGroups _shares;
     private readonly StreamsGroups _streams;
@@ -51,7 +51,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
     {
         _settings = settings;
         _ids = ids;
-        _table.Image = image ?? ClusterImage.Empty;
+        _table = new GroupTable(settings.MaxGroups) { Image = image ?? ClusterImage.Empty };
         _consumers = new ConsumerGroups(_table, settings, ids);
         _shares = new ShareGroups(_table, settings);
         _streams = new StreamsGroups(_table, settings);

@@ -19,6 +19,7 @@ internal sealed record GroupSettings
             MaxSessionTimeoutMs = settings.Int("group.max.session.timeout.ms"),
             InitialRebalanceDelayMs = settings.Int("group.initial.rebalance.delay.ms"),
             MaxSize = settings.Int("group.max.size"),
+            MaxGroups = settings.Int("group.coordinator.max.groups"),
             MaxOffsetMetadataBytes = settings.Int("offset.metadata.max.bytes"),
             OffsetsRetentionMs = settings.Int("offsets.retention.minutes") * 60_000L,
             OffsetsRetentionCheckIntervalMs = settings.Long("offsets.retention.check.interval.ms"),
@@ -43,6 +44,9 @@ internal sealed record GroupSettings
 
     /// <summary>group.max.size</summary>
     public int MaxSize { get; init; } = int.MaxValue;
+
+    /// <summary>group.coordinator.max.groups, which Kafka does not have.</summary>
+    public int MaxGroups { get; init; } = 10_000;
 
     /// <summary>How long a join of a member that cannot send heartbeats yet may wait; Kafka fixes it.</summary>
     public int NewMemberJoinTimeoutMs { get; init; } = 300_000;

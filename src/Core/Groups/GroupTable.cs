@@ -1,5 +1,6 @@
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Core.Groups;
 
@@ -10,9 +11,10 @@ namespace Millrace.Core.Groups;
 /// <remarks>
 /// <para>1. An id is that of one group, of one kind. 2. A draft is a group whose records are being appended: what is
 /// not in the records (deadlines, requests that wait) is on it, and the replay of the records makes it the group. If
-/// the append fails, the whole table is dropped.</para>
+/// the append fails, the whole table is dropped. 3. No request makes a group beyond the most; what the log has is
+/// loaded, however much it is.</para>
 /// </remarks>
-internal sealed class GroupTable
+internal sealed class GroupTable(int mostGroups)
 {
     private readonly Dictionary<string, Group> _groups = [];
     private readonly Dictionary<string, Group> _drafts = [];
@@ -32,6 +34,12 @@ internal sealed class GroupTable
     /// <summary>The group, if it is one of this kind.</summary>
     public T? Find<T>(string groupId)
         where T : Group => _groups.GetValueOrDefault(groupId) as T;
+
+    /// <summary>Null if the group is there, or there is room for it.</summary>
+    public Verdict? RefusalOf(string groupId) => _groups.Count < mostGroups || _groups.ContainsKey(groupId) ? null
+        : new Verdict(
+            ErrorCode.GroupMaxSizeReached,
+            "There is no room for another group: delete some, or raise group.coordinator.max.groups.");
 
     public void Add(Group group) => _groups.Add(group.GroupId, group);
 

@@ -8,6 +8,8 @@ namespace Millrace.Core.Transactions;
 // Who owns a transactional id.
 internal sealed partial class TransactionCoordinator
 {
+    public int IdCount => _states.All.Count;
+
     /// <summary>
     /// Gives the id to whoever asks, with a higher epoch than all before, and aborts what is open. A request that names
     /// a producer goes on only if nobody else came meanwhile; asked again it gets the same answer (KIP-360).
@@ -28,6 +30,8 @@ internal sealed partial class TransactionCoordinator
         var isNamed = expected.Id != NoProducerId;
         if (request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > settings.MaxTimeoutMs)
             return Refuse(response, ErrorCode.InvalidTransactionTimeout);
+        if (state is null && IdCount >= settings.MaxIds)
+            return Refuse(response, ErrorCode.PolicyViolation);
         if (state is null)
             return TryBegin(request, response, newProducerId, now, effects);
         if (isNamed && !MayGoOn(state, expected))

@@ -9,6 +9,9 @@ internal sealed record TransactionSettings
     /// <summary>transactional.id.expiration.ms: after so long without a transaction an id is forgotten.</summary>
     public long IdExpirationMs { get; init; } = 604_800_000;
 
+    /// <summary>transaction.coordinator.max.ids, which Kafka does not have.</summary>
+    public int MaxIds { get; init; } = 100_000;
+
     /// <summary>transaction.remove.expired.transaction.cleanup.interval.ms</summary>
     public long ExpirationCheckIntervalMs { get; init; } = 3_600_000;
 

@@ -82,6 +82,10 @@ tests:
         values: 1000x120
       - series: 'millrace_connector_safe_wal_bytes{instance="a", connector="shop"}'
         values: 100x120
+      - series: 'millrace_coordinator_groups{instance="a"}'
+        values: 9000x120
+      - series: 'millrace_coordinator_groups_limit{instance="a"}'
+        values: 10000x120
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 119m
@@ -91,6 +95,7 @@ tests:
           - {labels: '{alertname="ConnectorMissesChanges"}', value: 1}
           - {labels: '{alertname="ConsumerGroupBehind"}', value: 1}
           - {labels: '{alertname="ConsumerGroupStuck"}', value: 1}
+          - {labels: '{alertname="MillraceCoordinatorFillsUp"}', value: 1}
           - {labels: '{alertname="MillraceDiskFailed"}', value: 1}
           - {labels: '{alertname="MillraceDiskFillsUp"}', value: 1}
           - {labels: '{alertname="MillraceDiskFull"}', value: 1}

@@ -35,6 +35,7 @@ internal sealed partial class ShareGroups
     /// <summary>Whether the group's states may be changed: nobody may be in it.</summary>
     public ErrorCode MayChange(string groupId, bool mayBegin) =>
         groupId.Length == 0 ? ErrorCode.InvalidGroupId
+        : mayBegin && table.RefusalOf(groupId) is { } refusal ? refusal.ErrorCode
         : table.Find(groupId) is not { } group ? (mayBegin ? ErrorCode.None : ErrorCode.GroupIdNotFound)
         : group is not ShareGroup ? ErrorCode.GroupIdNotFound
         : group.IsEmpty ? ErrorCode.None

@@ -13,6 +13,16 @@ public sealed class InitProducerIdTests
     }
 
     [Fact]
+    public void AFullCoordinatorServesItsIdsAndTakesNoOther()
+    {
+        var shard = new TransactionShard(new() { MaxIds = 1 });
+        shard.Init();
+
+        Assert.Equal("PolicyViolation", shard.Init(id: "other"));
+        Assert.Equal("1/1", shard.Init());
+    }
+
+    [Fact]
     public void AProducerGoesOnWhileNobodyElseCame()
     {
         _shard.Init();

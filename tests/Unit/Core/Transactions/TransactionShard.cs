@@ -47,12 +47,12 @@ internal sealed class TransactionShard
     }
 
     /// <summary>The error, or producer id and epoch as <c>1/0</c>.</summary>
-    public string Init(long producerId = -1, short epoch = -1, int timeoutMs = 60_000)
+    public string Init(long producerId = -1, short epoch = -1, int timeoutMs = 60_000, string id = Id)
     {
         var response = new InitProducerIdResponse();
         var request = new InitProducerIdRequest
         {
-            TransactionalId = Id, TransactionTimeoutMs = timeoutMs, ProducerId = producerId, ProducerEpoch = epoch,
+            TransactionalId = id, TransactionTimeoutMs = timeoutMs, ProducerId = producerId, ProducerEpoch = epoch,
         };
         Run(effects =>
         {

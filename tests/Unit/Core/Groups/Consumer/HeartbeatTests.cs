@@ -228,6 +228,21 @@ public sealed class HeartbeatTests
     }
 
     [Fact]
+    public void AFullCoordinatorServesItsGroupsAndTakesAnotherWhenOneHasGone()
+    {
+        var shard = new Shard(new GroupSettings { MaxGroups = 1 });
+        shard.Publish(Consumers.Image("t:2"));
+        shard.Commit("first", 1);
+
+        Assert.Equal("GroupMaxSizeReached", shard.Enter("a"));
+        Assert.Equal(ErrorCode.GroupMaxSizeReached, shard.Join("g").Answer.ErrorCode);
+        Assert.Equal(ErrorCode.GroupMaxSizeReached, shard.Commit("g", 1));
+        Assert.Equal(ErrorCode.None, shard.Commit("first", 2));
+        shard.Delete("first");
+        Assert.Equal("2: t0 t1", shard.Enter("a"));
+    }
+
+    [Fact]
     public void AFullGroupTakesNoMore()
     {
         var shard = new Shard(new GroupSettings { ConsumerMaxSize = 1 });
