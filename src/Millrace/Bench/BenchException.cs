@@ -1,4 +1,5 @@
 using Millrace.Commands;
+using Millrace.Protocol;
 
 namespace Millrace.Bench;
 
@@ -7,4 +8,7 @@ internal sealed class BenchException(string message, Exception? cause = null) : 
 {
     /// <summary>Of the program.</summary>
     public int Code { get; init; } = ExitCode.Failure;
+
+    /// <summary>What the broker answered, where that is the reason.</summary>
+    public ErrorCode Error { get; init; }
 }

@@ -4,12 +4,15 @@ using Millrace.Bench.Load;
 using Millrace.Bench.Reports;
 using Millrace.Bench.Wire;
 using Millrace.Commands;
+using Millrace.Protocol;
 
 namespace Millrace.Bench.Commands;
 
 /// <summary><c>millrace bench partitions</c>: what many partitions cost.</summary>
 internal static class PartitionsBench
 {
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
     public static Command Create()
     {
         var target = new TargetOptions(hasTopic: false);
@@ -64,8 +67,27 @@ internal static class PartitionsBench
         return report;
     }
 
-    /// <summary>One record to each partition, over one connection to each leader.</summary>
+    /// <summary>A record, or more, to each partition: a busy broker may lose its leadership for a while.</summary>
     public static void Append(TopicPartitions topic)
+    {
+        var began = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                AppendOnce(topic);
+                return;
+            }
+            catch (BenchException refused) when (
+                refused.Error == ErrorCode.NotLeaderOrFollower && Stopwatch.GetElapsedTime(began) < Patience)
+            {
+                Thread.Sleep(Patience / 100);
+            }
+        }
+    }
+
+    /// <summary>Over one connection to each leader.</summary>
+    private static void AppendOnce(TopicPartitions topic)
     {
         var leaders = topic.Partitions.Select(partition => partition.Broker).Distinct().Count();
         var spec = new BatchSpec(RecordBytes: 100, BatchBytes: 1);

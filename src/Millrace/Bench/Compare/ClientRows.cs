@@ -25,7 +25,7 @@ internal static class ClientRows
         Producer("java-produce-100B", recordBytes: 100, records: 2_000_000),
         Producer("java-produce-1K", recordBytes: 1024, records: 400_000),
         Consumer("java-consume-100B", new BatchSpec(100, 16 << 10), FilledBytes / 2),
-        Consumer("java-consume-1K", new BatchSpec(1 << 10, 64 << 10), FilledBytes * 2),
+        Consumer("java-consume-1K", new BatchSpec(1 << 10, 64 << 10), FilledBytes),
         new("java-e2e", JavaEndToEnd),
     ];
 

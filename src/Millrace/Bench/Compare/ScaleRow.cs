@@ -89,7 +89,7 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
         broker.WaitUntilServing();
         using var cluster = new Cluster(broker.Address);
         var found = cluster.FindTopic(topic, partitions);
-        if (cluster.EndOffset(found, found.Partitions[^1]) != 1)
+        if (cluster.EndOffset(found, found.Partitions[^1]) == 0)
             throw new BenchException($"{topic}-{found.Partitions[^1].Index} has lost its record.");
         var time = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
         broker.Stop();

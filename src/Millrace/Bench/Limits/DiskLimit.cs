@@ -9,7 +9,7 @@ namespace Millrace.Bench.Limits;
 internal static partial class DiskLimit
 {
     private const long MostBytes = 8L << 30;
-    private const long ReadBytes = 2L << 30;
+    private const long ReadBytes = 1L << 30;
     private const int ReadChunk = 1 << 20;
     private const long StepBytes = 8 << 20;
     private const long BehindBytes = 64 << 20;

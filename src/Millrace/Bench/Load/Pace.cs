@@ -25,7 +25,7 @@ internal sealed partial class Pace(long intervalTicks)
             WaitUntil(Due(number));
     }
 
-    private static void WaitUntil(long due)
+    public static void WaitUntil(long due)
     {
         var left = due - Stopwatch.GetTimestamp();
         if (left > AwakeTicks)

@@ -84,7 +84,7 @@ internal sealed class ProduceWorker : ILoadWorker
             }
             else if (InFlight == 0)
             {
-                Thread.Sleep(Until(now));
+                Pace.WaitUntil(now + DueIn(now));
             }
         }
 
@@ -104,7 +104,9 @@ internal sealed class ProduceWorker : ILoadWorker
     /// <summary>Ticks until the next request is due; not above 0 when it is.</summary>
     private long DueIn(long now) => _interval == 0 ? 0 : _window.Start + (_sent * _interval) - now;
 
-    private TimeSpan Until(long now) => Stopwatch.GetElapsedTime(0, Math.Max(0, DueIn(now)));
+    /// <summary>A socket waits for whole milliseconds: with less this thread would spin in the broker's way.</summary>
+    private TimeSpan Until(long now) =>
+        Stopwatch.GetElapsedTime(0, Math.Max(Stopwatch.Frequency / 1000, DueIn(now)));
 
     private void Send(long now)
     {
@@ -150,13 +152,19 @@ internal sealed class ProduceWorker : ILoadWorker
 
     private void Check(ProduceReply reply, int place)
     {
-        var partition = $"{_topic.Name}-{reply.Partition}";
+        string Name() => $"{_topic.Name}-{reply.Partition}";
         if (reply.CorrelationId != _answered || reply.Partition != _frames[place].Partition)
             throw new BenchException($"{_connection.Address} answered request {reply.CorrelationId}, not {_answered}.");
         if (reply.Error != ErrorCode.None)
-            throw new BenchException($"A batch of {_frames[place].BatchBytes} bytes for {partition}: {reply.Error}.");
+        {
+            throw new BenchException($"A batch of {_frames[place].BatchBytes} bytes for {Name()}: {reply.Error}.")
+            {
+                Error = reply.Error,
+            };
+        }
+
         if (reply.BaseOffset < _nextOffsets[place])
-            throw new BenchException($"{partition} gave offset {reply.BaseOffset} after {_nextOffsets[place] - 1}.");
+            throw new BenchException($"{Name()} gave offset {reply.BaseOffset} after {_nextOffsets[place] - 1}.");
         _nextOffsets[place] = reply.BaseOffset + _frames[place].Records;
     }
 
