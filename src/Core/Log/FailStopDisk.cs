@@ -65,6 +65,10 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 
         public int Read(long position, Span<byte> destination) => file.Read(position, destination);
 
+        public bool IsCached(long position, int length, long end) => file.IsCached(position, length, end);
+
+        public void Prefetch(long position, int length) => file.Prefetch(position, length);
+
         public void Write(long position, ReadOnlySpan<byte> source) => file.Write(position, source);
 
         public void Flush() => disk.Guarded(_flush);

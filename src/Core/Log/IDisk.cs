@@ -46,6 +46,17 @@ internal interface IDiskFile : IDisposable
     /// <summary>Fills the destination; fewer bytes only at the end of the file.</summary>
     int Read(long position, Span<byte> destination);
 
+    /// <summary>
+    /// Whether a range of the file, which is <paramref name="end"/> bytes long, can be read without waiting for the
+    /// disk. A guess: nothing but time depends on it.
+    /// </summary>
+    bool IsCached(long position, int length, long end) => true;
+
+    /// <summary>Waits until a range is in memory. What can't be read is met by who reads it.</summary>
+    void Prefetch(long position, int length)
+    {
+    }
+
     /// <exception cref="DiskFullException">There is no room; a part may have been written.</exception>
     void Write(long position, ReadOnlySpan<byte> source);
 

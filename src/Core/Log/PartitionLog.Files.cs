@@ -16,6 +16,12 @@ internal sealed partial class PartitionLog
     private long _snapshotOffset;
 
     /// <summary>
+    /// Of the snapshot before, which stays: recovery trusts the indexes up to one below the recovery point, where the
+    /// newest seldom is, and without one reads the whole segment.
+    /// </summary>
+    private long _formerSnapshotOffset;
+
+    /// <summary>
     /// Moves the start of the log forward and drops the segments that are wholly below it; their files go with
     /// <see cref="DeleteObsolete"/>.
     /// </summary>
@@ -127,10 +133,11 @@ internal sealed partial class PartitionLog
             if (_segments[^1] == checkpoint.Active)
                 checkpoint.Active.SaveIndexes();
             checkpoint.Active.Flush();
-            long before = _snapshotOffset;
+            (long before, long former) = (_formerSnapshotOffset, _snapshotOffset);
             DiskFiles.WriteAtomically(
                 _disk, Recovery.SnapshotPath(_directory, checkpoint.Offset), checkpoint.Producers);
             Volatile.Write(ref _snapshotOffset, Math.Max(checkpoint.Offset.Value, _snapshotOffset));
+            _formerSnapshotOffset = former;
             string stale = Recovery.SnapshotPath(_directory, new Offset(before));
             if (_segments.All(segment => segment.BaseOffset.Value != before) && _disk.Exists(stale))
                 _disk.Delete(stale);
@@ -230,6 +237,7 @@ internal sealed partial class PartitionLog
         Volatile.Write(ref _logStartOffset, Math.Min(_logStartOffset, end.Value));
         _epochs.TruncateTo(end);
         _producers.Clear();
+        _formerSnapshotOffset = 0;
         _snapshotOffset = Recovery.LoadProducers(_disk, _directory, _segments, _producers).Value;
         Volatile.Write(ref _firstUnstableOffset, _producers.FirstUnstable(end));
         RemoveExpiredProducers(now);

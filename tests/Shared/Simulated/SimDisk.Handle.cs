@@ -38,6 +38,8 @@ internal sealed partial class SimDisk
             return count;
         }
 
+        public bool IsCached(long position, int length, long end) => !_disk.IsCold;
+
         public void Write(long position, ReadOnlySpan<byte> source)
         {
             ThrowIfClosed();

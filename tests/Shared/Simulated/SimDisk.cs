@@ -47,6 +47,9 @@ internal sealed partial class SimDisk : IDisk
 
     public bool FailReads { get; set; }
 
+    /// <summary>Files say that nothing of them is in memory.</summary>
+    public bool IsCold { get; set; }
+
     /// <summary>The files and directories that can be neither opened nor deleted.</summary>
     public Predicate<string> Refuses { get; set; } = _ => false;
 

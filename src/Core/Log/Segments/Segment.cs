@@ -15,6 +15,7 @@ namespace Millrace.Core.Log.Segments;
 internal sealed class Segment : IRecordSource
 {
     private const string Deleted = ".deleted";
+    private const long LeastToReserveFor = 32 << 20;
     private static readonly string[] Suffixes = [".log", ".index", ".timeindex", ".txnindex", ".snapshot"];
 
     private readonly IDisk _disk;
@@ -24,6 +25,7 @@ internal sealed class Segment : IRecordSource
     private SegmentIndexes? _indexes;
     private IDiskFile[] _unflushed = [];
     private long _size;
+    private long _reservedTo = LeastToReserveFor;
     private long _nextOffset;
     private long _gapsBelow;
     private long _certainFrom; // the bytes from here on were appended or checked by this process
@@ -136,6 +138,8 @@ internal sealed class Segment : IRecordSource
     public void Append(scoped in RecordBatch batch, int indexIntervalBytes)
     {
         _isSealed = false; // where the disk was too full for the next segment, this one goes on
+        if (_size > _reservedTo)
+            ReserveAhead();
         _file.Write(_size, batch.Bytes);
         Note(batch, indexIntervalBytes);
     }
@@ -218,6 +222,11 @@ internal sealed class Segment : IRecordSource
         if (_file.Read(position, destination) < destination.Length)
             throw new IOException($"{_path}.log ends before position {position + destination.Length}.");
     }
+
+    /// <summary>Whether so many bytes from an offset on, and the index that leads there, are in memory.</summary>
+    public bool IsCached(Offset from, int bytes) =>
+        Volatile.Read(ref _indexes) is { } indexes
+        && _file.IsCached(indexes.Offsets.PositionBefore(Size, RelativeOffset(from) + 1L), bytes, Size);
 
     public int Lend() => _file.Lend();
 
@@ -307,10 +316,10 @@ internal sealed class Segment : IRecordSource
         }
     }
 
-    /// <summary>What a failed write left behind the end goes.</summary>
+    /// <summary>What a failed write left behind the end goes, and the space that was reserved there.</summary>
     public void DropUnfinished()
     {
-        if (_file.Length > _size)
+        if (_file.Length > _size || _size > LeastToReserveFor)
             _file.Truncate(_size);
     }
 
@@ -371,6 +380,23 @@ internal sealed class Segment : IRecordSource
         foreach (IDiskFile file in Interlocked.Exchange(ref _unflushed, []))
             file.Dispose();
         _file.Dispose();
+    }
+
+    /// <summary>
+    /// A write into space that the file has costs less. A large file takes a sixteenth more than it needs; small ones,
+    /// of which there may be thousands, take nothing.
+    /// </summary>
+    private void ReserveAhead()
+    {
+        _reservedTo = _size + (_size / 16);
+        try
+        {
+            _file.Reserve(_reservedTo);
+        }
+        catch (DiskFullException)
+        {
+            _file.Truncate(_size); // it has taken all that was left
+        }
     }
 
     private void DeleteIfThere(string path)
