@@ -11,6 +11,9 @@ internal interface ILoop : IClock
     /// <summary>True when the caller runs on this loop.</summary>
     bool IsCurrent { get; }
 
+    /// <summary>Waits for reads from the disk in this one's place; itself where none is to be waited for.</summary>
+    ILoop Reader => this;
+
     /// <summary>Runs <paramref name="work"/> on this loop, after what it does now. From any thread.</summary>
     void Post(Action work);
 

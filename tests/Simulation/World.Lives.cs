@@ -262,6 +262,7 @@ internal sealed partial class World
         Faults.Renew();
         _flushedAtFailure.Clear();
         Disk.Capacity = long.MaxValue;
+        Disk.IsCold = Starts % 3 == 0;
         Disk.Before = Faults.Before;
         Disk.DuringFlush = _ => DuringFlush();
         Broker = new SimBroker(this, PlantedBugs.Into(Bug, Disk, this));

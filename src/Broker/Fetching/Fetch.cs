@@ -50,6 +50,21 @@ internal sealed class Fetch : IRecyclable
     /// <summary>Fetches what is new in a session that took the request.</summary>
     public void GoOn(FetchSession session) => Run(session, FetchSession.Next(_request.SessionEpoch));
 
+    /// <summary>Replies, or waits for more records.</summary>
+    public void Serve()
+    {
+        if (CanReply(_request.MaxWaitMs <= 0))
+        {
+            Reply();
+            return;
+        }
+
+        var delayed = _pending.Use<DelayedFetch>();
+        lock (_session!.Gate)
+            _session.AddLeaders(Topics, delayed.Partitions);
+        delayed.Wait(this, _pending, _pending.Loop.Steady + _request.MaxWaitMs);
+    }
+
     /// <summary>
     /// Reads; true if there is enough, or nothing more is to be waited for: then <see cref="Reply"/> is due.
     /// </summary>
@@ -89,18 +104,18 @@ internal sealed class Fetch : IRecyclable
 
     private void Run(FetchSession session, int epoch)
     {
-        _session = session;
-        _epoch = epoch;
-        if (CanReply(_request.MaxWaitMs <= 0))
+        (_session, _epoch) = (session, epoch);
+        Prefetch? prefetch;
+        lock (session.Gate)
         {
-            Reply();
-            return;
+            session.Resolve(Topics);
+            prefetch = Prefetch.For(session, _pending, Math.Clamp(_request.MaxBytes, 0, _mostBytes));
         }
 
-        var delayed = _pending.Use<DelayedFetch>();
-        lock (session.Gate)
-            session.AddLeaders(Topics, delayed.Partitions);
-        delayed.Wait(this, _pending, _pending.Loop.Steady + _request.MaxWaitMs);
+        if (prefetch is null)
+            Serve();
+        else
+            prefetch.Start(this, _pending, _pending.Loop.Reader);
     }
 
     private FetchResponse? Look(FetchSession session, bool isLast)

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Security.Cryptography;
 using Millrace.Core.Model;
 using Millrace.Protocol.Wire;
 
@@ -31,7 +30,7 @@ internal sealed class Randomness : IRandomness
         Span<byte> bytes = stackalloc byte[Uuid.Size];
         while (true)
         {
-            RandomNumberGenerator.Fill(bytes);
+            Guid.NewGuid().TryWriteBytes(bytes, bigEndian: true, out _); // from the kernel, without loading OpenSSL
             var uuid = Uuid.Read(bytes);
             if (uuid.High != 0 && uuid.ToString()[0] != '-')
                 return uuid;

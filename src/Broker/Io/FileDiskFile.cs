@@ -27,6 +27,10 @@ internal sealed class FileDiskFile : IDiskFile
     private const long MostReadAhead = 16 << 20; // twice what is usual: the kernel asks for the next piece early
     private const int DescriptorShift = 32; // above stands the descriptor + 1; 0 is none
 
+    /// <summary>What is sent there is read and waited for, but not copied.</summary>
+    private static readonly Lazy<int> Nowhere =
+        new(() => Native.Open("/dev/null", create: false), LazyThreadSafetyMode.PublicationOnly);
+
     private readonly string _root;
     private readonly FileHandles _handles;
     private readonly CachedPages _written;
@@ -96,6 +100,35 @@ internal sealed class FileDiskFile : IDiskFile
         {
             Release(0);
         }
+    }
+
+    /// <remarks>
+    /// Pages that the kernel is still reading ahead count as cached for it, and who touches them waits: so it is asked
+    /// beyond them too.
+    /// </remarks>
+    public bool IsCached(long position, int length, long end)
+    {
+        if (Volatile.Read(ref _end) >= 0 && position >= Volatile.Read(ref _counted))
+            return true;
+        var descriptor = Take();
+        var isCached = Native.IsCached(descriptor, position)
+            && Native.IsCached(descriptor, Math.Min(position + length + MostReadAhead, end - 1));
+        Release(0);
+        return isCached;
+    }
+
+    public void Prefetch(long position, int length)
+    {
+        var nowhere = Nowhere.Value;
+        var descriptor = Take();
+        for (var end = position + length; position < end; position += CachedPages.Block)
+        {
+            var piece = (int)Math.Min(end - position, CachedPages.Block);
+            CountRead(descriptor, position + piece - 1);
+            Sockets.SendFile(nowhere, descriptor, position, piece);
+        }
+
+        Release(0);
     }
 
     public void Write(long position, ReadOnlySpan<byte> source)

@@ -19,8 +19,8 @@ internal interface IWatched
 /// </summary>
 /// <remarks>
 /// <para>Owned by the <see cref="Listener"/>. 1. Watched objects, timers and the receive buffer are touched on this
-/// thread alone; other threads only post. 2. No flush runs on a connection's loop; a read of records that are not in
-/// memory does wait for the disk. 3. A posted piece of work runs once, in the order of posting.</para>
+/// thread alone; other threads only post. 2. No flush runs on a connection's loop, nor a fetch's read of records that
+/// are not in memory. 3. A posted piece of work runs once, in the order of posting.</para>
 /// </remarks>
 internal sealed class Loop : ILoop, IDisposable
 {
@@ -29,12 +29,12 @@ internal sealed class Loop : ILoop, IDisposable
 
     private const int MostEvents = 256;
     private const int PooledOutgoing = 32;
-    private const int LeastLentBytes = 2 << 20;
+    private const int LeastLentBytes = 64 * 1024;
 
     private readonly Clock _clock = Clock.Machine;
     private readonly Epoll _epoll = new();
     private readonly Dictionary<int, IWatched> _watched = [];
-    private readonly TimerQueue _timers;
+    private readonly TimerWheel _timers;
     private readonly FileLoans _loans = new(OpenFiles.ToLendPerLoop, LeastLentBytes);
     private readonly Stack<Outgoing> _outgoing = new();
     private readonly Lock _lock = new();
@@ -42,13 +42,14 @@ internal sealed class Loop : ILoop, IDisposable
     private readonly Action<Notice> _log;
     private List<Action> _posted = [];
     private List<Action> _running = [];
+    private Loop? _reader;
     private bool _isSleeping;
     private bool _stopping;
 
     public Loop(string name, Action<Notice> log)
     {
         _log = log;
-        _timers = new TimerQueue(this);
+        _timers = new TimerWheel(this);
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
     }
@@ -74,6 +75,9 @@ internal sealed class Loop : ILoop, IDisposable
     public int Watched => _watched.Count;
 
     public bool IsCurrent => Thread.CurrentThread == _thread;
+
+    /// <summary>On the loop. Its thread begins when it is first needed.</summary>
+    public ILoop Reader => _reader ??= new Loop($"{_thread.Name}-reader", _log);
 
     public Instant Now => _clock.Now;
 
@@ -144,6 +148,7 @@ internal sealed class Loop : ILoop, IDisposable
     {
         Post(() => _stopping = true);
         _thread.Join();
+        _reader?.Dispose();
         foreach (var connection in _watched.Where(it => it.Value is Connection))
             ListeningSocket.Close(connection.Key);
         _epoll.Dispose();

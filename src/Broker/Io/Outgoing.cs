@@ -7,20 +7,15 @@ namespace Millrace.Broker.Io;
 /// <summary>How many more ranges of files the connections of a loop may send without holding them in memory.</summary>
 internal sealed class FileLoans(int most, int leastBytes)
 {
-    private const int ChunkBytes = 1 << 20;
-
     public int Left { get; set; } = most;
 
     /// <summary>Smaller ranges are read into memory when the response is written.</summary>
     public int LeastBytes => leastBytes;
-
-    /// <summary>What is read from a file passes through here, and is sent at once.</summary>
-    public byte[] Chunk { get; } = GC.AllocateUninitializedArray<byte>(ChunkBytes, pinned: true);
 }
 
 /// <summary>
-/// Responses on their way to one client: bytes in memory and, between them, ranges of log files, which pass through a
-/// chunk of the loop only when the socket takes them. (With sendfile both ends spent more where it was measured.)
+/// Responses on their way to one client: bytes in memory and, between them, ranges of log files, which go from the
+/// page cache to the socket without a copy (sendfile), when it takes them.
 /// </summary>
 /// <remarks>
 /// <para>Owned by the loop, lent to a connection while it has something to send. 1. All goes in the order of writing.
@@ -119,25 +114,10 @@ internal sealed class Outgoing(FileLoans loans) : IDisposable
         _sent = 0;
     }
 
-    private bool TryRead(in StoredSlice slice, Span<byte> chunk)
-    {
-        try
-        {
-            return Native.Read(slice.Descriptor, slice.Position + _sentOfSlice, chunk, "a segment") == chunk.Length;
-        }
-        catch (IOException)
-        {
-            return false;
-        }
-    }
-
     private int SendSlice(int socket, in StoredSlice slice)
     {
-        var left = slice.Length - _sentOfSlice;
-        var chunk = loans.Chunk.AsSpan(0, Math.Min(loans.Chunk.Length, left));
-        if (!TryRead(slice, chunk))
-            return Sockets.Failed;
-        var count = Sockets.Send(socket, chunk, more: chunk.Length < left);
+        var count = Sockets.SendFile(
+            socket, slice.Descriptor, slice.Position + _sentOfSlice, slice.Length - _sentOfSlice);
         if (count < 0)
             return count;
         _sentOfFiles += count;

@@ -27,7 +27,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
     private readonly long _startedAt;
     private readonly long _startedTicks;
     private readonly Action<string> _log;
-    private readonly TimerQueue _timers;
+    private readonly TimerWheel _timers;
     private readonly Dictionary<Socket, ClientConnection> _clients = [];
     private readonly Lock _lock = new();
     private readonly Thread _thread;
@@ -45,7 +45,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
         _log = log;
         _startedAt = time.GetUtcNow().ToUnixTimeMilliseconds();
         _startedTicks = time.GetTimestamp();
-        _timers = new TimerQueue(this);
+        _timers = new TimerWheel(this);
         _alarm = time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _thread = new Thread(Run) { Name = "millrace", IsBackground = true };
         _thread.Start();

@@ -59,6 +59,16 @@ internal static unsafe partial class Sockets
         return Result(count);
     }
 
+    /// <summary>Sends from a file; <see cref="Failed"/> too if that ends before, or can't be read.</summary>
+    public static int SendFile(int socket, int file, long position, int length)
+    {
+        nint count;
+        do
+            count = sendfile(socket, file, &position, length);
+        while (count < 0 && WasInterrupted());
+        return count == 0 ? Failed : Result(count);
+    }
+
     private readonly struct Place(byte* start, nint length)
     {
         public readonly byte* Start = start;
@@ -78,4 +88,7 @@ internal static unsafe partial class Sockets
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial nint send(int socket, void* buffer, nint count, int flags);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial nint sendfile(int socket, int file, long* position, nint count);
 }

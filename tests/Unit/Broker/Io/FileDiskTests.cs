@@ -109,6 +109,24 @@ public sealed class FileDiskTests : IDisposable
         }
     }
 
+    [Fact]
+    public void What_has_left_the_page_cache_is_there_again_after_a_prefetch()
+    {
+        Assert.SkipUnless(Environment.OSVersion.Version >= new Version(6, 5), "Linux tells what is cached since 6.5");
+        const int Length = 4 << 20;
+        var disk = new FileDisk(_folder, mostHandles: 64, cacheBytes: 0);
+        using IDiskFile file = disk.Open("a");
+        file.Write(0, new byte[Length]);
+        file.Flush();
+        Assert.True(file.IsCached(0, Length, Length));
+        disk.TrimCache();
+        Assert.False(file.IsCached(0, Length, Length));
+
+        file.Prefetch(0, Length);
+
+        Assert.True(file.IsCached(0, Length, Length));
+    }
+
     private static byte[] Bytes(IDiskFile file, long position, int length)
     {
         using (file)

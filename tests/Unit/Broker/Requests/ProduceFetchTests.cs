@@ -185,6 +185,24 @@ public sealed class ProduceFetchTests
         Assert.False(_connection.IsHeldBack);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void WhatIsNotInMemoryIsNotReadWhileTheFetchIsHandled(bool isClientGone)
+    {
+        Produce(acks: 1);
+        (_fixture.Disk.IsCold, _fixture.Disk.FailReads) = (true, true);
+
+        var pending = Fetch(0, maxWaitMs: 0);
+        Assert.False(_connection.IsAnswered(pending));
+        if (isClientGone)
+            pending.Waiter!.Abandon();
+        _fixture.Disk.FailReads = false;
+        _fixture.Loop.RunPosted();
+
+        Assert.Equal(!isClientGone, _connection.IsAnswered(pending) && Fetched(pending).Records.Length > 0);
+    }
+
     private PendingRequest Produce(short acks, string topic = "orders") =>
         _connection.Send(_produce, ApiKey.Produce, 9, new ProduceRequest
         {
