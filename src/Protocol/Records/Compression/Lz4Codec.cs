@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using K4os.Compression.LZ4;
 using K4os.Compression.LZ4.Streams;
@@ -35,12 +34,12 @@ internal static class Lz4Codec
         while (TakeNumber(ref source) is var size and not 0)
         {
             ReadOnlySpan<byte> block = Take(ref source, (int)(size & int.MaxValue));
-            if (block.Length > blockSize
+            if (block.IsEmpty || block.Length > blockSize
                 || ((flags & BlockChecksumFlag) != 0 && TakeNumber(ref source) != XXH32.DigestOf(block)))
                 return DecompressResult.Corrupt;
             if (size > int.MaxValue)
                 target.Write(block); // the highest bit says that it is not compressed
-            else if (!TryDecode(block, blockSize, (flags & IndependentBlocksFlag) == 0 ? target.Span : [], target))
+            else if (!TryDecode(block, blockSize, isChained: (flags & IndependentBlocksFlag) == 0, target))
                 return DecompressResult.Corrupt;
         }
 
@@ -58,15 +57,45 @@ internal static class Lz4Codec
                 : level is >= 3 and <= 9 or > 12 ? LZ4Level.L09_HC : LZ4Level.L00_FAST,
         });
 
-    /// <summary>Into room of its own: the library does not tell a block that is wrong from one without room.</summary>
-    private static bool TryDecode(ReadOnlySpan<byte> block, int most, ReadOnlySpan<byte> before, PooledBuffer target)
+    private static bool TryDecode(ReadOnlySpan<byte> block, int most, bool isChained, PooledBuffer target)
     {
-        byte[] room = ArrayPool<byte>.Shared.Rent(most);
-        int length = LZ4Codec.Decode(block, room.AsSpan(0, most), before);
-        if (length > 0)
-            target.Write(room.AsSpan(0, length));
-        ArrayPool<byte>.Shared.Return(room);
-        return length >= 0;
+        int length = DecodedLength(block);
+        if (length <= 0 || length > most)
+            return false;
+        Span<byte> room = target.GetSpan(length)[..length];
+        bool isDecoded = LZ4Codec.Decode(block, room, isChained ? target.Span : []) == length;
+        target.Advance(length);
+        return isDecoded;
+    }
+
+    /// <summary>
+    /// By the block's sequences (lz4_Block_format.md); -1 for a match at distance 0, for which the library leaves what
+    /// the buffer held before: the records of another client.
+    /// </summary>
+    private static int DecodedLength(ReadOnlySpan<byte> block)
+    {
+        const int LeastMatch = 4;
+        int length = 0;
+        while (true)
+        {
+            byte token = Take(ref block, 1)[0];
+            int literals = TakeLength(ref block, token >> 4);
+            length += Take(ref block, literals).Length;
+            if (block.IsEmpty)
+                return length;
+            if (Take(ref block, sizeof(ushort)) is [0, 0])
+                return -1;
+            length += LeastMatch + TakeLength(ref block, token & 0xF);
+        }
+    }
+
+    /// <summary>Four bits; where all are set bytes are added, up to the first that is not full.</summary>
+    private static int TakeLength(ref ReadOnlySpan<byte> block, int bits)
+    {
+        if (bits < 0xF)
+            return bits;
+        int full = block.IndexOfAnyExcept(byte.MaxValue);
+        return bits + (Take(ref block, full).Length * byte.MaxValue) + Take(ref block, 1)[0];
     }
 
     private static uint TakeNumber(ref ReadOnlySpan<byte> source) =>

@@ -84,6 +84,18 @@ public sealed class Codecs
         }
     }
 
+    /// <summary>A match at distance 0 would show what the buffer held; an empty block is the end for Java.</summary>
+    [Theory]
+    [InlineData("11000000" + "10410100" + "C0424242424242424242424242", DecompressResult.Ok)]
+    [InlineData("11000000" + "10410000" + "C0424242424242424242424242", DecompressResult.Corrupt)]
+    [InlineData("00000080" + "0100008041", DecompressResult.Corrupt)]
+    public void Lz4_blocks_that_readers_differ_on_are_refused(string blocks, DecompressResult expected)
+    {
+        using var content = new PooledBuffer();
+        byte[] frame = Convert.FromHexString($"04224D18604082{blocks}00000000");
+        Assert.Equal(expected, Codec.TryDecompress(CompressionType.Lz4, frame, content));
+    }
+
     private static byte[] Text(int length)
     {
         byte[] text = new byte[length];
