@@ -25,6 +25,7 @@ internal sealed class FileDiskFile : IDiskFile
     private const long Unflushed = 1L << 24;
     private const long Disposed = 1L << 25;
     private const long MostReadAhead = 16 << 20; // twice what is usual: the kernel asks for the next piece early
+    private const long KeptBehind = 2 * CachedPages.Block; // a fetch reads where it ends before it sends the rest
     private const int DescriptorShift = 32; // above stands the descriptor + 1; 0 is none
 
     /// <summary>What is sent there is read and waited for, but not copied.</summary>
@@ -121,14 +122,15 @@ internal sealed class FileDiskFile : IDiskFile
     {
         var nowhere = Nowhere.Value;
         var descriptor = Take();
-        for (var end = position + length; position < end; position += CachedPages.Block)
-        {
-            var piece = (int)Math.Min(end - position, CachedPages.Block);
-            CountRead(descriptor, position + piece - 1);
-            Sockets.SendFile(nowhere, descriptor, position, piece);
-        }
-
+        Sockets.SendFile(nowhere, descriptor, position, length);
         Release(0);
+        if (length <= CachedPages.Block || position < CachedPages.Block)
+            return;
+
+        // Of a large range only the ends are ever read here, and counted by that.
+        var behind = position - (position % CachedPages.Block);
+        _read.Add(this, Math.Max(behind - length - CachedPages.Block, 0), behind);
+        _read.Trim();
     }
 
     public void Write(long position, ReadOnlySpan<byte> source)
@@ -269,13 +271,13 @@ internal sealed class FileDiskFile : IDiskFile
     }
 
     /// <summary>
-    /// Notes a block that is read from the disk: it is let go some time later. Looks beyond what the kernel reads
-    /// ahead, to tell what comes from the disk from what was written a moment ago.
+    /// Notes the block that a reader from the disk has left well behind: it is let go some time later. Looks beyond
+    /// what the kernel reads ahead, to tell what comes from the disk from what was written a moment ago.
     /// </summary>
     private void CountRead(int descriptor, long last)
     {
         var block = last / CachedPages.Block;
-        if (block == Volatile.Read(ref _readBlock))
+        if (block * CachedPages.Block < KeptBehind || block == Volatile.Read(ref _readBlock))
             return;
         Volatile.Write(ref _readBlock, block);
         var from = block * CachedPages.Block;
@@ -283,7 +285,7 @@ internal sealed class FileDiskFile : IDiskFile
         if ((Volatile.Read(ref _end) >= 0 && to + MostReadAhead > Volatile.Read(ref _counted))
             || Native.IsCached(descriptor, from + MostReadAhead))
             return;
-        _read.Add(this, from, to);
+        _read.Add(this, from - KeptBehind, to - KeptBehind);
         _read.Trim();
     }
 

@@ -16,10 +16,10 @@ internal sealed partial class PartitionLog
     private long _snapshotOffset;
 
     /// <summary>
-    /// Of the snapshot before, which stays: recovery trusts the indexes up to one below the recovery point, where the
-    /// newest seldom is, and without one reads the whole segment.
+    /// The offsets of the last two snapshots of checkpoints; null until the first. Recovery trusts the indexes up to
+    /// one below the recovery point, where the newest seldom is, and without one reads the whole segment.
     /// </summary>
-    private long _formerSnapshotOffset;
+    private Queue<long>? _checkpoints;
 
     /// <summary>
     /// Moves the start of the log forward and drops the segments that are wholly below it; their files go with
@@ -133,11 +133,14 @@ internal sealed partial class PartitionLog
             if (_segments[^1] == checkpoint.Active)
                 checkpoint.Active.SaveIndexes();
             checkpoint.Active.Flush();
-            (long before, long former) = (_formerSnapshotOffset, _snapshotOffset);
+            _checkpoints ??= new(Recovery.NumbersOf(_disk, _directory, ".snapshot").Order().TakeLast(2));
             DiskFiles.WriteAtomically(
                 _disk, Recovery.SnapshotPath(_directory, checkpoint.Offset), checkpoint.Producers);
             Volatile.Write(ref _snapshotOffset, Math.Max(checkpoint.Offset.Value, _snapshotOffset));
-            _formerSnapshotOffset = former;
+            _checkpoints.Enqueue(checkpoint.Offset.Value);
+            if (_checkpoints.Count <= 2)
+                return;
+            long before = _checkpoints.Dequeue();
             string stale = Recovery.SnapshotPath(_directory, new Offset(before));
             if (_segments.All(segment => segment.BaseOffset.Value != before) && _disk.Exists(stale))
                 _disk.Delete(stale);
@@ -237,7 +240,7 @@ internal sealed partial class PartitionLog
         Volatile.Write(ref _logStartOffset, Math.Min(_logStartOffset, end.Value));
         _epochs.TruncateTo(end);
         _producers.Clear();
-        _formerSnapshotOffset = 0;
+        _checkpoints = null;
         _snapshotOffset = Recovery.LoadProducers(_disk, _directory, _segments, _producers).Value;
         Volatile.Write(ref _firstUnstableOffset, _producers.FirstUnstable(end));
         RemoveExpiredProducers(now);

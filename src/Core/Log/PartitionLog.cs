@@ -317,7 +317,7 @@ internal sealed partial class PartitionLog
         Segment active = _segments[^1];
         if (active.IsIndexSaved)
             return true;
-        if (!Guarded(active.Seal))
+        if (!Guarded(active.DropUnfinished) || !Guarded(active.Seal))
             return false;
         if (active.Size == 0)
             return true;

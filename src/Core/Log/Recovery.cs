@@ -125,10 +125,15 @@ internal sealed class Recovery(
             disk.Delete(path);
         }
 
-        foreach (long stale in NumbersOf(disk, directory, ".snapshot"))
+        bool isNewest = true; // which stays, if it is sound: see TrustedOffset
+        foreach (long older in NumbersOf(disk, directory, ".snapshot").OrderDescending().Skip(1))
         {
-            if (stale != loaded && segments.All(segment => segment.BaseOffset.Value != stale))
-                disk.Delete(SnapshotPath(directory, new Offset(stale)));
+            string path = SnapshotPath(directory, new Offset(older));
+            if (segments.All(segment => segment.BaseOffset.Value != older)
+                && !(isNewest && older > segments[^1].BaseOffset.Value
+                    && ProducerSnapshot.TryDecode(DiskFiles.ReadAll(disk, path), new ProducerStates())))
+                disk.Delete(path);
+            isNewest = false;
         }
 
         foreach (Segment segment in segments.Where(segment => segment.NextOffset.Value > loaded))
@@ -481,7 +486,7 @@ internal sealed class Recovery(
         return bases;
     }
 
-    private static IEnumerable<long> NumbersOf(IDisk disk, string directory, string suffix) =>
+    public static IEnumerable<long> NumbersOf(IDisk disk, string directory, string suffix) =>
         disk.List(directory)
             .Where(name => name.EndsWith(suffix, StringComparison.Ordinal))
             .Select(name => long.TryParse(

@@ -14,6 +14,7 @@ internal static partial class Native
 {
     private const int NotFound = 2;
     private const int Interrupted = 4;
+    private const int Again = 11;
     private const int AccessDenied = 13;
     private const int TooManyFilesInSystem = 23;
     private const int TooManyFiles = 24;
@@ -33,6 +34,7 @@ internal static partial class Native
     private const int KeepSize = 1;
     private const int FromEnd = 2;
     private const int DontNeed = 4;
+    private const int NoWait = 8;
     private const int CacheStat = 451;
 
     /// <summary>Opens for reading and writing; for reading alone a file that must not be written.</summary>
@@ -157,13 +159,17 @@ internal static partial class Native
         AdviseCall(descriptor, position, length, DontNeed);
 
     /// <summary>
-    /// Whether the page at a position of a file is in memory; also true where the system can't tell (before Linux 6.5).
+    /// Whether the page at a position of a file is in memory; also true where the system can't tell. Without cachestat
+    /// (before Linux 6.5, or under a filter of calls) a read that may not wait tells.
     /// </summary>
     public static unsafe bool IsCached(int descriptor, long position)
     {
         var range = stackalloc long[] { position, 1 };
         var counts = stackalloc long[5]; // cached pages first
-        return SystemCall(CacheStat, descriptor, range, counts, 0) != 0 || counts[0] > 0;
+        if (SystemCall(CacheStat, descriptor, range, counts, 0) == 0)
+            return counts[0] > 0;
+        var oneByte = stackalloc long[] { (long)counts, 1 };
+        return ReadCall(descriptor, oneByte, 1, position, NoWait) >= 0 || Marshal.GetLastPInvokeError() != Again;
     }
 
     public static void Rename(string from, string to)
@@ -229,6 +235,9 @@ internal static partial class Native
 
     [LibraryImport("libc", EntryPoint = "pread", SetLastError = true)]
     private static partial nint ReadCall(int descriptor, ref byte buffer, nint count, long offset);
+
+    [LibraryImport("libc", EntryPoint = "preadv2", SetLastError = true)]
+    private static unsafe partial nint ReadCall(int descriptor, long* places, int count, long offset, int flags);
 
     [LibraryImport("libc", EntryPoint = "pwrite", SetLastError = true)]
     private static partial nint WriteCall(int descriptor, ref readonly byte buffer, nint count, long offset);

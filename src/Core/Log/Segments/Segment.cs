@@ -138,10 +138,27 @@ internal sealed class Segment : IRecordSource
     public void Append(scoped in RecordBatch batch, int indexIntervalBytes)
     {
         _isSealed = false; // where the disk was too full for the next segment, this one goes on
-        if (_size > _reservedTo)
-            ReserveAhead();
         _file.Write(_size, batch.Bytes);
         Note(batch, indexIntervalBytes);
+    }
+
+    /// <summary>
+    /// A write into space that the file has costs less. A large file takes a sixteenth more than it needs; small ones,
+    /// of which there may be thousands, take nothing.
+    /// </summary>
+    public void ReserveAhead()
+    {
+        if (_size <= _reservedTo)
+            return;
+        _reservedTo = _size + (_size / 16);
+        try
+        {
+            _file.Reserve(_reservedTo);
+        }
+        catch (DiskFullException)
+        {
+            _file.Truncate(_size); // it has taken all that was left
+        }
     }
 
     /// <summary>Counts a batch that stands in the file behind those already counted.</summary>
@@ -380,23 +397,6 @@ internal sealed class Segment : IRecordSource
         foreach (IDiskFile file in Interlocked.Exchange(ref _unflushed, []))
             file.Dispose();
         _file.Dispose();
-    }
-
-    /// <summary>
-    /// A write into space that the file has costs less. A large file takes a sixteenth more than it needs; small ones,
-    /// of which there may be thousands, take nothing.
-    /// </summary>
-    private void ReserveAhead()
-    {
-        _reservedTo = _size + (_size / 16);
-        try
-        {
-            _file.Reserve(_reservedTo);
-        }
-        catch (DiskFullException)
-        {
-            _file.Truncate(_size); // it has taken all that was left
-        }
     }
 
     private void DeleteIfThere(string path)

@@ -105,7 +105,7 @@ public sealed class FileDiskTests : IDisposable
         for (int i = 0; i < Pieces; i++)
         {
             Assert.Equal(Piece, read.Read((long)i * Piece, content));
-            Assert.InRange(reader.ReadBytesInCache, 1, Budget);
+            Assert.InRange(reader.ReadBytesInCache, i < 4 ? 0 : 1, Math.Min(i * Piece, Budget)); // what is behind
         }
     }
 

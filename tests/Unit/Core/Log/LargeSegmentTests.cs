@@ -49,6 +49,22 @@ public sealed class LargeSegmentTests
 
         Assert.Equal(1005, recovered.Log.LogEndOffset.Value);
         Assert.InRange(reads, 1, 50);
+        _ = new LogFixture(LogSettings.Default, disk, clean: false, recoveryPoint: 1005);
+        Assert.InRange(reads, 1, 100);
+    }
+
+    [Fact]
+    public void Two_snapshots_stay_beside_those_of_the_segments()
+    {
+        for (int i = 0; i < 5; i++)
+        {
+            Append(1, 10);
+            _fixture.Checkpoint();
+            Append(1, 10);
+            _fixture.Log.Roll(LogFixture.Now);
+        }
+
+        Assert.Equal(5 + 2, _fixture.Disk.Paths.Count(path => path.EndsWith(".snapshot", StringComparison.Ordinal)));
     }
 
     private void Append(int batches, int bytes)
