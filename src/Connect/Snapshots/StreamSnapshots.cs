@@ -26,7 +26,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     private IncrementalSnapshot? _snapshot;
     private Task _asking = Task.CompletedTask;
 
-    /// <summary>Called before the publication is changed: what somebody else took out of it must not go unseen.</summary>
+    /// <summary>Called before the publication is changed: what another took out of it must not go unseen.</summary>
     public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>Gets what the publication lets through once tables were added.</summary>

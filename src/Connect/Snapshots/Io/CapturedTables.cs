@@ -11,7 +11,7 @@ namespace Millrace.Connect.Snapshots.Io;
 /// </summary>
 internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
-    /// <summary>Called before the publication is changed: what somebody else took out of it must not go unseen.</summary>
+    /// <summary>Called before the publication is changed: what another took out of it must not go unseen.</summary>
     public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>Gets what the publication lets through once tables were added.</summary>
