@@ -15,7 +15,12 @@ internal sealed partial class GoldenCase(string name)
 
     public string Setup => Text("setup.sql");
 
-    public string Changes => Text("changes.sql");
+    /// <summary>What is selected again depends on when. Debezium did it behind the second statement and behind the
+    /// last: so the connector runs only then.</summary>
+    public string Changes => Name == "toast-reselect" && Text("changes.sql").Split('\n') is var lines
+        ? string.Join('\n',
+            ["--: stop", .. lines[..2], "--: start", "--: wait", "--: stop", .. lines[2..], "--: start"])
+        : Text("changes.sql");
 
     /// <summary>Two cases hold whole messages as they were on the wire.</summary>
     public bool IsWholeMessage => Name is "dml-schemas-enabled" or "dml-schemas-disabled";
@@ -44,7 +49,8 @@ internal sealed partial class GoldenCase(string name)
         }
     }
 
-    private static readonly string[] Always = ["prepared-transaction", "ddl-enum", "by-logical-table-router"];
+    private static readonly string[] Always =
+        ["prepared-transaction", "ddl-enum", "by-logical-table-router", "toast-reselect"];
 
     /// <summary>
     /// Each third case, and those that alone show what they are about; those that the environment variable GOLDEN_CASES
