@@ -198,7 +198,7 @@ public sealed class SnapshotTests(Servers servers)
     }
 
     [Fact]
-    public async Task SignalTableStartsPausesAndStops()
+    public async Task SignalTableStartsPausesAndResumes()
     {
         servers.Require();
         await using var postgres = await FilledAsync(1000);
@@ -224,6 +224,29 @@ public sealed class SnapshotTests(Servers servers)
             .Select(r => JsonDocument.Parse(r.Value!).RootElement.GetProperty("type").GetString());
         Assert.Equal(["SKIPPED", "PAUSED", "STARTED", "DATA_COLLECTIONS_RESOLVED", "RESUMED", "IN_PROGRESS",
             "TABLE_SCAN_COMPLETED", "IN_PROGRESS", "TABLE_SCAN_COMPLETED", "TABLE_SCAN_COMPLETED", "COMPLETED"], told);
+    }
+
+    [Fact]
+    public async Task StoppedTablesAreNotRead()
+    {
+        servers.Require();
+        const string Name = "stopped";
+        await servers.Postgres.SqlAsync("postgres", $"CREATE DATABASE {Name}");
+        await servers.Postgres.SqlAsync(Name, string.Concat(
+            "abc".Select(table => $"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1);")));
+        var properties = ConnectorUnderTest.Properties(servers.Postgres, Name, $"s_{Name}");
+        properties["snapshot.mode"] = "no_data";
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await connector.StreamingAsync();
+        connector.Send("pause-snapshot");
+        connector.Send("execute-snapshot", "public.a");
+        connector.Send("stop-snapshot");
+        connector.Send("execute-snapshot", "public.b", "public.c");
+        connector.Send("stop-snapshot", "public.b");
+        Assert.Null(await connector.AskAsync("resume-snapshot"));
+        await connector.CaughtUpAsync(servers.Postgres, Name);
+        var topics = TopicReader.Topics(servers.Bootstrap, t => t.StartsWith($"{Name}.", StringComparison.Ordinal));
+        Assert.Equal($"{Name}.public.c", Assert.Single(TopicReader.Read(servers.Bootstrap, topics)).Topic);
     }
 
     [Fact]
@@ -318,6 +341,14 @@ public sealed class SnapshotTests(Servers servers)
         Assert.Contains(lines, l => l.Contains("{\"id\":5} differs", StringComparison.Ordinal));
         Assert.Contains(lines, l => l.Contains("{\"id\":6} is in the table", StringComparison.Ordinal));
         Assert.Contains(lines, l => l.Contains("{\"id\":100000} is in the topic", StringComparison.Ordinal));
+
+        var file = Path.GetTempFileName();
+        File.WriteAllLines(file, properties.Select(property => $"{property.Key}={property.Value}"));
+        await using var command = MillraceServer.Run("cdc", "verify", file, "--bootstrap", servers.Bootstrap);
+        var output = await command.Output.ReadToEndAsync(TestContext.Current.CancellationToken);
+        File.Delete(file);
+        Assert.Contains("{\"id\":5} differs", output, StringComparison.Ordinal);
+        Assert.Equal(1, await command.Exit(TestContext.Current.CancellationToken));
     }
 
     private static async Task<string> FirstPostAsync(HttpListener hook)

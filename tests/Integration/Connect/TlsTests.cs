@@ -1,4 +1,8 @@
+using System.Security.Authentication;
 using System.Security.Cryptography;
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres;
+using Millrace.Connect.Postgres.Io;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Integration.Connect;
@@ -31,6 +35,7 @@ public sealed class TlsTests(Servers servers)
             Assert.True(await postgres.ScalarAsync<bool>("postgres",
                 "SELECT bool_and(s.ssl) FROM pg_stat_replication r JOIN pg_stat_ssl s USING (pid)"));
         }
+        await AssertAnotherNameIsRefusedAsync(new(properties) { ["database.hostname"] = "localhost" });
         // The server offers SCRAM-SHA-256-PLUS only with TLS, and wants a certificate of its authority besides.
         await postgres.SqlAsync("postgres", "CREATE ROLE app LOGIN SUPERUSER PASSWORD 'right'");
         await postgres.RequireAsync("hostssl all app 127.0.0.1/32 scram-sha-256 clientcert=verify-ca");
@@ -50,6 +55,20 @@ public sealed class TlsTests(Servers servers)
         properties["database.sslrootcert"] = "";
         await using var untrusted = new ConnectorUnderTest(properties, servers.Bootstrap);
         await Assert.ThrowsAsync<ConnectorException>(() => untrusted.Run);
+    }
+
+    /// <summary>A connector ends at its SQL connection, so the one for replication is tried by itself.</summary>
+    private async Task AssertAnotherNameIsRefusedAsync(Dictionary<string, string> properties)
+    {
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        var refused = await Assert.ThrowsAsync<ConnectorException>(connector.StreamingAsync);
+        Assert.Contains("certificate of PostgreSQL at localhost", refused.Problem, StringComparison.Ordinal);
+        var endpoint = PostgresEndpoint.Of(ConnectorConfig.Of(properties));
+        await Assert.ThrowsAsync<AuthenticationException>(() => OpenAsync("verify-full"));
+        await using var accepted = await OpenAsync("verify-ca");
+
+        Task<ReplicationConnection> OpenAsync(string mode) => ReplicationConnection.OpenAsync(
+            endpoint with { SslMode = mode }, "test", TestContext.Current.CancellationToken);
     }
 
     /// <summary>The same key in a file beside it that only the password opens.</summary>

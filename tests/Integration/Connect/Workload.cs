@@ -46,12 +46,14 @@ internal sealed class Workload : IAsyncDisposable
         await _sessions;
     }
 
-    /// <summary>The topic folded by key is the table; no change is in it twice, and every transaction whole.</summary>
+    /// <summary>The topic folded by key is the table; no change is in it twice, every transaction whole and in the
+    /// order of the commits.</summary>
     public async Task AssertTopicIsTable(string bootstrap, string prefix)
     {
         var folded = new SortedDictionary<long, string>();
         var changes = new HashSet<(long Transaction, long Lsn, string Operation, long Id)>();
         var events = new Dictionary<long, int>();
+        var places = new Dictionary<int, Place>();
         foreach (var record in TopicReader.Read(bootstrap, [$"{prefix}.public.t"]))
         {
             var id = JsonDocument.Parse(record.Key!).RootElement.GetProperty("id").GetInt64();
@@ -69,6 +71,10 @@ internal sealed class Workload : IAsyncDisposable
             Assert.True(changes.Add((transaction, source.GetProperty("lsn").GetInt64(), operation, id)),
                 $"twice: {record.Value}");
             events[transaction] = events.GetValueOrDefault(transaction) + 1;
+            var place = Place.Of(source);
+            if (places.TryGetValue(record.Partition, out var before))
+                Assert.True(place.Follows(before), $"out of order: {place} behind {before}");
+            places[record.Partition] = place;
         }
 
         var table = await _postgres.ScalarAsync<string[]>(
@@ -174,4 +180,17 @@ internal sealed class Workload : IAsyncDisposable
         8 => $"DELETE FROM t WHERE id % 97 = {random.Next(97)}",
         _ => $"UPDATE t SET id = id + 1000000 WHERE id % 211 = {random.Next(211)} AND id < 1000000",
     };
+
+    /// <summary>Where the server's log has a change, and the commit that was published before its transaction.
+    /// </summary>
+    private sealed record Place(long Transaction, long LastCommit, long Lsn)
+    {
+        public static Place Of(JsonElement source) => new(source.GetProperty("txId").GetInt64(),
+            long.Parse(JsonSerializer.Deserialize<string?[]>(source.GetProperty("sequence").GetString()!)![0] ?? "0"),
+            source.GetProperty("lsn").GetInt64());
+
+        public bool Follows(Place before) => Transaction == before.Transaction
+            ? LastCommit == before.LastCommit && Lsn >= before.Lsn
+            : LastCommit > before.LastCommit && LastCommit > before.Lsn;
+    }
 }

@@ -159,6 +159,25 @@ public sealed class PublicationTests(Servers servers)
         Assert.Single(TopicReader.Read(servers.Bootstrap, [$"{Name}.public.r"]));
     }
 
+    [Fact]
+    public async Task RowsAreReadIntoTheTopicsThatPartitionsHaveFromNowOn()
+    {
+        servers.Require();
+        const string Name = "publish_turned";
+        var properties = await CreateAsync(Name, "CREATE TABLE r (id int PRIMARY KEY) PARTITION BY RANGE (id); "
+            + "CREATE TABLE r_1 PARTITION OF r FOR VALUES FROM (0) TO (10)");
+        foreach (var (rows, viaRoot, table) in new[] { (1, "false", "r_1"), (2, "true", "r"), (3, "false", "r_1") })
+        {
+            properties["publish.via.partition.root"] = viaRoot;
+            await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+            await connector.StreamingAsync();
+            await servers.Postgres.SqlAsync(Name, $"INSERT INTO r VALUES ({rows})");
+            await connector.CaughtUpAsync(servers.Postgres, Name);
+            Assert.Equal(rows, TopicReader.Read(servers.Bootstrap, [$"{Name}.public.{table}"])
+                .GroupBy(r => r.Key).Count(key => key.Last().Value is not null));
+        }
+    }
+
     /// <summary>What was missing until then is told when the publication is cured.</summary>
     [Fact]
     public async Task WhatThePublicationOfAnotherLacksIsTold()
