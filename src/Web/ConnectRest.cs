@@ -183,6 +183,7 @@ internal static class ConnectRest
         snapshot = connector.Snapshot,
         source = connector.Source,
         topics = connector.Topics,
+        gaps = connector.Gaps,
     };
 
     private static object Validate(Dictionary<string, string?> properties)

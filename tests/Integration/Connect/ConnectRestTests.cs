@@ -42,6 +42,7 @@ public sealed class ConnectRestTests
         await Poll.Until(async () => await client.GetStringAsync("connectors") == """["shop"]""", () => server.Errors);
         var status = await SendAsync(HttpMethod.Get, "connectors/shop/status", null);
         Assert.Equal("PAUSED", status.Body!.RootElement.GetProperty("connector").GetProperty("state").GetString());
+        Assert.Empty(status.Body.RootElement.GetProperty("gaps").EnumerateObject());
         Assert.Equal(HttpStatusCode.Accepted, (await SendAsync(HttpMethod.Put, "connectors/shop/resume", null)).Code);
         Assert.Equal(HttpStatusCode.NoContent, (await SendAsync(HttpMethod.Delete, "connectors/shop", null)).Code);
         Assert.Equal(HttpStatusCode.NotFound, (await SendAsync(HttpMethod.Get, "connectors/shop", null)).Code);
