@@ -41,8 +41,8 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
     /// <summary>Gets the rows of tables that are kept.</summary>
     public RowState? Rows { get; init; }
 
-    /// <summary>Finds keys without a row; null where records are not what the tables' schemas say.</summary>
-    public TopicSweep? TopicSweep { get; init; }
+    /// <summary>Finds keys without a row.</summary>
+    public required TopicSweep TopicSweep { get; init; }
 
     /// <summary>Ends with what is being read.</summary>
     public Task Reading => _sweep?.Search ?? _reading ?? Task.CompletedTask;
@@ -112,12 +112,12 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
     private void Begin()
     {
         var table = _queue.Tables[0];
-        if (!table.IsRead || TopicSweep is null)
+        if (!table.IsRead)
         {
             Read(0);
             return;
         }
-        _sweep = new Sweep(Task.Run(() => TopicSweep.RunAsync(table, Stop), CancellationToken.None));
+        _sweep = TopicSweep.Start(table, Stop);
         Report(_sweep.Search);
     }
 
@@ -133,7 +133,9 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         if (_queue.Tables.Count == 0 || !_queue.Tables[0].IsRead || sweep.Keys(found, _published) is not { } keys)
             return;
         foreach (var key in keys)
-            await notices.DeleteAsync(found.Topic, key, cancellation);
+            await notices.DeleteAsync(key, cancellation);
+        if (found.Obstacle is { } obstacle)
+            notices.DeletesMissed(_queue.Tables[0].Table, obstacle);
         await FinishTableAsync("SUCCEEDED", cancellation);
     }
 
@@ -213,7 +215,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
             Last = chunk.Rows.Last.Count > 0 ? chunk.Rows.Last : chunk.Progress.Last,
             Rows = chunk.Progress.Rows + chunk.Rows.Count,
             Chunks = chunk.Progress.Chunks + 1,
-            IsRead = chunk.IsLast && chunk.Progress.Signal == TableSnapshot.Resync && TopicSweep is not null,
+            IsRead = chunk.IsLast && chunk.Progress.Signal == TableSnapshot.Resync,
         };
         Store(_queue.WithFirst(progress));
         if (chunk.Rows.Count > 0)

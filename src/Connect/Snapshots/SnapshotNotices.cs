@@ -1,3 +1,4 @@
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
 
@@ -54,8 +55,16 @@ internal sealed class SnapshotNotices(
         notifications.SendAsync(signal, Notifications.Incremental, type, data, cancellation);
 
     /// <summary>Says in a topic that a key has no row any more.</summary>
-    public ValueTask DeleteAsync(string topic, byte[] key, CancellationToken cancellation) =>
-        writer.WriteAsync(new SourceRecord(topic, key, default), cancellation);
+    public ValueTask DeleteAsync(SourceRecord tombstone, CancellationToken cancellation) =>
+        writer.WriteAsync(tombstone, cancellation);
+
+    public void DeletesMissed(string table, string why)
+    {
+        var gap = new Gap("deletes_missed",
+            $"rows of {table} that were deleted while its changes did not come may still be in the topics: {why}");
+        progress.Found(gap);
+        log($"{gap.Name}: {gap.Missing}");
+    }
 
     public void Failed(string why) => log(why);
 

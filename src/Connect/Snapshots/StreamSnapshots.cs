@@ -1,4 +1,3 @@
-using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
 using Millrace.Connect.Rows;
@@ -69,8 +68,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
             HasRead = _requests.Wake,
             Stop = _stop.Token,
             Rows = Rows,
-            TopicSweep = config.ChangesRecords() ? null
-                : new TopicSweep(config, bootstrapServers, _reader),
+            TopicSweep = new TopicSweep(config, bootstrapServers, _reader),
         };
         if (queue.Tables.Count > 0)
             log.Info($"left to read beside the stream: {string.Join(", ", queue.Tables.Select(t => t.Table))}");

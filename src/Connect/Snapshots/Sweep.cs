@@ -1,5 +1,7 @@
 using Millrace.Connect.Changes;
 using Millrace.Connect.Converters;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Transforms;
 using Millrace.Connect.Verification;
 
 namespace Millrace.Connect.Snapshots;
@@ -16,6 +18,9 @@ internal sealed class Sweep(Task<SweptKeys> search)
 
     public Task<SweptKeys> Search { get; } = search;
 
+    /// <summary>Says what becomes of topics and keys; not the one that the search uses.</summary>
+    public RecordPipeline? Pipeline { get; init; }
+
     public void Changed(TableSchema table, RowChange change, uint transaction)
     {
         _transactions.Add(transaction);
@@ -23,13 +28,17 @@ internal sealed class Sweep(Task<SweptKeys> search)
             return;
         _key.Clear();
         table.WriteKeyPayload(change.After, BeforeKind.None, change.Before, _key);
-        _changed.Add((table.Topic, RowDigests.Of(_key.Written)));
+        var record = Pipeline?.Locate(table.Topic, new Payload(table.KeySchema, _key.Since(0)), out _)
+            ?? new SourceRecord(table.Topic, _key.Since(0), default);
+        _changed.Add((record.Topic, SweptKeys.Digest(record.Key)));
     }
 
-    /// <summary>The keys that are to be deleted; null if the search did not see what was published before it.</summary>
-    public IEnumerable<byte[]>? Keys(SweptKeys found, PublishedTransactions published) =>
+    /// <summary>The keys to delete, as tombstones; null if the search did not see what was published before it.
+    /// </summary>
+    public IEnumerable<SourceRecord>? Keys(SweptKeys found, PublishedTransactions published) =>
         found.Running.Any(t => !_transactions.Contains(t) && published.MayHold(t)) ? null
-            : found.Keys.Where(key => !_changed.Contains((found.Topic, key.Digest))).Select(key => key.Key);
+            : found.Keys.Where(key => !_changed.Contains((found.Topic, key.Digest)))
+                .Select(key => new SourceRecord(found.Topic, key.Key, default) { Partition = key.Partition });
 }
 
 /// <summary>Keys in a topic without a row in the table.</summary>
@@ -37,9 +46,14 @@ internal sealed class SweptKeys
 {
     public string Topic { get; set; } = "";
 
-    /// <summary>Each key as its record has it, with its digest.</summary>
-    public List<(UInt128 Digest, byte[] Key)> Keys { get; } = [];
+    /// <summary>Each key as its record has it, with its digest and where it stands.</summary>
+    public List<(UInt128 Digest, byte[] Key, int Partition)> Keys { get; } = [];
 
     /// <summary>Transactions that the table's queries did not see.</summary>
     public HashSet<uint> Running { get; } = [];
+
+    /// <summary>Why there may be more of them; null if these are all.</summary>
+    public string? Obstacle { get; set; }
+
+    public static UInt128 Digest(ReadOnlySpan<byte> key) => RowDigests.Of(ChangeEvent.PayloadOf(key));
 }

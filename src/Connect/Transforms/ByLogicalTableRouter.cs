@@ -52,6 +52,8 @@ internal sealed class ByLogicalTableRouter : ITransform
         };
     }
 
+    public ConnectRecord Locate(ConnectRecord row) => Apply(row);
+
     private string Identifier(string topic) => _keyRegex?.Replace(topic, _keyReplacement) ?? topic;
 
     /// <summary>The envelope with the topic's name in its schemas' names.</summary>

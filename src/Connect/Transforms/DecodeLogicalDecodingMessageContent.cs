@@ -36,6 +36,8 @@ internal sealed class DecodeLogicalDecodingMessageContent : ITransform
         };
     }
 
+    public ConnectRecord Locate(ConnectRecord row) => row;
+
     private static (Schema Schema, Value Value)? Expand(string base64)
     {
         var bytes = new byte[base64.Length];

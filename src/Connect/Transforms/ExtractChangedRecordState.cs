@@ -30,4 +30,6 @@ internal sealed class ExtractChangedRecordState(TransformOptions options) : ITra
             headers.Add(new RecordHeader(_unchanged, Names, JsonText.Array(unchanged)));
         return record with { Headers = headers };
     }
+
+    public ConnectRecord Locate(ConnectRecord row) => row;
 }

@@ -54,6 +54,9 @@ internal sealed class ExtractNewRecordState : ITransform
             : record with { Value = default, ValueSchema = null };
     }
 
+    public ConnectRecord? Locate(ConnectRecord row) =>
+        _deletes is "drop" or "rewrite" || _topicField is not null || _dropFromKey ? null : row;
+
     private ConnectRecord Unwrapped(ConnectRecord record, Struct envelope, Struct row, bool deleted)
     {
         var drops = Drops(record);

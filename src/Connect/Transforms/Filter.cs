@@ -20,6 +20,8 @@ internal sealed class Filter(TransformOptions options) : ITransform
             var other => throw ScriptScope.Wrong(record, "condition", "true or false", other),
         },
     };
+
+    public ConnectRecord? Locate(ConnectRecord row) => _scope.Of(row) == Scope.Keep ? row : null;
 }
 
 /// <summary>Debezium's ContentBasedRouter: the expression gives the topic, or null for the present one.</summary>

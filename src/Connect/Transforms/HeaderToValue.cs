@@ -40,6 +40,8 @@ internal sealed class HeaderToValue : ITransform
         };
     }
 
+    public ConnectRecord Locate(ConnectRecord row) => row;
+
     /// <param name="owner">The struct that the first part of the path is in.</param>
     /// <param name="path">Where the header goes.</param>
     /// <param name="header">What goes there.</param>

@@ -29,6 +29,8 @@ internal sealed class MaskField : ITransform
         return _inKey ? record with { Key = masked } : record with { Value = masked };
     }
 
+    public ConnectRecord Locate(ConnectRecord row) => _inKey ? Apply(row) with { } : row;
+
     private Value Masked(Field field)
     {
         if (field.Schema.Type == "struct")

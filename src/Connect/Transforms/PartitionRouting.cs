@@ -43,6 +43,8 @@ internal sealed class PartitionRouting : ITransform
         return found ? record with { Partition = partition } : record;
     }
 
+    public ConnectRecord Locate(ConnectRecord row) => row;
+
     private static (Schema Schema, Value Value)? Find(Struct envelope, string[] path)
     {
         var owner = envelope;

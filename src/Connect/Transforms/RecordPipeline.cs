@@ -56,6 +56,21 @@ internal sealed class RecordPipeline
         };
     }
 
+    /// <summary>Topic and key of a row's records, as <see cref="TransformChain.Locate"/> has them.</summary>
+    public SourceRecord Locate(string topic, Payload key, out string? obstacle)
+    {
+        obstacle = null;
+        if (_isWritten)
+            return new SourceRecord(topic, key.Json, default);
+        var row = new ConnectRecord(topic)
+        {
+            KeySchema = key.Schema,
+            Key = key.IsNull ? default : JsonPayload.Open(key.Schema!, key.Json),
+        };
+        row = _transforms?.Locate(row, out obstacle) ?? row;
+        return new SourceRecord(row.Topic, _keys.Write(row.KeySchema, row.Key)!, default);
+    }
+
     private ConnectRecord? Transformed(ConnectRecord record)
     {
         try

@@ -10,4 +10,6 @@ internal sealed class RegexRouter(TransformOptions options) : ITransform
 
     public ConnectRecord Apply(ConnectRecord record) =>
         record with { Topic = _regex.Replace(record.Topic, _replacement) };
+
+    public ConnectRecord Locate(ConnectRecord row) => Apply(row);
 }

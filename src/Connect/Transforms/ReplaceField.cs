@@ -38,6 +38,8 @@ internal sealed class ReplaceField : ITransform
             : record with { ValueSchema = schema, Value = replaced };
     }
 
+    public ConnectRecord Locate(ConnectRecord row) => _inKey ? Apply(row) with { } : row;
+
     private bool Stays(Field field) =>
         !_exclude.Contains(field.Name) && (_include.Count == 0 || _include.Contains(field.Name));
 }

@@ -31,6 +31,8 @@ internal sealed class TimezoneConverter : ITransform
         return record with { Value = Value.Of(converted) };
     }
 
+    public ConnectRecord Locate(ConnectRecord row) => row;
+
     private Struct Row(Struct row, string topic, string? table) => new(row.Schema, [.. row.Values.Select((value, i) =>
         value.IsNull || !_rules.Include(row.Schema.Fields![i].Name, topic, table) ? value
             : Converted(row.Schema.Fields[i].Schema.Name, value))]);

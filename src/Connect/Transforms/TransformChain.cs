@@ -34,7 +34,8 @@ internal sealed class TransformChain
         ["TimezoneConverter"] = options => new TimezoneConverter(options),
     };
 
-    private readonly List<(ITransform Transform, Func<ConnectRecord, bool> Applies)> _steps = [];
+    private readonly List<Step> _steps = [];
+    private bool _lacksTombstones;
 
     private TransformChain()
     {
@@ -46,7 +47,10 @@ internal sealed class TransformChain
     {
         var predicates = Names(properties, "predicates").ToDictionary(name => name,
             name => Predicates.Of(Options(properties, $"predicates.{name}.", log, out var type), type));
-        var chain = new TransformChain();
+        var chain = new TransformChain
+        {
+            _lacksTombstones = bool.TryParse(properties.GetValueOrDefault("tombstones.on.delete"), out var on) && !on,
+        };
         foreach (var name in Names(properties, "transforms"))
         {
             var prefix = $"transforms.{name}.";
@@ -55,14 +59,16 @@ internal sealed class TransformChain
                 throw options.Wrong("type", $"is not known; there are {string.Join(", ", Transforms.Keys)}");
             var transform = create(options);
             options.End();
-            chain._steps.Add((transform, Condition(options, predicates)));
+            chain._steps.Add(new Step(name, transform, Condition(options, predicates),
+                options.Optional("predicate") is not { } predicate
+                || properties[$"predicates.{predicate}.type"].EndsWith("TopicNameMatches", StringComparison.Ordinal)));
         }
         return chain._steps.Count > 0 ? chain : null;
     }
 
     public ConnectRecord? Apply(ConnectRecord record)
     {
-        foreach (var (transform, applies) in _steps)
+        foreach (var (_, transform, applies, _) in _steps)
         {
             if (!applies(record))
                 continue;
@@ -71,6 +77,34 @@ internal sealed class TransformChain
             record = next;
         }
         return record;
+    }
+
+    /// <summary>Topic and key of a row's records, unless <paramref name="obstacle"/> names a transform behind which
+    /// they are not certain: see <see cref="ITransform.Locate"/>.</summary>
+    public ConnectRecord Locate(ConnectRecord row, out string? obstacle)
+    {
+        var (isUnwrapped, filter) = (false, default(string));
+        foreach (var (name, transform, applies, isByTopic) in _steps)
+        {
+            if (isByTopic && !applies(row))
+                continue;
+            var next = transform.Locate(row);
+            obstacle = transform switch
+            {
+                _ when next is null || !(isByTopic || ReferenceEquals(next, row)) => name,
+                ByLogicalTableRouter when isUnwrapped => name, // It routes tombstones then, but no rows.
+                Filter when _lacksTombstones && !isUnwrapped => name,
+                ExtractNewRecordState => filter, // Its tombstone is made of the delete, which a filter may drop.
+                _ => null,
+            };
+            if (obstacle is not null)
+                return row;
+            isUnwrapped |= transform is ExtractNewRecordState;
+            filter = transform is Filter ? name : filter;
+            row = next!;
+        }
+        obstacle = null;
+        return row;
     }
 
     private static string[] Names(IReadOnlyDictionary<string, string> properties, string key)
@@ -105,4 +139,7 @@ internal sealed class TransformChain
             ?? throw options.Wrong("predicate", "is not one of predicates");
         return options.Flag("negate", false) ? record => !predicate(record) : predicate;
     }
+
+    /// <param name="IsByTopic">Whether it applies depends on nothing but the topic.</param>
+    private sealed record Step(string Name, ITransform Transform, Func<ConnectRecord, bool> Applies, bool IsByTopic);
 }

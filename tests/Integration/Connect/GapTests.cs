@@ -9,6 +9,9 @@ namespace Millrace.Integration.Connect;
 /// </summary>
 public sealed class GapTests(Servers servers)
 {
+    private const string Unwrap = "u.type=ExtractNewRecordState ";
+    private const string Route = "r.type=RegexRouter r.regex=(.*).public.(.) r.replacement=$1.";
+
     [Theory]
     [InlineData("slot_dropped", "SELECT pg_drop_replication_slot('{slot}')")]
     [InlineData("slot_recreated", "SELECT pg_drop_replication_slot('{slot}'); "
@@ -56,6 +59,41 @@ public sealed class GapTests(Servers servers)
         Assert.Null(records.Last(r => r.Key!.Contains("{\"id\":12}", StringComparison.Ordinal)).Value);
         Assert.Contains("\"op\":\"u\"", records.Last(
             r => r.Key!.Contains("{\"id\":3}", StringComparison.Ordinal)).Value, StringComparison.Ordinal);
+    }
+
+    /// <summary>Row 0 is deleted unseen. No other key may get a tombstone, least of all one of another table.</summary>
+    [Theory]
+    [InlineData("unwrapped", Unwrap + Route + "$2 k.type=ReplaceField$Key k.renames=id:k", "{\"k\":0}", null)]
+    [InlineData("merged", Route + "a p.type=PartitionRouting p.partition.payload.fields=source.table "
+        + "p.partition.topic.num=3", "{\"id\":0}", null)]
+    [InlineData("mixed", Unwrap + Route + "a", null, "do not say which table")]
+    [InlineData("kept", Unwrap + "u.delete.tombstone.handling.mode=drop " + Route + "$2", null, "transforms.u")]
+    public async Task TransformedRowsAreDeletedOrItIsSaid(string name, string transforms, string? deleted, string? why)
+    {
+        servers.Require();
+        var database = $"gap_{name}";
+        var properties = await CreateAsync(database);
+        properties["gap.policy"] = "resync";
+        properties["key.converter.schemas.enable"] = "false";
+        properties["topic.creation.default.partitions"] = "3";
+        properties["transforms"] = string.Join(',', transforms.Split(' ').Select(t => t[0]).Distinct());
+        foreach (var option in transforms.Split(' ').Select(t => t.Split('=')))
+            properties[$"transforms.{option[0]}"] = option[1];
+        await servers.Postgres.SqlAsync(database, "INSERT INTO a VALUES (0), (1); INSERT INTO b VALUES (7)");
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await first.StreamingAsync();
+        await servers.Postgres.SqlAsync(database, $"ALTER PUBLICATION p_{database} DROP TABLE a");
+        await servers.Postgres.SqlAsync(database, "DELETE FROM a WHERE id = 0");
+        await using var again = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await again.LoggedAsync("incremental snapshot of public.a: SUCCEEDED");
+        await again.CaughtUpAsync(servers.Postgres, database);
+
+        var records = TopicReader.Read(servers.Bootstrap, [$"{database}.a"]);
+        Assert.Equal(deleted, records.SingleOrDefault(r => r.Value is null)?.Key);
+        Assert.All(records.GroupBy(r => r.Key), key => Assert.Single(key.DistinctBy(r => r.Partition)));
+        Assert.Equal(why is not null, again.Status.Gaps.ContainsKey("deletes_missed"));
+        if (why is not null)
+            Assert.Contains(again.Log, line => line.Contains(why, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -59,9 +59,9 @@ internal sealed class ChunkReader(
         }
     }
 
-    /// <summary>Reads the record keys of a whole table; null if there is no such table.</summary>
+    /// <summary>Reads the record keys of a whole table, each with its topic; null if there is no such table.</summary>
     public async Task<(TableSchema Schema, TransactionSnapshot Seen, Lsn High)?> ReadKeysAsync(
-        string table, Action<ReadOnlySpan<byte>> take, CancellationToken cancellation)
+        string table, Action<string, Payload> take, CancellationToken cancellation)
     {
         if (await FindAsync(table, cancellation) is not var (oid, name))
             return null;
@@ -83,13 +83,21 @@ internal sealed class ChunkReader(
                     CopyText.Parse(line, _row);
                     output.Clear();
                     schema.WriteKeyPayload(_row, BeforeKind.None, null, output);
-                    take(output.Written);
+                    take(schema.Topic, new Payload(schema.KeySchema, output.Since(0)));
                 }
             }
             while (await lines.FillAsync(cancellation));
         }
         await RunAsync("COMMIT", cancellation);
         return (schema, seen, high);
+    }
+
+    /// <summary>All tables of the database: one that is not captured may have been.</summary>
+    public async Task<List<TableNames>> ReadNamesAsync(CancellationToken cancellation)
+    {
+        await OpenAsync(cancellation);
+        return (await new Catalog(_sql).TablesAsync(null, cancellation))
+            .ConvertAll(t => new TableNames(t.Schema, t.Name, schemas.TopicOf(t.Schema, t.Name), ""));
     }
 
     public ValueTask DisposeAsync() => _sql.DisposeAsync();
@@ -166,11 +174,16 @@ internal sealed class ChunkReader(
         while (await lines.FillAsync(cancellation));
     }
 
-    private async Task<(uint Oid, string Name)?> FindAsync(string table, CancellationToken cancellation)
+    private async Task OpenAsync(CancellationToken cancellation)
     {
         if (!_isOpen)
             await SqlSession.OpenAsync(_sql, cancellation);
         _isOpen = true;
+    }
+
+    private async Task<(uint Oid, string Name)?> FindAsync(string table, CancellationToken cancellation)
+    {
+        await OpenAsync(cancellation);
         await using var command = new NpgsqlCommand("""
             SELECT c.oid, quote_ident(n.nspname) || '.' || quote_ident(c.relname), n.nspname, c.relname
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace

@@ -1,54 +1,96 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres;
+using Millrace.Connect.Transforms;
 using Millrace.Connect.Verification;
 using Millrace.Connect.Verification.Io;
 
 namespace Millrace.Connect.Snapshots.Io;
 
 /// <summary>
-/// Finds the keys that a topic has and its table has not: of rows that were deleted while changes were missing.
+/// Finds the keys that a topic has and its table has not: of rows that were deleted while changes were missing. Topic
+/// and keys are those that the transforms make. A key that may be another table's is never among them.
 /// </summary>
 internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers, ChunkReader reader)
 {
     private const int KeysPerPass = 2_000_000;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private readonly RecordPipeline _pipeline = new(config, _ => { });
+
+    public Sweep Start(TableSnapshot table, CancellationToken cancellation) =>
+        new(Task.Run(() => RunAsync(table, cancellation), CancellationToken.None))
+        {
+            Pipeline = new RecordPipeline(config, _ => { }),
+        };
 
     /// <summary>Reads the keys of the table and the whole topic; several times if there are too many for memory.
     /// </summary>
-    public async Task<SweptKeys> RunAsync(TableSnapshot table, CancellationToken cancellation)
+    private async Task<SweptKeys> RunAsync(TableSnapshot table, CancellationToken cancellation)
     {
-        var passes = (uint)(table.Rows / KeysPerPass) + 1;
         var found = new SweptKeys();
+        var origin = config.ChangesRecords() ? await OriginAsync(table.Table, found, cancellation) : null;
+        if (origin is null && config.ChangesRecords())
+            return found;
+        var passes = (uint)(table.Rows / KeysPerPass) + 1;
         for (var pass = 0u; pass < passes; pass++)
         {
             var present = new HashSet<UInt128>();
-            var read = await reader.ReadKeysAsync(table.Table, key =>
+            var read = await reader.ReadKeysAsync(table.Table, (topic, key) =>
             {
-                var digest = RowDigests.Of(key);
+                var digest = SweptKeys.Digest(_pipeline.Locate(topic, key, out _).Key);
                 if (digest % passes == pass)
                     present.Add(digest);
             }, cancellation);
-            if (read is not var (schema, seen, high) || schema.Keys.Count == 0)
+            if (read is not var (schema, seen, high))
                 break;
-            found.Topic = schema.Topic;
+            if (schema.Keys.Count == 0)
+                return new SweptKeys { Obstacle = "it has no key" };
+            found.Topic = origin?.Topic ?? schema.Topic;
             found.Running.UnionWith(seen.Running);
-            using var topic = new TopicFold(bootstrapServers, config, schema.Topic);
-            var live = new Dictionary<UInt128, (int Partition, long Offset)>();
-            topic.ReadTo(high, Patience, record =>
-            {
-                if (record.Message.Key is not { } key)
-                    return;
-                var digest = RowDigests.Of(ChangeEvent.PayloadOf(key));
-                if (record.Message.Value is null || ChangeEvent.Parse(record.Message.Value).After.IsEmpty)
-                    live.Remove(digest);
-                else if (digest % passes == pass && !present.Contains(digest))
-                    live[digest] = (record.Partition.Value, record.Offset.Value);
-            }, cancellation);
-            foreach (var (digest, at) in live)
-            {
-                if (topic.KeyAt(at.Partition, at.Offset) is { } key)
-                    found.Keys.Add((digest, key));
-            }
+            Search(found, origin, high, digest => digest % passes == pass && !present.Contains(digest), cancellation);
         }
         return found;
+    }
+
+    /// <summary>Null if the table is gone, or its records can't be found by their keys.</summary>
+    private async Task<RecordOrigin?> OriginAsync(string table, SweptKeys found, CancellationToken cancellation)
+    {
+        var tables = await reader.ReadNamesAsync(cancellation);
+        if (tables.Find(t => $"{t.Schema}.{t.Table}" == table) is not { } names)
+            return null;
+        var topic = _pipeline.Locate(names.Topic, default, out var transform).Topic;
+        if (transform is not null)
+        {
+            found.Obstacle = $"transforms.{transform} may drop a delete, or needs more than its key to place it";
+            return null;
+        }
+        return new RecordOrigin(config.String("topic.prefix"), names, topic, tables.Exists(other => other != names
+            && (_pipeline.Locate(other.Topic, default, out var unsure).Topic == topic || unsure is not null)));
+    }
+
+    private void Search(
+        SweptKeys found, RecordOrigin? origin, Lsn high, Func<UInt128, bool> isAbsent, CancellationToken cancellation)
+    {
+        using var topic = new TopicFold(bootstrapServers, config, found.Topic);
+        var live = new Dictionary<(UInt128 Digest, int Partition), long>();
+        topic.ReadTo(high, Patience, record =>
+        {
+            if (record.Message.Key is not { } key || SweptKeys.Digest(key) is var digest && !isAbsent(digest))
+                return;
+            var isRow = record.Message.Value is not { } value ? false
+                : origin is null ? !ChangeEvent.Parse(value).After.IsEmpty
+                : origin.IsRow(value, record.Message.Headers);
+            if (isRow is null)
+                found.Obstacle ??= $"records of {found.Topic} do not say which table of which connector they are of";
+            if (isRow == true)
+                live[(digest, record.Partition.Value)] = record.Offset.Value;
+            else
+                live.Remove((digest, record.Partition.Value));
+        }, cancellation);
+        foreach (var ((digest, partition), offset) in live)
+        {
+            // Where compaction has taken the record meanwhile, the next one is read in its place.
+            if (topic.KeyAt(partition, offset) is { } key && SweptKeys.Digest(key) == digest)
+                found.Keys.Add((digest, key, partition));
+        }
     }
 }

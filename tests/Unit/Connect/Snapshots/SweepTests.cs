@@ -20,7 +20,7 @@ public sealed class SweepTests
     public void KeysThatHaveChangedSinceStay(string changed, int deleted)
     {
         var found = new SweptKeys { Topic = "swept" };
-        found.Keys.Add((RowDigests.Of("{\"id\":\"1\"}"u8), "{\"id\":\"1\"}"u8.ToArray()));
+        found.Keys.Add((RowDigests.Of("{\"id\":\"1\"}"u8), "{\"id\":\"1\"}"u8.ToArray(), 0));
         var sweep = new Sweep(Task.FromResult(found));
         var table = new TableSchema(new TableNames("public", changed, changed, changed), [Id], [Id],
             new ConverterSettings(false, false, false, false));

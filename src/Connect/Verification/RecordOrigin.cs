@@ -1,0 +1,45 @@
+using System.Text;
+using System.Text.Json;
+using Confluent.Kafka;
+using Millrace.Connect.Changes;
+
+namespace Millrace.Connect.Verification;
+
+/// <summary>Tells a table's rows in a topic to which transforms may route other tables too, also those of other
+/// connectors.</summary>
+/// <param name="Server">The connector's topic.prefix.</param>
+/// <param name="Table">The table.</param>
+/// <param name="Topic">Where its records go.</param>
+/// <param name="IsShared">Those of another table of its database may go there.</param>
+internal sealed record RecordOrigin(string Server, TableNames Table, string Topic, bool IsShared)
+{
+    /// <summary>Whether a record that is no tombstone stands for a row of the table; null if nothing says so.</summary>
+    public bool? IsRow(byte[] value, Headers headers)
+    {
+        var change = Parse(value);
+        if (Member(change, "source") is var source && Text(source, "connector") == "postgresql")
+            return Text(change, "op") != "d" && Text(source, "name") == Server
+                && Text(source, "schema") == Table.Schema && Text(source, "table") == Table.Table;
+        var server = headers.TryGetLastBytes("__debezium.context.connectorLogicalName", out var name)
+            ? Encoding.UTF8.GetString(ChangeEvent.PayloadOf(name)).Trim('"')
+            : Topic == Table.Topic ? Server : null;
+        return server is null || (server == Server && IsShared) ? null : server == Server;
+    }
+
+    private static JsonElement Parse(byte[] value)
+    {
+        try
+        {
+            return value is [(byte)'{', ..] ? JsonElement.Parse(ChangeEvent.PayloadOf(value)) : default;
+        }
+        catch (JsonException)
+        {
+            return default; // Of another converter.
+        }
+    }
+
+    private static JsonElement Member(JsonElement owner, string name) =>
+        owner.ValueKind == JsonValueKind.Object && owner.TryGetProperty(name, out var member) ? member : default;
+
+    private static string Text(JsonElement owner, string name) => Member(owner, name).ToString();
+}
