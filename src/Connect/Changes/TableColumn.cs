@@ -31,13 +31,16 @@ internal sealed record TableColumn
 
     public ColumnType Type { get; private init; }
 
-    public bool NotNull { get; }
+    public bool NotNull { get; init; }
 
     /// <summary>The longest text that the column can hold.</summary>
     public int MaxLength { get; init; } = int.MaxValue;
 
     /// <summary>The column's default in JSON.</summary>
     public byte[]? Default { get; init; }
+
+    /// <summary>What was committed before this position may be older than the default.</summary>
+    public ulong DefaultSince { get; init; }
 
     /// <summary>Stands in place of every value of a masked column.</summary>
     public byte[]? Constant { get; private init; }

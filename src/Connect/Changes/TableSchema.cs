@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Millrace.Connect.Converters;
 using Millrace.Connect.Data;
@@ -11,10 +12,13 @@ namespace Millrace.Connect.Changes;
 /// </summary>
 internal sealed class TableSchema
 {
+    private const int MostVariants = 64;
     private readonly ConverterSettings _settings;
     private readonly TableColumn[] _columns;
     private readonly TableColumn[] _keys;
     private readonly TableColumn[] _open;
+    private readonly TableColumn[] _constrained;
+    private readonly ConcurrentDictionary<string, TableSchema> _variants = new(StringComparer.Ordinal);
 
     public TableSchema(TableNames names, IReadOnlyList<TableColumn> columns, IReadOnlyList<TableColumn> keys,
         ConverterSettings settings)
@@ -24,6 +28,9 @@ internal sealed class TableSchema
         _columns = [.. columns];
         _keys = [.. keys];
         _open = [.. columns.Where(c => c.Type.Labels.Count > 0 || c.Type.Attributes > 0)];
+        _constrained = [.. columns.Concat(keys)
+            .Where(c => c is { Constant: null } and ({ NotNull: true } or { Default: not null, DefaultSince: > 0 }))
+            .DistinctBy(c => c.Index)];
         var row = new Schema("struct") { Name = $"{names.Record}.Value", Fields = [.. columns.Select(FieldOf)] };
         KeySchema = new Schema("struct") { Name = $"{names.Record}.Key", Fields = [.. keys.Select(FieldOf)] };
         ValueSchema = Envelope.SchemaOf(names.Record, row.AsOptional());
@@ -61,6 +68,22 @@ internal sealed class TableSchema
     public byte[] KeyPrefix { get; }
 
     public byte[] ValuePrefix { get; }
+
+    /// <summary>The shape in which a change is told. NOT NULL and defaults are the catalog's, which may be ahead: where
+    /// a NULL would contradict the one or become the other before its time, the column has neither.</summary>
+    public TableSchema For(RowChange change, ulong commitLsn)
+    {
+        var hasAfter = change.Operation is not (Operation.Delete or Operation.Truncate);
+        List<int>? nulls = null;
+        foreach (var column in _constrained)
+        {
+            if ((column.NotNull || commitLsn < column.DefaultSince)
+                && ((hasAfter && change.After.Kind(column.Index) == ValueKind.Null)
+                    || (change.BeforeKind == BeforeKind.Full && change.Before.Kind(column.Index) == ValueKind.Null)))
+                (nulls ??= []).Add(column.Index);
+        }
+        return nulls is null ? this : WithOptional(nulls);
+    }
 
     /// <summary>Writes the key as the key converter does, with its schema if that is on; <paramref name="old"/>
     /// supplies TOASTed values that did not change.</summary>
@@ -100,6 +123,22 @@ internal sealed class TableSchema
 
     /// <summary>Whether a captured column or the key changed.</summary>
     public bool RowDiffers(Row before, Row after) => Differ(Columns, before, after) || KeyDiffers(before, after);
+
+    private TableSchema WithOptional(List<int> columns)
+    {
+        if (_variants.Count > MostVariants)
+            _variants.Clear();
+        return _variants.GetOrAdd(string.Join(',', columns),
+            _ => new TableSchema(Names, [.. _columns.Select(Optional)], [.. _keys.Select(Optional)], _settings)
+            {
+                Identity = Identity,
+                Row = Row,
+                OldKey = OldKey,
+            });
+
+        TableColumn Optional(TableColumn column) =>
+            columns.Contains(column.Index) ? column with { NotNull = false, Default = null } : column;
+    }
 
     private static bool Contains(IReadOnlyList<byte[]> labels, ReadOnlySpan<byte> value)
     {

@@ -44,6 +44,9 @@ internal sealed record ColumnDescription(string Name, uint TypeOid, int TypMod)
     /// <summary>The default as pg_get_expr prints it.</summary>
     public string? DefaultExpression { get; init; }
 
+    /// <summary>What was committed before this position may be older than the default.</summary>
+    public ulong DefaultSince { get; init; }
+
     public int Dimensions { get; init; }
 
     public bool Generated { get; init; }

@@ -9,7 +9,7 @@ namespace Millrace.Connect.Postgres;
 /// <summary>
 /// Builds the <see cref="TableSchema"/> of a table from what the stream and the catalog say about it. Pure. The
 /// columns are those of the stream's Relation message, which belong to the row; optionality, defaults and keys come
-/// from the catalog, which may be ahead of the row.
+/// from the catalog, which may be ahead of the row: see <see cref="TableSchema.For"/>.
 /// </summary>
 internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
 {
@@ -61,6 +61,7 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
         {
             Default = DefaultValue.Json(shape.DefaultExpression, type) is { } json
                 ? Encoding.UTF8.GetBytes(json) : null,
+            DefaultSince = shape.DefaultSince,
             MaxLength = SourceType.Length(mapping.NameOf(shape.TypeOid), shape.TypMod),
         };
     }

@@ -79,6 +79,7 @@ internal sealed class ChangePublisher
     {
         _progress.Captured();
         _output.Clear();
+        table = table.For(change, position.CommitLsn);
         if (change.Operation == Operation.Update && change.BeforeKind != BeforeKind.None
             && table.Keys.Count > 0 && table.KeyDiffers(change.Before, change.After))
             return PublishKeyChangeAsync(table, change, position, cancellation);

@@ -118,6 +118,8 @@ internal sealed class PostgresTask : IAsyncDisposable
         _progress.Capture(publication.Tables.Select(t => (Topic: _schemas.TopicOf(t.Schema, t.Name), t.FullName))
             .DistinctBy(t => t.Topic).ToDictionary(t => t.Topic, t => t.FullName), _sink.Writer.Pending);
         _rows = await OpenRowsAsync(publication, plan.Resync, replication.Server, cancellation);
+        var defaults = new DefaultDates(_sql, _slot);
+        await defaults.LookAsync(publication.Tables, cancellation);
         var start = plan.Snapshot is { } snapshot
             ? await SnapshotAsync(snapshot, publication.Tables, plan.Start, slots, replication.Server, cancellation)
             : plan.Start;
@@ -125,7 +127,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             return;
         start = await ResyncAsync(start, plan.Resync, publication, cancellation);
         await ResumeRowsAsync(start, publication.Tables, cancellation);
-        await StreamAsync(replication.Connection, start, cancellation);
+        await StreamAsync(replication.Connection, start, defaults, cancellation);
     }
 
     /// <summary>Returns where the stream begins.</summary>
@@ -219,7 +221,8 @@ internal sealed class PostgresTask : IAsyncDisposable
                 + $"does not send; to read them: millrace cdc snapshot {_config.Name} {table.FullName}");
     }
 
-    private async Task StreamAsync(ReplicationConnection connection, SourceOffset start, CancellationToken cancellation)
+    private async Task StreamAsync(
+        ReplicationConnection connection, SourceOffset start, DefaultDates defaults, CancellationToken cancellation)
     {
         var interval = _config.Int("status.update.interval.ms");
         var request = new StreamRequest(
@@ -239,7 +242,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             () => hardStop.CancelAfter(FlushOnStop ? StopPatience : TimeSpan.Zero));
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
-        var tables = new TableCatalog(_sql, _filter, _schemas, _log);
+        var tables = new TableCatalog(_sql, _filter, _schemas, defaults, _log);
         var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!);
         await using var snapshots = new StreamSnapshots(_snapshots, _sql, _filter, Signals, _progress, _log)
         {

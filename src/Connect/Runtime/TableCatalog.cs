@@ -13,7 +13,7 @@ namespace Millrace.Connect.Runtime;
 /// by one task.
 /// </summary>
 internal sealed class TableCatalog(
-    NpgsqlConnection connection, TableFilter filter, TableSchemas schemas, Action<Notice> log)
+    NpgsqlConnection connection, TableFilter filter, TableSchemas schemas, DefaultDates defaults, Action<Notice> log)
 {
     private const int MostLabels = 10_000;
     private readonly Dictionary<uint, TableSchema?> _tables = [];
@@ -62,7 +62,7 @@ internal sealed class TableCatalog(
         }
         var catalog = new Catalog(connection);
         var found = await catalog.TablesAsync([relation.Id], cancellation);
-        var table = found.Count > 0 ? found[0] : Gone(relation);
+        var table = found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : Gone(relation);
         await catalog.LoadTypesAsync(relation.Columns.Select(c => c.TypeOid), cancellation);
         if (!table.HasUsableIdentity)
             log($"{table.FullName} has no usable replica identity any more: PostgreSQL refuses UPDATE and DELETE on it"

@@ -1,0 +1,41 @@
+using System.Text.Json.Nodes;
+
+namespace Millrace.Integration.Connect.Source;
+
+/// <summary>NOT NULL and defaults are read from the catalog, which is ahead of a connector that is behind.</summary>
+public sealed class SchemaTimeTests(Servers servers)
+{
+    [Fact]
+    public async Task NullFromBeforeAConstraintOrADefaultIsNull()
+    {
+        servers.Require();
+        const string Name = "schema_time";
+        var postgres = servers.Postgres;
+        await postgres.SqlAsync("postgres", $"CREATE DATABASE {Name}");
+        await postgres.SqlAsync(Name,
+            "CREATE TABLE t (id int PRIMARY KEY, n int, d int); ALTER TABLE t REPLICA IDENTITY FULL");
+        var properties = ConnectorUnderTest.Properties(postgres, Name, $"s_{Name}");
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await first.StreamingAsync();
+        await postgres.SqlAsync(Name, "INSERT INTO t VALUES (1, NULL, NULL); UPDATE t SET n = 1, d = 1");
+        await postgres.SqlAsync(Name, "ALTER TABLE t ALTER n SET NOT NULL, ALTER d SET DEFAULT 5");
+        await using var second = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await second.StreamingAsync();
+        await postgres.SqlAsync(Name, "INSERT INTO t VALUES (2, 2, NULL)");
+        await second.CaughtUpAsync(postgres, Name);
+
+        var records = TopicReader.Read(servers.Bootstrap, [$"{Name}.public.t"]);
+        const string Old = """{"id":1,"n":null,"d":null}, n optional: true, d default: """;
+        Assert.Equal(Old, Told(records[0], "after"));
+        Assert.Equal(Old, Told(records[1], "before"));
+        Assert.Equal("""{"id":2,"n":2,"d":5}, n optional: false, d default: 5""", Told(records[2], "after"));
+    }
+
+    private static string Told(TopicRecord record, string row)
+    {
+        var value = JsonNode.Parse(record.Value!)!;
+        var fields = value["schema"]!["fields"]![0]!["fields"]!;
+        return $"{value["payload"]![row]!.ToJsonString()}, n optional: {fields[1]!["optional"]}, "
+            + $"d default: {fields[2]!["default"]}";
+    }
+}
