@@ -86,7 +86,7 @@ internal sealed class PostgresTask : IAsyncDisposable
     public static async Task DropSlotAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var sql = new NpgsqlConnection(PostgresEndpoint.Of(config).ConnectionString("millrace", 30));
-        await sql.OpenAsync(cancellation);
+        await SqlSession.LogInAsync(sql, cancellation);
         await ReplicationSlot.DropAsync(sql, config.String("slot.name"), cancellation);
     }
 

@@ -48,7 +48,7 @@ internal sealed class SlotWatch(ConnectorConfig config, ConnectorProgress progre
     {
         using var timer = new PeriodicTimer(Interval);
         await using var sql = new NpgsqlConnection(_endpoint.ConnectionString($"millrace {config.Name} watch", 30));
-        await sql.OpenAsync(cancellation);
+        await SqlSession.LogInAsync(sql, cancellation);
         do
         {
             var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);

@@ -17,7 +17,7 @@ internal sealed class SourceWatch(
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config.Int("gap.check.interval.ms")));
         await using var sql = new NpgsqlConnection(endpoint.ConnectionString($"millrace {config.Name} watch", 30));
-        await sql.OpenAsync(cancellation);
+        await SqlSession.LogInAsync(sql, cancellation);
         while (await timer.WaitForNextTickAsync(cancellation))
             await CheckAsync(sql, cancellation);
     }

@@ -39,7 +39,7 @@ internal sealed class PositionRequests(ReplicationStream stream, PostgresEndpoin
     private async Task NudgeAsync(CancellationToken cancellation)
     {
         await using var sql = new NpgsqlConnection(endpoint.ConnectionString("millrace", 30));
-        await sql.OpenAsync(cancellation);
+        await SqlSession.LogInAsync(sql, cancellation);
         await using var command = new NpgsqlCommand("SELECT pg_current_xact_id()", sql);
         await command.ExecuteNonQueryAsync(cancellation);
     }

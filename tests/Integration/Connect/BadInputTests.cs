@@ -54,17 +54,18 @@ public sealed class BadInputTests(Servers servers)
         Assert.Contains("ALTER SYSTEM SET wal_level = logical;", error.Remedy, StringComparison.Ordinal);
     }
 
+    /// <summary>For SCRAM the server normalises a password, unless it has a character that SASLprep forbids.</summary>
     [Theory]
-    [InlineData("scram-sha-256")]
-    [InlineData("md5")]
-    [InlineData("password")]
-    public async Task PasswordIsCheckedBothWays(string method)
+    [InlineData("scram-sha-256", "ri\u00ADght\u00A0\uFB01e\u0301\u00B2")]
+    [InlineData("md5", "right\u00B2")]
+    [InlineData("password", "right\u00B2\uE000")]
+    public async Task PasswordIsCheckedBothWays(string method, string password)
     {
         servers.Require();
         await using var postgres = await PrivatePostgres.StartAsync();
         var encryption = method == "md5" ? "md5" : "scram-sha-256";
         await postgres.SqlAsync("postgres", $"SET password_encryption = '{encryption}'; "
-            + "CREATE ROLE app LOGIN SUPERUSER PASSWORD 'right'; CREATE TABLE a (id int PRIMARY KEY)");
+            + $"CREATE ROLE app LOGIN SUPERUSER PASSWORD '{password}'; CREATE TABLE a (id int PRIMARY KEY)");
         await postgres.RequirePasswordAsync("app", method);
         var properties = ConnectorUnderTest.Properties(postgres, "postgres", "pw");
         properties["name"] = properties["topic.prefix"] = $"pw-{method}";
@@ -73,7 +74,7 @@ public sealed class BadInputTests(Servers servers)
         properties["database.password"] = "wrong";
         var error = await FailureAsync(properties);
         Assert.Contains("refused the password", error.Problem, StringComparison.Ordinal);
-        properties["database.password"] = "right";
+        properties["database.password"] = password;
         await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
         await connector.StreamingAsync();
     }

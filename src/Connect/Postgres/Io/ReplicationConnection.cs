@@ -34,9 +34,25 @@ internal sealed class ReplicationConnection : IAsyncDisposable
 
     private X509Certificate2? ServerCertificate => (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
 
-    /// <summary>Connects. With sslmode allow and prefer, a server that refuses the user with or without TLS is asked
-    /// the other way too, as libpq does.</summary>
+    /// <summary>Connects; with the password as <see cref="SaslPrep"/> has it, else as it is.</summary>
     public static async Task<ReplicationConnection> OpenAsync(
+        PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
+    {
+        var prepared = endpoint with { Password = SaslPrep.Of(endpoint.Password) };
+        try
+        {
+            return await OpenEitherWayAsync(prepared, applicationName, cancellation);
+        }
+        catch (Exception e) when (prepared != endpoint
+            && e is (PostgresServerException { SqlState: "28P01" or "28000" } or AuthenticationFailedException))
+        {
+            return await OpenEitherWayAsync(endpoint, applicationName, cancellation);
+        }
+    }
+
+    /// <summary>With sslmode allow and prefer, a server that refuses the user with or without TLS is asked
+    /// the other way too, as libpq does.</summary>
+    private static async Task<ReplicationConnection> OpenEitherWayAsync(
         PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
     {
         var first = endpoint.SslMode == "allow" ? endpoint with { SslMode = "disable" } : endpoint;

@@ -9,12 +9,35 @@ internal static class SqlSession
 {
     public static async Task OpenAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
-        await connection.OpenAsync(cancellation);
+        await LogInAsync(connection, cancellation);
         foreach (var (name, value) in PostgresEndpoint.TextSettings)
         {
             await using var command = new NpgsqlCommand($"SET {name} = {PostgresEndpoint.Literal(value)}", connection);
             await command.ExecuteNonQueryAsync(cancellation);
         }
+    }
+
+    /// <summary>Opens without those settings; with the password as <see cref="SaslPrep"/> has it, else as it is.
+    /// </summary>
+    public static async Task LogInAsync(NpgsqlConnection connection, CancellationToken cancellation)
+    {
+        var given = connection.ConnectionString;
+        var settings = new NpgsqlConnectionStringBuilder(given);
+        if (settings.Password is { } password && SaslPrep.Of(password) is var prepared && prepared != password)
+        {
+            settings.Password = prepared;
+            connection.ConnectionString = settings.ConnectionString;
+            try
+            {
+                await connection.OpenAsync(cancellation);
+                return;
+            }
+            catch (PostgresException e) when (e.SqlState is "28P01" or "28000")
+            {
+                connection.ConnectionString = given;
+            }
+        }
+        await connection.OpenAsync(cancellation);
     }
 
     /// <summary>Runs the SQL of a property, if it is set; what the server refuses is told and no more.</summary>
