@@ -5,8 +5,8 @@ using Millrace.Connect.Changes;
 
 namespace Millrace.Connect.Verification;
 
-/// <summary>Tells a table's rows in a topic to which transforms may route other tables too, also those of other
-/// connectors.</summary>
+/// <summary>Tells a table's rows in a topic that other tables may have too, by their names or by transforms, also those
+/// of other connectors.</summary>
 /// <param name="Server">The connector's topic.prefix.</param>
 /// <param name="Table">The table.</param>
 /// <param name="Topic">Where its records go.</param>

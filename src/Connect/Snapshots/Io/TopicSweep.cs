@@ -27,8 +27,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
     private async Task<SweptKeys> RunAsync(TableSnapshot table, CancellationToken cancellation)
     {
         var found = new SweptKeys();
-        var origin = config.ChangesRecords() ? await OriginAsync(table.Table, found, cancellation) : null;
-        if (origin is null && config.ChangesRecords())
+        if (await OriginAsync(table.Table, found, cancellation) is not { } origin)
             return found;
         var passes = (uint)(table.Rows / KeysPerPass) + 1;
         for (var pass = 0u; pass < passes; pass++)
@@ -44,7 +43,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
                 break;
             if (schema.Keys.Count == 0)
                 return new SweptKeys { Obstacle = "it has no key" };
-            found.Topic = origin?.Topic ?? schema.Topic;
+            found.Topic = origin.Topic;
             found.Running.UnionWith(seen.Running);
             Search(found, origin, high, digest => digest % passes == pass && !present.Contains(digest), cancellation);
         }
@@ -68,7 +67,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
     }
 
     private void Search(
-        SweptKeys found, RecordOrigin? origin, Lsn high, Func<UInt128, bool> isAbsent, CancellationToken cancellation)
+        SweptKeys found, RecordOrigin origin, Lsn high, Func<UInt128, bool> isAbsent, CancellationToken cancellation)
     {
         using var topic = new TopicFold(bootstrapServers, config, found.Topic);
         var live = new Dictionary<(UInt128 Digest, int Partition), long>();
@@ -76,9 +75,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
         {
             if (record.Message.Key is not { } key || SweptKeys.Digest(key) is var digest && !isAbsent(digest))
                 return;
-            var isRow = record.Message.Value is not { } value ? false
-                : origin is null ? !ChangeEvent.Parse(value).After.IsEmpty
-                : origin.IsRow(value, record.Message.Headers);
+            var isRow = record.Message.Value is { } value ? origin.IsRow(value, record.Message.Headers) : false;
             if (isRow is null)
                 found.Obstacle ??= $"records of {found.Topic} do not say which table of which connector they are of";
             if (isRow == true)
