@@ -174,7 +174,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         var queue = before.Add(publication.Tables
             .Where(t => start.Resync.Contains(t.FullName) || gaps.Any(gap => gap.Concerns(t))
                 || publication.Added.Except(before.AddedTables).Contains(t.FullName))
-            .Select(t => new TableSnapshot(t.FullName, TableSnapshot.Resync)));
+            .Select(t => new TableSnapshot(t.FullName, "resync") { IsResync = true }));
         start = start with
         {
             Resync = [],

@@ -169,6 +169,8 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         }
         catch (UnreadableTableException e)
         {
+            if (_queue.Tables[0].IsResync)
+                throw new IOException(e.Message, e); // The gap is open still: the next start names the cure.
             notices.Failed(e.Message);
             await FinishTableAsync(e.Status, cancellation);
             return;
@@ -215,7 +217,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
             Last = chunk.Rows.Last.Count > 0 ? chunk.Rows.Last : chunk.Progress.Last,
             Rows = chunk.Progress.Rows + chunk.Rows.Count,
             Chunks = chunk.Progress.Chunks + 1,
-            IsRead = chunk.IsLast && chunk.Progress.Signal == TableSnapshot.Resync,
+            IsRead = chunk.IsLast && chunk.Progress.IsResync && !publisher.Skips(Operation.Delete),
         };
         Store(_queue.WithFirst(progress));
         if (chunk.Rows.Count > 0)

@@ -67,7 +67,6 @@ internal sealed class Signals(
             case "add-table":
                 return await AddAsync(signal, queue, cancellation);
             case "stop-snapshot":
-                await notices.SendAsync(signal.Id, "ABORTED", [], cancellation);
                 return await StopAsync(signal, queue, cancellation);
             case "pause-snapshot" when !queue.IsPaused:
                 await notices.SendAsync(signal.Id, "PAUSED", [], cancellation);
@@ -132,13 +131,18 @@ internal sealed class Signals(
         signal.Answer?.TrySetResult(new SignalRefusal(why.Message, why is UnreadableTableException));
     }
 
-    /// <summary>Without names, all are stopped.</summary>
+    /// <summary>Without names, all are stopped; but no resync, for nothing else remembers its gap.</summary>
     private async Task<SnapshotQueue> StopAsync(Signal signal, SnapshotQueue queue, CancellationToken cancellation)
     {
-        if (signal.DataCollections.Count == 0)
-            return queue with { Tables = [] };
         var names = await tables.MatchAsync(signal.DataCollections, cancellation);
-        return queue with { Tables = [.. queue.Tables.Where(t => !names.Contains(t.Table))] };
+        var meant = queue.Tables.Where(t => names.Count == 0 || names.Contains(t.Table)).ToLookup(t => t.IsResync);
+        if (meant[true].Any())
+            Refuse(signal, new ConnectorException(
+                $"the resync of {string.Join(", ", meant[true].Select(t => t.Table))} is not stopped: the topics lack "
+                + "changes until it is done", $"'millrace cdc pause {config.Name}' puts it off"));
+        if (meant[false].Any() || !meant[true].Any())
+            await notices.SendAsync(signal.Id, "ABORTED", [], cancellation);
+        return queue with { Tables = [.. queue.Tables.Except(meant[false])] };
     }
 
     private static string Text(Row row, int column) =>

@@ -32,11 +32,12 @@ internal sealed record SnapshotQueue
 
     public JsonObject ToJson() => JsonSerializer.SerializeToNode(this, Options)!.AsObject();
 
-    /// <summary>Adds tables; one that is waiting already begins anew.</summary>
+    /// <summary>Adds tables; one that is waiting already begins anew. Only a resync takes the place of one.</summary>
     public SnapshotQueue Add(IEnumerable<TableSnapshot> tables)
     {
         var added = tables.ToList();
-        return this with { Tables = [.. Tables.Where(t => added.All(a => a.Table != t.Table)), .. added] };
+        var staying = Tables.Where(t => added.All(a => a.Table != t.Table || (t.IsResync && !a.IsResync)));
+        return this with { Tables = [.. staying, .. added] };
     }
 
     public SnapshotQueue WithFirst(TableSnapshot table) => this with { Tables = [table, .. Tables.Skip(1)] };
@@ -49,8 +50,9 @@ internal sealed record SnapshotQueue
 /// <param name="Signal">What asked for it.</param>
 internal sealed record TableSnapshot(string Table, string Signal)
 {
-    /// <summary>The signal of tables that have lost changes: their topic is to have no key without a row.</summary>
-    public const string Resync = "resync";
+    /// <summary>The table has lost changes: it must be read to its end, and its topic is to have no key without a row.
+    /// </summary>
+    public bool IsResync { get; init; }
 
     /// <summary>A condition in SQL that chooses rows.</summary>
     public string? Filter { get; init; }

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Millrace.Connect.Runtime;
 using Npgsql;
 
@@ -94,6 +95,74 @@ public sealed class GapTests(Servers servers)
         Assert.Equal(why is not null, again.Status.Gaps.ContainsKey("deletes_missed"));
         if (why is not null)
             Assert.Contains(again.Log, line => line.Contains(why, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("stopped", "stop-snapshot")]
+    [InlineData("named", "stop-snapshot", "public.a")]
+    [InlineData("replaced", "execute-snapshot", "public.a")]
+    public async Task ResyncOutlivesSignals(string name, string signal, params string[] tables)
+    {
+        servers.Require();
+        await using var connector = await PausedResyncAsync(await CreateAsync($"gap_{name}"));
+        var refusal = await connector.AskAsync(signal, tables);
+        Assert.Equal(["0", "1", "0 deleted"], (await ResumedAsync(connector, $"gap_{name}")).Take(3));
+        Assert.Equal(signal == "stop-snapshot", refusal is not null);
+    }
+
+    [Fact]
+    public async Task ResyncDeletesNothingWhereDeletesAreSkipped()
+    {
+        servers.Require();
+        var properties = await CreateAsync("gap_skipped");
+        properties["skipped.operations"] = "d";
+        await using var connector = await PausedResyncAsync(properties);
+        Assert.Equal(["0", "1"], await ResumedAsync(connector, "gap_skipped"));
+    }
+
+    /// <summary>What Kafka forbids in a name becomes '_': two tables may have one topic without any transform.
+    /// </summary>
+    [Fact]
+    public async Task ResyncLeavesTheRowsOfAnotherTableInItsTopic()
+    {
+        servers.Require();
+        const string Name = "gap_shared";
+        var properties = await CreateAsync(Name);
+        properties["gap.policy"] = "resync";
+        properties["key.converter.schemas.enable"] = "false";
+        await servers.Postgres.SqlAsync(Name, "INSERT INTO a VALUES (0); INSERT INTO b VALUES (7); "
+            + "ALTER TABLE a RENAME TO ä; ALTER TABLE b RENAME TO ö");
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await first.StreamingAsync();
+        await servers.Postgres.SqlAsync(Name, $"ALTER PUBLICATION p_{Name} DROP TABLE ä");
+        await servers.Postgres.SqlAsync(Name, "DELETE FROM ä");
+        await using var again = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await again.LoggedAsync("incremental snapshot of public.ä: SUCCEEDED");
+        await again.CaughtUpAsync(servers.Postgres, Name);
+        Assert.Equal(["""{"id":0}"""],
+            TopicReader.Read(servers.Bootstrap, [$"{Name}.public._"]).Where(r => r.Value is null).Select(r => r.Key));
+    }
+
+    [Fact]
+    public async Task ResyncThatMayNotReadFailsAndGoesOnLater()
+    {
+        servers.Require();
+        const string Name = "gap_denied";
+        var properties = await CreateAsync(Name);
+        await servers.Postgres.SqlAsync(Name, $"CREATE ROLE {Name} LOGIN REPLICATION SUPERUSER");
+        properties["database.user"] = Name;
+        await using (var denied = await PausedResyncAsync(properties))
+        {
+            await servers.Postgres.SqlAsync(Name, $"ALTER ROLE {Name} NOSUPERUSER");
+            denied.Send("resume-snapshot");
+            var error = await Assert.ThrowsAsync<ConnectorException>(
+                () => denied.LoggedAsync("incremental snapshot of public.a:"));
+            Assert.Contains("may not read public.a", error.Problem, StringComparison.Ordinal);
+        }
+        await servers.Postgres.SqlAsync(Name, $"ALTER ROLE {Name} SUPERUSER");
+        await using var again = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await again.StreamingAsync();
+        Assert.Equal(["0", "1", "0 deleted"], await ResumedAsync(again, Name));
     }
 
     [Fact]
@@ -210,6 +279,34 @@ public sealed class GapTests(Servers servers)
         properties["publication.name"] = $"p_{database}";
         properties["value.converter.schemas.enable"] = "false";
         return properties;
+    }
+
+    /// <summary>A connector that has missed how row 0 of table a became row 1, and has yet to read it.</summary>
+    private async Task<ConnectorUnderTest> PausedResyncAsync(Dictionary<string, string> properties)
+    {
+        var database = properties["database.dbname"];
+        properties["gap.policy"] = "resync";
+        properties["key.converter.schemas.enable"] = "false";
+        await servers.Postgres.SqlAsync(database, "INSERT INTO a VALUES (0)");
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+        {
+            await first.StreamingAsync();
+            Assert.Null(await first.AskAsync("pause-snapshot"));
+        }
+        await servers.Postgres.SqlAsync(database, $"ALTER PUBLICATION p_{database} DROP TABLE a");
+        await servers.Postgres.SqlAsync(database, "UPDATE a SET id = 1");
+        var again = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await again.StreamingAsync();
+        return again;
+    }
+
+    /// <summary>The ids in the topic of table a when all is read.</summary>
+    private async Task<List<string>> ResumedAsync(ConnectorUnderTest connector, string database)
+    {
+        Assert.Null(await connector.AskAsync("resume-snapshot"));
+        await connector.CaughtUpAsync(servers.Postgres, database);
+        return TopicReader.Read(servers.Bootstrap, [$"{database}.public.a"])
+            .ConvertAll(r => $"{JsonNode.Parse(r.Key!)!["id"]}{(r.Value is null ? " deleted" : "")}");
     }
 
     private static string Filled(string sql, string database) => sql
