@@ -35,6 +35,10 @@ internal sealed record TableDescription(
     /// REPLICA IDENTITY USING INDEX goes before the primary key.
     /// </summary>
     public IReadOnlyList<string> KeyColumns => ReplicaIdentity == 'i' ? IdentityIndex : PrimaryKey;
+
+    /// <summary>Whether a column of the key was added or renamed since the stream described the table.</summary>
+    public bool KeyIsYoungerThan(Relation relation) =>
+        Columns.Any(c => !c.Generated && KeyColumns.Contains(c.Name) && relation.Columns.All(r => r.Name != c.Name));
 }
 
 internal sealed record ColumnDescription(string Name, uint TypeOid, int TypMod)

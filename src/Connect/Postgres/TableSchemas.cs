@@ -92,13 +92,14 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
             : new ColumnDescription(column.Name, column.TypeOid, column.TypMod));
 
     /// <summary>Under DEFAULT and USING INDEX the message itself says which columns are the key; their order and the
-    /// key under FULL come from the catalog.</summary>
+    /// key under FULL come from the catalog. If that is younger than the message there is none: a part of it would be
+    /// the key of other rows too.</summary>
     private IReadOnlyList<string> KeysOf(TableDescription table, Relation? relation, string schema, string name)
     {
         if (filter.MessageKey(schema, name) is { } configured)
             return configured;
         if (relation is null || relation.ReplicaIdentity is 'f' or 'n')
-            return table.KeyColumns;
+            return relation is not null && table.KeyIsYoungerThan(relation) ? [] : table.KeyColumns;
         var inBand = relation.Columns.Where(c => c.InIdentity).Select(c => c.Name).ToList();
         return inBand.Count == 0 || inBand.ToHashSet(StringComparer.Ordinal).SetEquals(table.KeyColumns)
             ? table.KeyColumns

@@ -31,6 +31,30 @@ public sealed class SchemaTimeTests(Servers servers)
         Assert.Equal("""{"id":2,"n":2,"d":5}, n optional: false, d default: 5""", Told(records[2], "after"));
     }
 
+    /// <summary>A part of the key would be that of other rows too, which a tombstone would take along.</summary>
+    [Fact]
+    public async Task KeyThatAChangeHasOnlyInPartIsNoneAndItIsSaid()
+    {
+        servers.Require();
+        const string Name = "key_time";
+        var postgres = servers.Postgres;
+        await postgres.SqlAsync("postgres", $"CREATE DATABASE {Name}");
+        await postgres.SqlAsync(Name,
+            "CREATE TABLE t (a int, b int, PRIMARY KEY (a, b)); ALTER TABLE t REPLICA IDENTITY FULL");
+        var properties = ConnectorUnderTest.Properties(postgres, Name, $"s_{Name}");
+        properties["key.converter.schemas.enable"] = "false";
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await first.StreamingAsync();
+        await postgres.SqlAsync(Name,
+            "INSERT INTO t VALUES (1, 1); ALTER TABLE t RENAME b TO c; INSERT INTO t VALUES (1, 2)");
+        await using var second = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await second.CaughtUpAsync(postgres, Name);
+
+        Assert.Equal([null, """{"a":1,"c":2}"""],
+            TopicReader.Read(servers.Bootstrap, [$"{Name}.public.t"]).Select(r => r.Key));
+        Assert.Contains(second.Log, line => line.Contains("their records have no key", StringComparison.Ordinal));
+    }
+
     private static string Told(TopicRecord record, string row)
     {
         var value = JsonNode.Parse(record.Value!)!;
