@@ -44,14 +44,19 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
     public async Task<List<Finding>> TablesAsync(
         IReadOnlyList<TableDescription> captured, CancellationToken cancellation)
     {
-        var needsIdentity = new Publication(sql, config).NeedsIdentity;
+        var publication = new Publication(sql, config);
+        var needsIdentity = publication.NeedsIdentity;
+        List<TableDescription> identified =
+            needsIdentity ? [.. captured, .. await PartitionsAsync(captured, cancellation)] : [];
+        var byHand = await publication.PublishedByHandAsync(cancellation);
         return
         [
             .. TableChecks.OfTables(captured, filter, needsIdentity),
             .. await SelectAsync(captured, cancellation),
             .. await RowSecurityAsync(captured, cancellation),
-            .. needsIdentity
-                ? TableChecks.OfIdentity([.. captured, .. await PartitionsAsync(captured, cancellation)]) : [],
+            .. TableChecks.OfIdentity(identified.Where(t => !byHand.Contains(t.FullName))),
+            .. TableChecks.OfIdentity(identified.Where(t => byHand.Contains(t.FullName)))
+                .Select(found => found with { Severity = Severity.Hint }),
         ];
     }
 

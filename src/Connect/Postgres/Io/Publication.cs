@@ -195,6 +195,12 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
         return found;
     }
 
+    /// <summary>The tables whose updates and deletes the owner of a hand-made publication has published: capturing
+    /// them changes nothing for the application.</summary>
+    public async Task<HashSet<string>> PublishedByHandAsync(CancellationToken cancellation) =>
+        _mode == "disabled" && await SettingsAsync(cancellation) is { } settings
+            && !HasOldRows(Operations.Except(settings.Operations)) ? await PublishedAsync(cancellation) : [];
+
     /// <summary>Creates or adapts the publication so that it covers <paramref name="tables"/>, or says why not.
     /// </summary>
     /// <param name="tables">What is captured.</param>
