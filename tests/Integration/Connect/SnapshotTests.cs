@@ -227,6 +227,19 @@ public sealed class SnapshotTests(Servers servers)
     }
 
     [Fact]
+    public async Task VerifyRefusesTransformedTopics()
+    {
+        servers.Require();
+        var properties = ConnectorUnderTest.Properties(servers.Postgres, "postgres", "transformed");
+        properties["transforms"] = "u";
+        properties["transforms.u.type"] = "ExtractNewRecordState";
+        var cancellation = TestContext.Current.CancellationToken;
+        var verification = new PostgresVerification(ConnectorConfig.Of(properties), servers.Bootstrap);
+        await Assert.ThrowsAsync<ConfigException>(
+            async () => await verification.RunAsync([], 1, cancellation).ToListAsync(cancellation));
+    }
+
+    [Fact]
     public async Task StoppedTablesAreNotRead()
     {
         servers.Require();

@@ -15,12 +15,17 @@ internal sealed partial class GoldenCase(string name)
 
     public string Setup => Text("setup.sql");
 
-    /// <summary>What is selected again depends on when. Debezium did it behind the second statement and behind the
-    /// last: so the connector runs only then.</summary>
-    public string Changes => Name == "toast-reselect" && Text("changes.sql").Split('\n') is var lines
-        ? string.Join('\n',
-            ["--: stop", .. lines[..2], "--: start", "--: wait", "--: stop", .. lines[2..], "--: start"])
-        : Text("changes.sql");
+    /// <summary>With directives where the events depend on when the connector reads.</summary>
+    public string Changes => string.Join('\n', (Name, Text("changes.sql").Split('\n')) switch
+    {
+        // Debezium selected again behind the second statement and behind the last.
+        ("toast-reselect", var lines) =>
+            ["--: stop", .. lines[..2], "--: start", "--: wait", "--: stop", .. lines[2..], "--: start"],
+        // The catalog is as far ahead as it can be.
+        ("ddl-columns-fast", var lines) => ["--: stop", .. lines, "--: start"],
+        ("outbox-op-invalid-fatal", var lines) => [.. lines[..2], "--: wait", .. lines[2..], "--: fails was updated"],
+        (_, var lines) => lines,
+    });
 
     /// <summary>Two cases hold whole messages as they were on the wire.</summary>
     public bool IsWholeMessage => Name is "dml-schemas-enabled" or "dml-schemas-disabled";
@@ -50,7 +55,7 @@ internal sealed partial class GoldenCase(string name)
     }
 
     private static readonly string[] Always =
-        ["prepared-transaction", "ddl-enum", "by-logical-table-router", "toast-reselect"];
+        ["prepared-transaction", "ddl-enum", "by-logical-table-router", "toast-reselect", "no-primary-key"];
 
     /// <summary>
     /// Each third case, and those that alone show what they are about; those that the environment variable GOLDEN_CASES

@@ -22,6 +22,14 @@ internal sealed class GoldenRun(Servers servers, GoldenCase golden)
         var properties = ConnectorUnderTest.Properties(servers.Postgres, _database, $"s_{_database}");
         foreach (var (key, value) in golden.Properties)
             properties[key] = value;
+        if (DeliberateDifferences.Refusals.TryGetValue(golden.Name, out var refusal))
+        {
+            _connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+            await FailsAsync(refusal.Problem);
+            properties[refusal.Property] = refusal.Value;
+            if (refusal.Property == "publication.autocreate.mode")
+                await servers.Postgres.SqlAsync(_database, "CREATE PUBLICATION dbz_publication FOR ALL TABLES");
+        }
         await StartAsync(properties);
         try
         {
@@ -83,6 +91,15 @@ internal sealed class GoldenRun(Servers servers, GoldenCase golden)
             await HeartbeatsAsync();
         else if (directive.StartsWith("psql2 ", StringComparison.Ordinal))
             await SecondAsync(directive["psql2 ".Length..]);
+        else if (directive.StartsWith("fails ", StringComparison.Ordinal))
+            await FailsAsync(directive["fails ".Length..]);
+    }
+
+    private async Task FailsAsync(string problem)
+    {
+        var error = await Assert.ThrowsAsync<ConnectorException>(() => _connector!.UntilAsync(() => false));
+        Assert.Contains(problem, error.Problem, StringComparison.Ordinal);
+        await StopAsync();
     }
 
     /// <summary>Waits until the second heartbeat, if the case has any: what the first one did is done by then.

@@ -15,10 +15,17 @@ public sealed class GoldenTests(Servers servers)
     public async Task WritesWhatDebeziumWrites(string name)
     {
         servers.Require();
-        Assert.SkipWhen(DeliberateDifferences.Skipped.TryGetValue(name, out var reason), reason ?? "");
         var golden = new GoldenCase(name);
         var written = await new GoldenRun(servers, golden).RunAsync();
         var expected = DeliberateDifferences.Expected(name, golden.Events());
+        foreach (var (own, briefs) in DeliberateDifferences.OwnTopics.Where(t => t.Key.Case == name))
+        {
+            var topic = $"{golden.Database}.{own.Topic}";
+            Assert.Equal(briefs, written.Where(r => r.Topic == topic)
+                .Select(r => DeliberateDifferences.Brief(Payload(golden, r.Key), Payload(golden, r.Value))));
+            expected.RemoveAll(r => r.Topic == topic);
+            written.RemoveAll(r => r.Topic == topic);
+        }
         if (golden.HasHeartbeats)
             (expected, written) = (Once(golden, expected, text => text),
                 Once(golden, written, text => Payload(golden, text)));
