@@ -4,6 +4,9 @@ using Confluent.Kafka;
 using Millrace.Integration.Connect;
 using Millrace.Shared;
 using Npgsql;
+using Npgsql.Replication;
+using Npgsql.Replication.PgOutput;
+using Npgsql.Replication.PgOutput.Messages;
 
 namespace Millrace.Load;
 
@@ -80,21 +83,66 @@ internal sealed class SpeedTable : IAsyncDisposable
         return file;
     }
 
-    /// <summary>Commits 1,000 transactions a second, of one row each, for 12 seconds: how many a second it were, and
-    /// the milliseconds from a commit's answer to the consumer. The first two seconds' do not count.</summary>
+    /// <summary><see cref="LatenciesAsync"/> to a consumer.</summary>
     /// <param name="bootstrap">The broker.</param>
     /// <param name="topic">Its only partition is read.</param>
     /// <param name="offset">Where to begin; rows with greater ids than these transactions' don't count.</param>
-    public async Task<(double PerSecond, double P50, double P99)> CommitToConsumerAsync(
-        string bootstrap, string topic, long offset)
+    public Task<(double PerSecond, double P50, double P99)> CommitToConsumerAsync(
+        string bootstrap, string topic, long offset) => LatenciesAsync(
+            wantsMore => Task.Run(() => Consume(bootstrap, new TopicPartitionOffset(topic, 0, offset), wantsMore)));
+
+    /// <summary>The floor: the same to a client of the walsender that does nothing. Empties the table.</summary>
+    public async Task<(double PerSecond, double P50, double P99)> CommitToWalsenderAsync()
+    {
+        var cancellation = TestContext.Current.CancellationToken;
+        await RunAsync("CREATE PUBLICATION floor FOR TABLE r");
+        await using var connection = new LogicalReplicationConnection(Postgres.ConnectionString());
+        await connection.Open(cancellation);
+        var slot = await connection.CreatePgOutputReplicationSlot(
+            "floor", temporarySlot: true, cancellationToken: cancellation);
+        var options = new PgOutputReplicationOptions("floor", PgOutputProtocolVersion.V1);
+        var figures = await LatenciesAsync(wantsMore => Task.Run(async () =>
+        {
+            var id = -1L; // Rows come in the order of their ids.
+            await foreach (var message in connection.StartReplication(slot, options, cancellation))
+            {
+                if (message is CommitMessage && !wantsMore(id++))
+                    return;
+            }
+        }));
+        await RunAsync("DROP PUBLICATION floor; TRUNCATE r");
+        return figures;
+    }
+
+    /// <summary>Which row an event is about.</summary>
+    public static long Id(byte[] key)
+    {
+        using var json = JsonDocument.Parse(key);
+        return json.RootElement.GetProperty("id").GetInt64();
+    }
+
+    public ValueTask DisposeAsync() => Postgres.DisposeAsync();
+
+    /// <summary>Commits 1,000 transactions a second, of one row each, for 12 seconds: how many a second it were, and
+    /// the milliseconds from a commit's answer to a reader. The first two seconds' do not count.</summary>
+    /// <param name="read">Tells the id of each row that comes, as long as the answer is true.</param>
+    private async Task<(double PerSecond, double P50, double P99)> LatenciesAsync(Func<Func<long, bool>, Task> read)
     {
         const int PerSecond = 1000;
         var cancellation = TestContext.Current.CancellationToken;
         var committed = new long[12 * PerSecond];
         var consumes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await RunAsync("INSERT INTO r (id) VALUES (-1)");
-        var reading = Task.Run(
-            () => Consume(bootstrap, new TopicPartitionOffset(topic, 0, offset), committed, consumes), cancellation);
+        var latencies = new List<double>(committed.Length);
+        var reading = read(row =>
+        {
+            if (row < 0)
+                consumes.TrySetResult();
+            else if (row < committed.Length)
+                latencies.Add(Volatile.Read(ref committed[row]) is var then and not 0
+                    ? Stopwatch.GetElapsedTime(then).TotalMilliseconds : 0);
+            return latencies.Count < committed.Length;
+        });
         await await Task.WhenAny(consumes.Task, reading);
         await using var sql = new NpgsqlConnection(Postgres.ConnectionString());
         await sql.OpenAsync(cancellation);
@@ -112,20 +160,11 @@ internal sealed class SpeedTable : IAsyncDisposable
             Volatile.Write(ref committed[i], Stopwatch.GetTimestamp());
         }
         var rate = committed.Length / Stopwatch.GetElapsedTime(begin).TotalSeconds;
-        var latencies = await reading;
+        await reading;
         latencies.RemoveRange(0, 2 * PerSecond);
         latencies.Sort();
         return (rate, latencies[latencies.Count / 2], latencies[latencies.Count * 99 / 100]);
     }
-
-    /// <summary>Which row an event is about.</summary>
-    public static long Id(byte[] key)
-    {
-        using var json = JsonDocument.Parse(key);
-        return json.RootElement.GetProperty("id").GetInt64();
-    }
-
-    public ValueTask DisposeAsync() => Postgres.DisposeAsync();
 
     private async Task ChangeAsync(int rows, int rowsPerTransaction, string change)
     {
@@ -134,8 +173,7 @@ internal sealed class SpeedTable : IAsyncDisposable
         await RunAsync($"CALL fill({rows}, {rowsPerTransaction})");
     }
 
-    private static List<double> Consume(
-        string bootstrap, TopicPartitionOffset from, long[] committed, TaskCompletionSource consumes)
+    private static void Consume(string bootstrap, TopicPartitionOffset from, Func<long, bool> wantsMore)
     {
         using var consumer = new ConsumerBuilder<byte[], byte[]>(new ConsumerConfig
         {
@@ -144,22 +182,11 @@ internal sealed class SpeedTable : IAsyncDisposable
             AutoOffsetReset = AutoOffsetReset.Earliest,
         }).Build();
         consumer.Assign(from);
-        var latencies = new List<double>(committed.Length);
-        while (latencies.Count < committed.Length)
+        while (consumer.Consume(TimeSpan.FromSeconds(30)) is { } record)
         {
-            var record = consumer.Consume(TimeSpan.FromSeconds(30)) ?? throw new TimeoutException("no more records");
-            var now = Stopwatch.GetTimestamp();
-            var id = Id(record.Message.Key);
-            if (id < 0)
-            {
-                consumes.TrySetResult();
-                continue;
-            }
-            if (id >= committed.Length)
-                continue;
-            var then = Volatile.Read(ref committed[id]);
-            latencies.Add(then == 0 ? 0 : Stopwatch.GetElapsedTime(then, now).TotalMilliseconds);
+            if (!wantsMore(Id(record.Message.Key)))
+                return;
         }
-        return latencies;
+        throw new TimeoutException("no more records");
     }
 }

@@ -84,12 +84,15 @@ public sealed class SpeedTests
     public async Task CommitToConsumer()
     {
         await using var table = await SpeedTable.StartAsync();
+        var floor = await table.CommitToWalsenderAsync();
         var file = table.Connector("latency");
         await using var server = await MillraceServer.Start("--connector", file);
         await Streaming(server);
         var (rate, p50, p99) = await table.CommitToConsumerAsync(server.Bootstrap, "latency.public.r", 0);
         SpeedTable.Report(string.Create(CultureInfo.InvariantCulture,
-            $"commit to consumer at {rate:0} transactions/s: p50 {p50:0.0} ms, p99 {p99:0.0} ms"));
+            $"commit to consumer at {rate:0} transactions/s: p50 {p50:0.0} ms, p99 {p99:0.0} ms; "
+            + $"walsender at {floor.PerSecond:0}: p50 {floor.P50:0.0} ms, p99 {floor.P99:0.0} ms; "
+            + $"above that: p50 {p50 - floor.P50:0.0} ms, p99 {p99 - floor.P99:0.0} ms"));
         File.Delete(file);
     }
 
