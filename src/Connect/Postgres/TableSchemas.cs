@@ -9,7 +9,7 @@ namespace Millrace.Connect.Postgres;
 /// <summary>
 /// Builds the <see cref="TableSchema"/> of a table from what the stream and the catalog say about it. Pure. The
 /// columns are those of the stream's Relation message, which belong to the row; optionality, defaults and keys come
-/// from the catalog, which may be ahead of the row.
+/// from the catalog, which may be ahead of the row: see <see cref="TableSchema.For"/>.
 /// </summary>
 internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
 {
@@ -61,6 +61,7 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
         {
             Default = DefaultValue.Json(shape.DefaultExpression, type) is { } json
                 ? Encoding.UTF8.GetBytes(json) : null,
+            DefaultSince = shape.DefaultSince,
             MaxLength = SourceType.Length(mapping.NameOf(shape.TypeOid), shape.TypMod),
         };
     }
@@ -91,13 +92,14 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
             : new ColumnDescription(column.Name, column.TypeOid, column.TypMod));
 
     /// <summary>Under DEFAULT and USING INDEX the message itself says which columns are the key; their order and the
-    /// key under FULL come from the catalog.</summary>
+    /// key under FULL come from the catalog. If that is younger than the message there is none: a part of it would be
+    /// the key of other rows too.</summary>
     private IReadOnlyList<string> KeysOf(TableDescription table, Relation? relation, string schema, string name)
     {
         if (filter.MessageKey(schema, name) is { } configured)
             return configured;
         if (relation is null || relation.ReplicaIdentity is 'f' or 'n')
-            return table.KeyColumns;
+            return relation is not null && table.KeyIsYoungerThan(relation) ? [] : table.KeyColumns;
         var inBand = relation.Columns.Where(c => c.InIdentity).Select(c => c.Name).ToList();
         return inBand.Count == 0 || inBand.ToHashSet(StringComparer.Ordinal).SetEquals(table.KeyColumns)
             ? table.KeyColumns

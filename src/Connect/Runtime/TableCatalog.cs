@@ -13,7 +13,7 @@ namespace Millrace.Connect.Runtime;
 /// by one task.
 /// </summary>
 internal sealed class TableCatalog(
-    NpgsqlConnection connection, TableFilter filter, TableSchemas schemas, Action<Notice> log)
+    NpgsqlConnection connection, TableFilter filter, TableSchemas schemas, DefaultDates defaults, Action<Notice> log)
 {
     private const int MostLabels = 10_000;
     private readonly Dictionary<uint, TableSchema?> _tables = [];
@@ -62,12 +62,15 @@ internal sealed class TableCatalog(
         }
         var catalog = new Catalog(connection);
         var found = await catalog.TablesAsync([relation.Id], cancellation);
-        var table = found.Count > 0 ? found[0] : Gone(relation);
+        var table = found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : Gone(relation);
         await catalog.LoadTypesAsync(relation.Columns.Select(c => c.TypeOid), cancellation);
         if (!table.HasUsableIdentity)
-            log($"{table.FullName} has no usable replica identity any more: PostgreSQL refuses UPDATE and DELETE on it"
+            log($"{table.FullName} has no usable replica identity: PostgreSQL refuses UPDATE and DELETE on it"
                 + $" while it is published; run: ALTER TABLE {table.QuotedName} REPLICA IDENTITY FULL;");
         var schema = _tables[relation.Id] = schemas.Build(table, relation, catalog.Types);
+        if (schema.Keys.Count == 0 && table.KeyIsYoungerThan(relation))
+            log($"changes of {table.FullName} lack a column of its present key ({string.Join(", ", table.KeyColumns)}),"
+                + $" and the server does not say which key they had: their records have no key");
         rows?.Describe(relation.Id, schema, !filter.KeepsRows(relation.Schema, relation.Name) ? null
             : await ShapeQuery.RunAsync(connection, relation.Id, null, cancellation));
     }

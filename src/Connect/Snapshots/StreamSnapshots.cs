@@ -1,4 +1,3 @@
-using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
 using Millrace.Connect.Rows;
@@ -26,7 +25,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     private IncrementalSnapshot? _snapshot;
     private Task _asking = Task.CompletedTask;
 
-    /// <summary>Called before the publication is changed: what somebody else took out of it must not go unseen.</summary>
+    /// <summary>Called before the publication is changed: what another took out of it must not go unseen.</summary>
     public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>Gets what the publication lets through once tables were added.</summary>
@@ -69,8 +68,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
             HasRead = _requests.Wake,
             Stop = _stop.Token,
             Rows = Rows,
-            TopicSweep = config.ChangesRecords() ? null
-                : new TopicSweep(config, bootstrapServers, _reader),
+            TopicSweep = new TopicSweep(config, bootstrapServers, _reader),
         };
         if (queue.Tables.Count > 0)
             log.Info($"left to read beside the stream: {string.Join(", ", queue.Tables.Select(t => t.Table))}");
