@@ -53,7 +53,7 @@ public sealed class ProgramTests
         File.WriteAllLines(file, properties.Select(property => $"{property.Key}={property.Value}"));
         await using var server = await MillraceServer.Start("--connector", file);
         await CaughtUp(server, postgres);
-        await using var workload = new Workload(postgres, alters);
+        await using var workload = new Workload(postgres, alters, lead: 200);
         var kills = FaultRun.Rounds(shortForm: rows is null ? 6 : 3, fullForm: 100);
         await FaultRun.Each(kills, async random =>
         {

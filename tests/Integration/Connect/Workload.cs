@@ -22,12 +22,17 @@ internal sealed class Workload : IAsyncDisposable
     private readonly bool _alters;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _sessions;
+    private readonly int _lead;
     private int _done;
+    private volatile int _wanted;
 
     /// <param name="postgres">The server.</param>
     /// <param name="alters">Whether columns come and go.</param>
-    public Workload(PrivatePostgres postgres, bool alters = true)
+    /// <param name="lead">The sessions rest when they are so many changes beyond what <see cref="Bear"/> asked for:
+    /// else the slower the machine, the more there is to catch up with.</param>
+    public Workload(PrivatePostgres postgres, bool alters = true, int lead = int.MaxValue)
     {
+        _lead = lead;
         _postgres = postgres;
         _alters = alters;
         _sessions = Task.WhenAll(Enumerable.Range(0, Sessions).Select(number => Task.Run(() => Write(number))));
@@ -36,7 +41,7 @@ internal sealed class Workload : IAsyncDisposable
     /// <summary>Waits until so many more changes are made.</summary>
     public Task Bear(int changes)
     {
-        var enough = Volatile.Read(ref _done) + changes;
+        var enough = _wanted = Volatile.Read(ref _done) + changes;
         return Poll.Until(() => Volatile.Read(ref _done) >= enough, () => $"{_done} changes, {enough} wanted");
     }
 
@@ -117,8 +122,11 @@ internal sealed class Workload : IAsyncDisposable
                 await connection.OpenAsync();
                 while (!_stop.IsCancellationRequested)
                 {
-                    await ChangeAsync(connection, random, timer);
-                    Interlocked.Increment(ref _done);
+                    if (Volatile.Read(ref _done) - _wanted < _lead)
+                    {
+                        await ChangeAsync(connection, random, timer);
+                        Interlocked.Increment(ref _done);
+                    }
                     await timer.WaitForNextTickAsync();
                 }
             }
