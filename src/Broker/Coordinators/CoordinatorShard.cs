@@ -37,6 +37,7 @@ internal sealed class CoordinatorShard<TCore>
     private Outbox _due = new([], []);
     private TCore? _core; // null once nothing is served
     private ITimer? _timer;
+    private bool _isFull;
     private Instant _wakeAt = Instant.Never;
     private Instant _pausedUntil = new(0);
     private Instant _expiresAgainAt = new(0);
@@ -92,6 +93,7 @@ internal sealed class CoordinatorShard<TCore>
                 return false;
             }
 
+            TellIfFull(_core);
             Decide(decide, _core, now);
             if (Apply(_core, now))
                 Expire(_core, now);
@@ -99,6 +101,14 @@ internal sealed class CoordinatorShard<TCore>
         }
 
         return true;
+    }
+
+    /// <summary>Most requests have no field in which a client could be told why it is refused.</summary>
+    private void TellIfFull(TCore core)
+    {
+        if (core.LimitReached is { } setting && !_isFull)
+            _log($"{_partition.Id} has all the {TCore.Kept} that {setting} allows: new ones are refused.");
+        _isFull = core.LimitReached is not null;
     }
 
     /// <summary>What is due. If the log refuses that, it is tried again after a while.</summary>

@@ -20,6 +20,9 @@ internal interface ICoordinatorCore
     /// <summary>What the coordinator keeps, in words for the operator.</summary>
     static abstract string Kept { get; }
 
+    /// <summary>The setting by which it takes no more of them; null while there is room.</summary>
+    string? LimitReached => null;
+
     /// <summary>Applies one record, with the producer whose transaction it is part of, if any.</summary>
     /// <exception cref="MalformedFrameException">The record does not follow its specification.</exception>
     void Replay(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long transactionOf = NoProducerId);

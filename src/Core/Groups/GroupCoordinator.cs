@@ -62,6 +62,8 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
     /// <summary>Groups of this shard, those with offsets only included.</summary>
     public int GroupCount => _table.Count;
 
+    public string? LimitReached => GroupCount < _settings.MaxGroups ? null : "group.coordinator.max.groups";
+
     /// <summary>
     /// Applies one record, with the producer whose transaction it is part of, if any. Types of records that nobody
     /// knows are passed over.

@@ -10,6 +10,8 @@ internal sealed partial class TransactionCoordinator
 {
     public int IdCount => _states.All.Count;
 
+    public string? LimitReached => IdCount < settings.MaxIds ? null : "transaction.coordinator.max.ids";
+
     /// <summary>
     /// Gives the id to whoever asks, with a higher epoch than all before, and aborts what is open. A request that names
     /// a producer goes on only if nobody else came meanwhile; asked again it gets the same answer (KIP-360).
@@ -30,7 +32,7 @@ internal sealed partial class TransactionCoordinator
         var isNamed = expected.Id != NoProducerId;
         if (request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > settings.MaxTimeoutMs)
             return Refuse(response, ErrorCode.InvalidTransactionTimeout);
-        if (state is null && IdCount >= settings.MaxIds)
+        if (state is null && LimitReached is not null)
             return Refuse(response, ErrorCode.PolicyViolation);
         if (state is null)
             return TryBegin(request, response, newProducerId, now, effects);
