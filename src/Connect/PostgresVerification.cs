@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
+using Millrace.Connect.Runtime.Io;
 using Millrace.Connect.Snapshots;
 using Millrace.Connect.Snapshots.Io;
 using Millrace.Connect.Verification;
@@ -34,6 +35,10 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         if (config.ChangesRecords())
             throw new ConfigException("transforms", config.String("transforms"),
                 "with these, or a converter, records are no events, which alone can be compared with the tables");
+        var offsets = new OffsetStore(new KafkaEndpoint(bootstrapServers, config), config, _ => { });
+        var stored = await offsets.PeekAsync(cancellation);
+        foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
+            _filter.Add(added);
         var schemas = new TableSchemas(_filter, config);
         await using var reader = new ChunkReader(_endpoint, "millrace verify", _filter, schemas, chunkSize);
         foreach (var table in await TablesAsync(only, cancellation))

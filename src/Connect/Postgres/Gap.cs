@@ -13,4 +13,6 @@ internal sealed record Gap(string Name, string Missing)
 
     public bool Concerns(TableDescription table) =>
         Table is null || Table == table.FullName || Table == $"{table.Schema}.*";
+
+    public override string ToString() => $"{Name}: {Missing}";
 }

@@ -130,6 +130,13 @@ internal sealed class ConnectorProgress
             (_tables, _pending) = (tables, pending);
     }
 
+    /// <summary>More tables, by their topics.</summary>
+    public void Capture(Dictionary<string, string> more)
+    {
+        lock (_lock)
+            _tables = _tables.UnionBy(more, table => table.Key).ToDictionary();
+    }
+
     /// <summary>Everything that the server had to send from before has been received.</summary>
     public void Delivered(Lsn end)
     {

@@ -115,8 +115,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         if (plan is { Start: { } known, Resync.Count: > 0 })
             plan = plan with { Start = await ResyncAsync(known, plan.Resync, publication, cancellation) };
         _sink.Publication = await publication.EnsureAsync(stored.Publication, cancellation);
-        _progress.Capture(publication.Tables.Select(t => (Topic: _schemas.TopicOf(t.Schema, t.Name), t.FullName))
-            .DistinctBy(t => t.Topic).ToDictionary(t => t.Topic, t => t.FullName), _sink.Writer.Pending);
+        _progress.Capture(TopicsOf(publication.Tables), _sink.Writer.Pending);
         _rows = await OpenRowsAsync(publication, plan.Resync, replication.Server, cancellation);
         var defaults = new DefaultDates(_sql, _slot);
         await defaults.LookAsync(publication.Tables, cancellation);
@@ -184,6 +183,10 @@ internal sealed class PostgresTask : IAsyncDisposable
         return start;
     }
 
+    private Dictionary<string, string> TopicsOf(IEnumerable<TableDescription> tables) => tables
+        .Select(t => (Topic: _schemas.TopicOf(t.Schema, t.Name), t.FullName))
+        .DistinctBy(t => t.Topic).ToDictionary(t => t.Topic, t => t.FullName);
+
     /// <summary>The rows that are kept, but for tables of which changes are missing; null if none are to be.</summary>
     private async Task<RowState?> OpenRowsAsync(PublicationStart publication, IReadOnlyList<Gap> gaps,
         ServerIdentity server, CancellationToken cancellation)
@@ -248,7 +251,11 @@ internal sealed class PostgresTask : IAsyncDisposable
         {
             CheckPublication = token => source.CheckAsync(_sql, token),
             PublicationChanged = state => _sink.Publication = state,
-            TablesAdded = token => tables.CaptureAsync(_rows, token),
+            TablesAdded = (added, token) =>
+            {
+                _progress.Capture(TopicsOf(added));
+                return tables.CaptureAsync(_rows, token);
+            },
             Rows = _rows,
         };
         var transactions = new TransactionPublisher(

@@ -143,7 +143,7 @@ internal sealed class SlotStart(
     {
         foreach (var gap in gaps)
             progress.Found(gap);
-        var missing = string.Join("; ", gaps.Select(gap => gap.Missing));
+        var missing = string.Join("; ", gaps);
         var isResync = config.String("gap.policy") == "resync";
         if (!isResync && _mode != "when_needed")
             throw new ConnectorException(missing, GapCure);

@@ -40,4 +40,4 @@ internal sealed class SourceWatch(
 }
 
 /// <summary>Ends an attempt because changes are missing; the next one decides what is done.</summary>
-internal sealed class GapFoundException(Gap gap) : IOException(gap.Missing);
+internal sealed class GapFoundException(Gap gap) : IOException($"{gap}");

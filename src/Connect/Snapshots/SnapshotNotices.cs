@@ -63,7 +63,7 @@ internal sealed class SnapshotNotices(
         var gap = new Gap("deletes_missed",
             $"rows of {table} that were deleted while its changes did not come may still be in the topics: {why}");
         progress.Found(gap);
-        log($"{gap.Name}: {gap.Missing}");
+        log($"{gap}");
     }
 
     public void Failed(string why) => log(why);

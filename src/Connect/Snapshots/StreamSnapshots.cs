@@ -32,7 +32,8 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     public Action<PublicationState> PublicationChanged { get; init; } = _ => { };
 
     /// <summary>Called when tables were added, before their changes come.</summary>
-    public Func<CancellationToken, Task> TablesAdded { get; init; } = _ => Task.CompletedTask;
+    public Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesAdded { get; init; } =
+        (_, _) => Task.CompletedTask;
 
     public RowState? Rows { get; init; }
 

@@ -39,7 +39,8 @@ public sealed class GapTests(Servers servers)
             await servers.Postgres.SqlAsync(database, statement);
         await using (var failed = new ConnectorUnderTest(properties, servers.Bootstrap))
         {
-            await Assert.ThrowsAsync<ConnectorException>(() => failed.Run);
+            var error = await Assert.ThrowsAsync<ConnectorException>(() => failed.Run);
+            Assert.StartsWith($"{failed.Status.Gaps.First().Key}: ", error.Problem, StringComparison.Ordinal);
             Assert.Equal(ConnectorState.Failed, failed.Status.State);
             // Newer servers keep less of their log when a slot is advanced: it then looks as if made anew.
             Assert.Contains(Assert.Single(failed.Status.Gaps).Key,

@@ -102,12 +102,17 @@ public sealed class SnapshotTests(Servers servers)
             await first.LoggedAsync("incremental snapshot of public.more: SUCCEEDED");
             await postgres.SqlAsync("postgres", "INSERT INTO more VALUES (51, 'streamed')");
             await first.CaughtUpAsync(postgres, "postgres");
+            Assert.Contains(first.Status.Topics, topic => topic.Table == "public.more");
         }
         await using var second = new ConnectorUnderTest(properties, servers.Bootstrap);
         await second.StreamingAsync();
         await postgres.SqlAsync("postgres", "INSERT INTO more VALUES (52, 'streamed after a restart')");
         await second.CaughtUpAsync(postgres, "postgres");
         Assert.Equal(52, TopicReader.Read(servers.Bootstrap, ["added.public.more"]).Count);
+        var cancellation = TestContext.Current.CancellationToken;
+        var verification = new PostgresVerification(ConnectorConfig.Of(properties), servers.Bootstrap);
+        Assert.Contains(new VerifiedTable("public.more", 52, 0, null),
+            await verification.RunAsync([], 1000, cancellation).ToListAsync(cancellation));
     }
 
     [Fact]

@@ -105,7 +105,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
         var user = reader.IsDBNull(1) ? "" : reader.GetString(1);
         var cure = $"stop it, or choose another slot.name; SELECT pg_terminate_backend({pid}); ends its connection";
         return user == $"millrace {config.Name}"
-            ? [Hint("slot_in_use", $"the connector runs already (process {pid} of the server)", cure)]
+            ? [Hint("slot_in_use", $"the connector runs already (process {pid} of the server)", "none needed")]
             :
             [
                 new Finding("slot_in_use", $"replication slot {_slot} is in use by process {pid} ({user})", cure)

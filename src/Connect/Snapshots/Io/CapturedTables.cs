@@ -18,7 +18,8 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
     public Action<PublicationState> PublicationChanged { get; init; } = _ => { };
 
     /// <summary>Called when tables were added, before their changes come.</summary>
-    public Func<CancellationToken, Task> TablesAdded { get; init; } = _ => Task.CompletedTask;
+    public Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesAdded { get; init; } =
+        (_, _) => Task.CompletedTask;
 
     /// <summary>The captured tables that the expressions match, in the order of the expressions. One that matches none
     /// stands for itself, and a partitioned table for its partitions.</summary>
@@ -73,7 +74,7 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
             PublicationChanged(state);
         foreach (var table in tables)
             filter.Add(table.FullName);
-        await TablesAdded(cancellation);
+        await TablesAdded(tables, cancellation);
         return ([.. tables.Select(t => t.FullName)], await NextTransactionAsync(sql, cancellation));
     }
 

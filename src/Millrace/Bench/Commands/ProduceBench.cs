@@ -20,7 +20,7 @@ internal static class ProduceBench
         var command = new DocumentedCommand("produce",
             "Produce batches that were encoded before, over plain connections. Error codes and offsets are checked.",
             "millrace bench produce --record-size 1KiB --batch-size 64KiB --connections 4",
-            "millrace bench produce --rate 10000 --acks all -o json");
+            "millrace bench produce --rate 10MiB --acks all -o json");
         var client = BenchOption.Client();
         command.Add(client);
         load.AddTo(command);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Commands;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
@@ -51,7 +52,10 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
 
     /// <summary>A topic that is there, with so many partitions at least; many are waited for longer.</summary>
     public TopicPartitions FindTopic(string name, int partitions = 1) => Find(name, partitions)
-        ?? throw new BenchException($"There is no topic '{name}' whose partitions all have leaders.");
+        ?? throw new BenchException($"There is no topic '{name}' whose partitions all have leaders.")
+        {
+            Code = ExitCode.NotFound,
+        };
 
     public void DeleteTopic(string name)
     {

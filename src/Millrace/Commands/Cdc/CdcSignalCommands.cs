@@ -98,7 +98,7 @@ internal static class CdcSignalCommands
                 $"http://{http}/connectors/{Uri.EscapeDataString(connector)}/signals", signal, cancelled);
             if (!response.IsSuccessStatusCode)
                 return await ServerHttp.RefusedAsync(response, cancelled);
-            Console.Error.WriteLine("What becomes of it: the server's log, and 'millrace cdc status'.");
+            Console.Error.WriteLine("How far it is: 'millrace cdc status'. Whether it succeeds: the server's log.");
             return ExitCode.Success;
         }
         catch (HttpRequestException away)

@@ -68,6 +68,8 @@ internal static class CdcStatusCommand
         {
             Console.WriteLine($"{state!["name"]}: {state["connector"]!["state"]}");
             Line("why", state["tasks"]![0]!["trace"]);
+            if (state["gaps"] is JsonObject { Count: > 0 } gaps)
+                Line("gaps found", string.Join(", ", gaps.Select(gap => gap.Key)));
             Line("snapshot", state["snapshot"]);
             if (state["source"] is { } source)
             {

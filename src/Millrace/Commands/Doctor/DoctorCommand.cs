@@ -37,6 +37,8 @@ internal static class DoctorCommand
             {
                 FindingText.Write(text, findings);
                 text.WriteLine(errors > 0 ? $"{errors} to cure." : "Nothing is broken.");
+                if (errors == 0 && run.Get(connectors) is null or [])
+                    text.WriteLine("Connectors were not looked at: give --connector FILE, or ask 'cdc status'.");
             });
             return errors == 0 ? ExitCode.Success : ExitCode.Failure;
         });
