@@ -84,7 +84,11 @@ public sealed class RowStateTests(Servers servers) : IDisposable
         await connector.StreamingAsync();
         connector.Send("execute-snapshot", "public.t");
         for (var i = 0; !connector.Log.Any(l => l.Contains("SUCCEEDED", StringComparison.Ordinal)); i++)
+        {
             await postgres.SqlAsync("postgres", Update + i % 7);
+            if (i % 50 == 49) // each chunk waits for the stream, which must not fall ever further behind
+                await connector.CaughtUpAsync(postgres, "postgres");
+        }
         await connector.CaughtUpAsync(postgres, "postgres");
         var seen = Events("rows_busy").Count;
         await postgres.SqlAsync("postgres", "UPDATE t SET n = 0");
