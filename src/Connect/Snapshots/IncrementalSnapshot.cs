@@ -31,6 +31,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
     private byte[] _key = new byte[256];
     private uint _transaction;
     private int _pauseMs;
+    private Lsn _keptSince;
 
     /// <summary>Called when a chunk has been read.</summary>
     public Action HasRead { get; init; } = () => { };
@@ -201,6 +202,12 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
             Snapshot = SourcePosition.Incremental,
         };
         var kept = chunk.Kept is var (relation, shape) ? Rows?.Table(relation, chunk.Schema, shape) : null;
+        if (kept is not null && kept.Since != _keptSince)
+        {
+            // A change from before that position forgets its row. The chunk may not have seen it: it is read again.
+            _keptSince = kept.Since;
+            return;
+        }
         if (kept is not null)
             await Rows!.FollowAsync(position with { IncrementalSnapshot = _stored }, cancellation);
         foreach (var row in chunk.Rows.Rows)

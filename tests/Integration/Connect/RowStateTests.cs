@@ -86,8 +86,8 @@ public sealed class RowStateTests(Servers servers) : IDisposable
         for (var i = 0; !connector.Log.Any(l => l.Contains("SUCCEEDED", StringComparison.Ordinal)); i++)
         {
             await postgres.SqlAsync("postgres", Update + i % 7);
-            if (i % 50 == 49) // each chunk waits for the stream, which must not fall ever further behind
-                await connector.CaughtUpAsync(postgres, "postgres");
+            if (i % 7 == 6) // each chunk waits for the stream, which must not fall ever further behind
+                await postgres.ConfirmedAsync("rows_busy", () => $"{connector.Status}");
         }
         await connector.CaughtUpAsync(postgres, "postgres");
         var seen = Events("rows_busy").Count;
