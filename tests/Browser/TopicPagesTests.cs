@@ -46,6 +46,7 @@ public sealed partial class TopicPagesTests(Chromium chromium)
         await page.ButtonAsync("More");
         await page.GetByText("Add partitions…").ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Add" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToBeHiddenAsync(); // its labels have the same word
         await page.GetByLabel("Partition").First.ClickAsync();
         await page.GetByText("Partition 1", new() { Exact = true }).ClickAsync();
         await Expect(page).ToHaveURLAsync(new Regex("partition=1$"));
