@@ -44,7 +44,7 @@ public sealed class EveryPageTests(Chromium chromium, ThousandTopics server) : I
     {
         var page = await chromium.OpenAsync($"http://{server.Http}/ui/topics");
         await Expect(page.GetByText("1,000 topics")).ToBeVisibleAsync();
-        await page.GetByPlaceholder("Search topics").FillAsync("topic-0777");
+        await page.GetByPlaceholder("Search topics").EnterAsync("topic-0777");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "topic-" })).ToHaveCountAsync(1);
     }
 
