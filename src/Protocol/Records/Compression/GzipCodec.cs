@@ -1,22 +1,33 @@
 using System.IO.Compression;
+using System.Runtime.InteropServices;
 
 namespace Millrace.Protocol.Records.Compression;
 
-/// <summary>Ordinary gzip streams.</summary>
-internal static class GzipCodec
+/// <summary>
+/// Ordinary gzip streams, of one member or more. They are read with the zlib that comes with .NET, but not through
+/// GZipStream: that leaves garbage for each batch, and takes a stream that is cut short, which Java refuses.
+/// </summary>
+internal static unsafe partial class GzipCodec
 {
-    public static unsafe DecompressResult Decompress(ReadOnlySpan<byte> source, PooledBuffer target)
+    private const string Zlib = "libSystem.IO.Compression.Native";
+    private const int WindowBitsOfGzip = 16 + 15;
+    private const int Ok = 0;
+    private const int StreamEnd = 1;
+
+    static GzipCodec()
     {
-        if (source.IsEmpty)
-            return DecompressResult.Corrupt;
-        fixed (byte* start = source)
-        {
-            using var input = new UnmanagedMemoryStream(start, source.Length);
-            using var decoder = new GZipStream(input, CompressionMode.Decompress);
-            while (!target.IsFull && decoder.Read(target.GetSpan()) is > 0 and int count)
-                target.Advance(count);
-            return target.IsFull && decoder.ReadByte() >= 0 ? DecompressResult.TooLarge : DecompressResult.Ok;
-        }
+        if (OperatingSystem.IsWindows())
+            NativeLibrary.SetDllImportResolver(typeof(GzipCodec).Assembly,
+                (name, _, paths) => NativeLibrary.Load(name["lib".Length..], typeof(GZipStream).Assembly, paths));
+    }
+
+    public static DecompressResult Decompress(ReadOnlySpan<byte> source, PooledBuffer target)
+    {
+        DecompressResult result;
+        do
+            result = DecompressMember(ref source, target);
+        while (result == DecompressResult.Ok && source is [0x1F, 0x8B, ..]); // as in Java, anything else is ignored
+        return result;
     }
 
     public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target)
@@ -25,5 +36,60 @@ internal static class GzipCodec
         using var output = new BufferStream(target);
         using var encoder = new GZipStream(output, options);
         encoder.Write(source);
+    }
+
+    private static DecompressResult DecompressMember(ref ReadOnlySpan<byte> source, PooledBuffer target)
+    {
+        ZStream stream = default;
+        if (InflateInit(&stream, WindowBitsOfGzip) != Ok)
+            throw new InsufficientMemoryException("zlib has no room for a decoder.");
+        try
+        {
+            Span<byte> beyondLimit = stackalloc byte[1];
+            int code;
+            do
+            {
+                Span<byte> room = target.IsFull ? beyondLimit : target.GetSpan();
+                fixed (byte* input = source, output = room)
+                {
+                    stream.NextIn = input;
+                    stream.NextOut = output;
+                    (stream.AvailIn, stream.AvailOut) = (source.Length, room.Length);
+                    code = Inflate(&stream, flush: 0);
+                }
+
+                if (target.IsFull && stream.AvailOut == 0)
+                    return DecompressResult.TooLarge;
+                source = source[^stream.AvailIn..];
+                target.Advance(room.Length - stream.AvailOut);
+            }
+            while (code == Ok);
+            return code == StreamEnd ? DecompressResult.Ok : DecompressResult.Corrupt;
+        }
+        finally
+        {
+            _ = InflateEnd(&stream);
+        }
+    }
+
+    [LibraryImport(Zlib, EntryPoint = "CompressionNative_InflateInit2_")]
+    private static partial int InflateInit(ZStream* stream, int windowBits);
+
+    [LibraryImport(Zlib, EntryPoint = "CompressionNative_Inflate")]
+    private static partial int Inflate(ZStream* stream, int flush);
+
+    [LibraryImport(Zlib, EntryPoint = "CompressionNative_InflateEnd")]
+    private static partial int InflateEnd(ZStream* stream);
+
+    /// <summary>That library's <c>PAL_ZStream</c>.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private struct ZStream
+    {
+        public byte* NextIn;
+        public byte* NextOut;
+        public nint Message;
+        public nint State;
+        public int AvailIn;
+        public int AvailOut;
     }
 }

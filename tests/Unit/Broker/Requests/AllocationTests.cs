@@ -78,6 +78,8 @@ public sealed class AllocationTests : IFlushQueue, IDisposable
     }
 
     [Theory]
+    [InlineData(CompressionType.Gzip)]
+    [InlineData(CompressionType.Snappy)]
     [InlineData(CompressionType.Lz4)]
     [InlineData(CompressionType.Zstd)]
     public void ACompressedBatchIsCheckedWithoutGarbage(CompressionType codec)

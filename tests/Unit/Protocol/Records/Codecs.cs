@@ -42,6 +42,45 @@ public sealed class Codecs
     }
 
     [Fact]
+    public void Gzip_is_read_member_by_member_and_refused_where_it_is_cut()
+    {
+        using PooledBuffer stream = new(), content = new();
+        Codec.Compress(CompressionType.Gzip, Codec.DefaultLevel, "one "u8, stream);
+        for (int end = 0; end < stream.Length; end++)
+        {
+            Assert.Equal(
+                DecompressResult.Corrupt, Codec.TryDecompress(CompressionType.Gzip, stream.Span[..end], content));
+        }
+
+        Codec.Compress(CompressionType.Gzip, Codec.DefaultLevel, "two"u8, stream);
+        stream.Write("no member"u8);
+
+        Assert.Equal(DecompressResult.Ok, Codec.TryDecompress(CompressionType.Gzip, stream.Span, content));
+        Assert.Equal("one two"u8, content.Span);
+    }
+
+    [Fact]
+    public void Snappy_reads_each_block_as_a_new_decoder_would_whatever_came_before()
+    {
+        var random = new Random(1);
+        byte[] sound = Snappy.CompressToArray(Text(300));
+        for (int i = 0; i < 3000; i++)
+        {
+            byte[] block = sound[..(i % 3 == 1 ? random.Next(sound.Length) : sound.Length)];
+            if (i % 3 == 2)
+                block[random.Next(2, block.Length)] = (byte)random.Next();
+            byte[] room = new byte[1000];
+            int written = 0;
+            _ = Xunit.Record.Exception(() => written = Snappy.Decompress(block, room));
+
+            Codec.TryDecompress(CompressionType.Snappy, block, 1 << 20, out var content);
+
+            using (content)
+                Assert.Equal(written == 300 ? room[..written] : null, content?.Span.ToArray());
+        }
+    }
+
+    [Fact]
     public void Snappy_without_frame_is_read()
     {
         byte[] source = Text(100_000);
