@@ -17,6 +17,7 @@ public static class Crc32C
     private const uint Polynomial = 0x82F63B78; // bit-reflected
     private const int LongStream = 2048;
     private const int ShortStream = 256;
+    private const int Step = 4 * sizeof(ulong);
 
     private static readonly uint[] Table = MakeTable();
     private static readonly Vector128<ulong> LongShifts = ShiftsFor(LongStream);
@@ -72,16 +73,22 @@ public static class Crc32C
     }
 
     /// <remarks>Reads exactly three times <paramref name="stream"/> bytes, which the caller has checked.</remarks>
-    private static uint ThreeStreams(uint state, ref byte start, int stream, Vector128<ulong> shifts)
+    private static unsafe uint ThreeStreams(uint state, ref byte start, int stream, Vector128<ulong> shifts)
     {
         ulong first = state;
         ulong second = 0;
         ulong third = 0;
-        for (int i = 0; i < stream; i += sizeof(ulong))
+        fixed (byte* bytes = &start)
         {
-            first = Sse42.X64.Crc32(first, Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref start, i)));
-            second = Sse42.X64.Crc32(second, Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref start, stream + i)));
-            third = Sse42.X64.Crc32(third, Unsafe.ReadUnaligned<ulong>(ref Unsafe.Add(ref start, (2 * stream) + i)));
+            byte* ahead = bytes + (3 * stream); // the processor does not foresee three streams; a hint never faults
+            for (byte* at = bytes; at < bytes + stream; at += Step, ahead += 3 * Step)
+            {
+                Sse.Prefetch0(ahead);
+                Sse.Prefetch0(ahead + (2 * Step));
+                first = AppendStep(first, (ulong*)at);
+                second = AppendStep(second, (ulong*)(at + stream));
+                third = AppendStep(third, (ulong*)(at + (2 * stream)));
+            }
         }
 
         Vector128<ulong> moved =
@@ -89,6 +96,10 @@ public static class Crc32C
             ^ Pclmulqdq.CarrylessMultiply(Vector128.CreateScalar(second), shifts, 0x10);
         return (uint)(third ^ Sse42.X64.Crc32(0, moved.ToScalar()));
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static unsafe ulong AppendStep(ulong state, ulong* at) =>
+        Sse42.X64.Crc32(Sse42.X64.Crc32(Sse42.X64.Crc32(Sse42.X64.Crc32(state, at[0]), at[1]), at[2]), at[3]);
 
     private static uint AppendArm(uint state, ReadOnlySpan<byte> data)
     {
