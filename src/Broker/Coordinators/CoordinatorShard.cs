@@ -143,7 +143,7 @@ internal sealed class CoordinatorShard<TCore>
     public void AwaitFlush(IFlushListener listener) => _partition.AwaitFlush(listener);
 
     /// <summary>Reads the core, which must not change by it; null where nothing is served.</summary>
-    public TResult? Read<TResult>(Func<TCore, TResult> read)
+    public TResult? Read<TResult>(Func<TCore, TResult?> read)
         where TResult : class
     {
         lock (_lock)
@@ -209,7 +209,7 @@ internal sealed class CoordinatorShard<TCore>
         var held = new Outbox([.. _effects.Replies.Where(reply => reply.AfterCommit)], [.. _effects.Messages]);
         var commit = new Commit(this, held);
         if (_effects.RecordCount > 0)
-            error = Append(commit);
+            error = Append(_effects.IsRepeatable && held.IsEmpty ? null : commit);
         else if (!held.IsEmpty)
             _partition.AwaitFlush(commit);
 
@@ -255,7 +255,7 @@ internal sealed class CoordinatorShard<TCore>
         Load();
     }
 
-    private ErrorCode Append(Commit commit)
+    private ErrorCode Append(Commit? commit)
     {
         using var builder = new RecordBatchBuilder();
         if (_effects.TransactionOf is { } producer)

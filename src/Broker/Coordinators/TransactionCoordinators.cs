@@ -2,6 +2,7 @@ using Millrace.Broker.Partitions;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Groups;
+using Millrace.Core.Model;
 using Millrace.Core.Transactions;
 using Millrace.Protocol;
 
@@ -23,6 +24,7 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
         ExpirationCheckIntervalMs = settings.Int("transaction.remove.expired.transaction.cleanup.interval.ms"),
     };
 
+    private readonly Dictionary<string, List<Action>> _waiting = []; // by transactional id; its own lock
     private volatile CoordinatorShard<TransactionCoordinator>[] _shards = [];
 
     /// <summary>Hears of transactions that can't be served.</summary>
@@ -43,6 +45,40 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
     {
         var shards = _shards;
         return shards.Length == 0 ? null : shards[GroupPartition.For(transactionalId, shards.Length)];
+    }
+
+    /// <summary>
+    /// Goes on once, on the loop on which it is called: when the transaction that the id is ending is complete, or at
+    /// the deadline.
+    /// </summary>
+    public void AwaitEnd(string transactionalId, ILoop loop, Instant deadline, Action then)
+    {
+        ITimer? timer = null;
+        timer = loop.Schedule(deadline, GoOn);
+        lock (_waiting)
+        {
+            _waiting.TryAdd(transactionalId, []);
+            _waiting[transactionalId].Add(Wake);
+        }
+
+        if (Find(transactionalId)?.Read(core => core.Ending(transactionalId)) is null)
+            Wake();
+
+        void Wake() => loop.Post(GoOn);
+
+        void GoOn()
+        {
+            lock (_waiting)
+            {
+                if (!_waiting.TryGetValue(transactionalId, out var waiters) || !waiters.Remove(Wake))
+                    return;
+                if (waiters.Count == 0)
+                    _waiting.Remove(transactionalId);
+            }
+
+            timer!.Cancel();
+            then();
+        }
     }
 
     public void Serve(IReadOnlyList<Partition> partitions)
@@ -70,5 +106,9 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
     private void Write(
         CoordinatorShard<TransactionCoordinator> shard, int coordinatorEpoch, TransactionMarkers message) =>
         WriteMarkers(message, coordinatorEpoch, () =>
-            shard.Run((core, now, effects) => core.CompleteTransaction(message, now, effects)));
+        {
+            shard.Run((core, now, effects) => core.CompleteTransaction(message, now, effects));
+            lock (_waiting)
+                _waiting.GetValueOrDefault(message.TransactionalId)?.ForEach(wake => wake());
+        });
 }

@@ -40,6 +40,11 @@ internal sealed class Effects : IDisposable
     /// <summary>The producer of whose transaction the records are part; null where they count at once.</summary>
     public ProducerIdAndEpoch? TransactionOf { get; set; }
 
+    /// <summary>
+    /// If the records are lost they are decided again: they need no flush of their own, and go with the next.
+    /// </summary>
+    public bool IsRepeatable { get; set; }
+
     public CoordinatorRecord Record(int index)
     {
         var (start, keyEnd, valueEnd) = _records[index];
@@ -55,6 +60,7 @@ internal sealed class Effects : IDisposable
         _replies.Clear();
         _messages.Clear();
         TransactionOf = null;
+        IsRepeatable = false;
         RecordBytes = 0;
     }
 

@@ -102,9 +102,15 @@ internal sealed partial class TransactionCoordinator(TransactionSettings setting
     /// </summary>
     public void CompleteTransaction(TransactionMarkers written, Instant now, Effects effects)
     {
-        if (_states.Find(written.TransactionalId) is { IsEnding: true } state && state.Producer == written.Producer)
-            TransactionRecords.Store(effects, state.Complete(now));
+        if (_states.Find(written.TransactionalId) is not { IsEnding: true } state || state.Producer != written.Producer)
+            return;
+        TransactionRecords.Store(effects, state.Complete(now));
+        effects.IsRepeatable = true; // and the next transaction writes nothing before a later record here is flushed
     }
+
+    /// <summary>The state of an id whose markers are being written; else null.</summary>
+    public TransactionState? Ending(string transactionalId) =>
+        _states.Find(transactionalId) is { IsEnding: true } state ? state : null;
 
     private ErrorCode CheckMayAdd(in TransactionalProducer asker, out TransactionState? state)
     {

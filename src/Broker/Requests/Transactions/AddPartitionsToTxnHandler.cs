@@ -23,7 +23,6 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
     private const short FirstVersionWithMany = 4;
     private const short FirstVersionWithEpochs = 5;
     private const int MostTransactions = 10_000;
-    private const int RetryMs = 1;
     private const int LongestWaitMs = 100;
 
     protected override void Handle(PendingRequest pending, AddPartitionsToTxnRequest request)
@@ -129,7 +128,7 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         void AskAgain()
         {
             if (pending.Loop.Steady < deadline)
-                pending.Loop.Schedule(pending.Loop.Steady + RetryMs, Ask);
+                coordinators.AwaitEnd(asker.TransactionalId, pending.Loop, deadline, Ask);
             else
                 answer(results.ResultsByTopicV3AndBelow);
         }

@@ -13,11 +13,10 @@ namespace Millrace.Broker.Requests.Transactions;
 /// <remarks>
 /// <para>1. What is written under <c>use</c> is followed by the transaction's marker: that the partition is part of the
 /// transaction is on stable storage, and its end is not decided before <c>use</c> returns. 2. While the former
-/// transaction is being ended the question is put again, for a while.</para>
+/// transaction is being ended the question waits, for a while.</para>
 /// </remarks>
 internal sealed class TransactionVerifier(TransactionCoordinators coordinators)
 {
-    private const int RetryMs = 5;
     private const int LongestWaitMs = 1_000;
 
     /// <summary>Asks about partitions, or adds them, then calls <paramref name="use"/> once.</summary>
@@ -62,7 +61,7 @@ internal sealed class TransactionVerifier(TransactionCoordinators coordinators)
             if (isUsed)
                 return;
             if (isServed && error == ErrorCode.ConcurrentTransactions && loop.Steady < deadline)
-                loop.Schedule(loop.Steady + RetryMs, Ask);
+                coordinators.AwaitEnd(asker.TransactionalId, loop, deadline, Ask);
             else
                 use(_ => isServed ? error : ErrorCode.NotCoordinator);
         }
