@@ -123,14 +123,14 @@ internal sealed class SpeedTable : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Postgres.DisposeAsync();
 
-    /// <summary>Commits 1,000 transactions a second, of one row each, for 12 seconds: how many a second it were, and
+    /// <summary>Commits 1,000 transactions a second, of one row each, for 32 seconds: how many a second it were, and
     /// the milliseconds from a commit's answer to a reader. The first two seconds' do not count.</summary>
     /// <param name="read">Tells the id of each row that comes, as long as the answer is true.</param>
     private async Task<(double PerSecond, double P50, double P99)> LatenciesAsync(Func<Func<long, bool>, Task> read)
     {
         const int PerSecond = 1000;
         var cancellation = TestContext.Current.CancellationToken;
-        var committed = new long[12 * PerSecond];
+        var committed = new long[32 * PerSecond];
         var consumes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await RunAsync("INSERT INTO r (id) VALUES (-1)");
         var latencies = new List<double>(committed.Length);

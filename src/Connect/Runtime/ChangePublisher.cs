@@ -77,7 +77,16 @@ internal sealed class ChangePublisher
     public ValueTask PublishAsync(
         TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
     {
-        _progress.Captured();
+        Count(1);
+        return PublishUncountedAsync(table, change, position, cancellation);
+    }
+
+    public void Count(int changes) => _progress.Captured(changes);
+
+    /// <summary>For who counts many at once: other threads share the count, and that costs a row much.</summary>
+    public ValueTask PublishUncountedAsync(
+        TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
+    {
         _output.Clear();
         table = table.For(change, position.CommitLsn);
         if (change.Operation == Operation.Update && change.BeforeKind != BeforeKind.None
@@ -160,16 +169,15 @@ internal sealed class ChangePublisher
     }
 
     private ValueTask EventAsync(TableSchema table, RowChange change, Operation operation, in SourcePosition position,
-        Payload key, IReadOnlyList<RecordHeader> headers, CancellationToken cancellation)
+        in Payload key, IReadOnlyList<RecordHeader> headers, CancellationToken cancellation)
     {
         var start = _output.Length;
         _envelope.Write(table, change, operation, position, _output);
         return SendAsync(table.Topic, key, new Payload(table.ValueSchema, _output.Since(start)), headers, cancellation);
     }
 
-    private ValueTask SendAsync(string topic, Payload key, Payload value, IReadOnlyList<RecordHeader> headers,
-        CancellationToken cancellation) =>
-        _pipeline.Finish(topic, key, value, headers) is { } record ? _writer.WriteAsync(record, cancellation) : default;
+    private ValueTask SendAsync(string topic, in Payload key, in Payload value, IReadOnlyList<RecordHeader> headers,
+        CancellationToken cancellation) => _pipeline.WriteAsync(_writer, topic, key, value, headers, cancellation);
 
     private Payload KeyOf(TableSchema table, Row row, BeforeKind before, Row? old)
     {

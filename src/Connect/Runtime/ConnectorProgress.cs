@@ -78,7 +78,7 @@ internal sealed class ConnectorProgress
     }
 
     /// <summary>Counts one change.</summary>
-    public void Captured() => Interlocked.Increment(ref _changes);
+    public void Captured(int changes = 1) => Interlocked.Add(ref _changes, changes);
 
     /// <summary>Says how far a snapshot is.</summary>
     /// <param name="table">The table that it reads; null if none is read.</param>

@@ -34,12 +34,15 @@ internal sealed class RecordPipeline
             StringComparison.OrdinalIgnoreCase), config.Bool("header.converter.schemas.enable"));
     }
 
+    /// <summary>Hands the record to a writer, unless a transform drops it.</summary>
+    public ValueTask WriteAsync(IRecordWriter writer, string topic, in Payload key, in Payload value,
+        IReadOnlyList<RecordHeader> headers, CancellationToken cancellation) => _isWritten
+            ? writer.WriteAsync(new SourceRecord(topic, key.Json, value.Json, Written(headers)), cancellation)
+            : Finish(topic, key, value, headers) is { } record ? writer.WriteAsync(record, cancellation) : default;
+
     /// <summary>The record to send and where; null if a transform dropped it.</summary>
-    public SourceRecord? Finish(
-        string topic, Payload key, Payload value, IReadOnlyList<RecordHeader> headers)
+    private SourceRecord? Finish(string topic, Payload key, Payload value, IReadOnlyList<RecordHeader> headers)
     {
-        if (_isWritten)
-            return new SourceRecord(topic, key.Json, value.Json, Written(headers));
         var record = Transformed(new ConnectRecord(topic)
         {
             KeySchema = key.IsNull ? null : key.Schema,

@@ -34,6 +34,9 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
         }
     }
 
+    /// <summary>Where positions are stored.</summary>
+    public (string Topic, byte[] Key) Place => (_topic, _key);
+
     /// <summary>The records that store a position. The publication's state is among them now and then, so that both are
     /// found near the topic's end.</summary>
     public IEnumerable<SourceRecord> RecordsOf(SourceOffset offset)

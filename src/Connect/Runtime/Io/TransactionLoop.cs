@@ -96,7 +96,7 @@ internal sealed class TransactionLoop : IDisposable
             var isFull = records >= MostRecords || bytes >= MostBytes
                 || Environment.TickCount64 - begun
                     >= Math.Max(_intervalMs, Math.Min(GatheringPerCommit * _commitMs, MostGatheringMs));
-            var next = isFull ? null : _writer.TakeNow();
+            var next = isFull ? null : _writer.TakeNow() ?? TakeLate();
             if (next is null or { End: null })
             {
                 Commit(end, transactions);
@@ -104,6 +104,13 @@ internal sealed class TransactionLoop : IDisposable
             }
             part = next;
         }
+    }
+
+    /// <summary>What comes while the coordinator begins the transaction need not wait for the next.</summary>
+    private TransactionPart? TakeLate()
+    {
+        _producer.Begin(_offsets.Place.Topic, _offsets.Place.Key, _stop.Token);
+        return _writer.TakeNow();
     }
 
     private void Produce(TransactionPart part)

@@ -99,11 +99,27 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
             Produce(record, null, partitions, cancellation);
     }
 
+    /// <summary>
+    /// Begins the transaction at its coordinator, unless that is done: with the partitions that have records, and
+    /// that of a record which is yet to come.
+    /// </summary>
+    public void Begin(string topic, byte[] key, CancellationToken cancellation)
+    {
+        if (_added.Count > 0)
+            return;
+        var partitions = PartitionsOf(topic, cancellation);
+        Guarded(() =>
+        {
+            AddToTransaction([.. Filled(), partitions[Murmur2.PartitionOf(key, partitions.Length)]], cancellation);
+            return true;
+        }, cancellation);
+    }
+
     /// <summary>Returns when all that was produced since the last time is on stable storage, and visible.
     /// </summary>
     public void Commit(CancellationToken cancellation) => Guarded(() =>
     {
-        var filled = _topics.Values.SelectMany(partitions => partitions).Where(p => p.Records.Count > 0).ToList();
+        var filled = Filled();
         AddToTransaction(filled, cancellation);
         foreach (var partition in filled)
             Send(partition, partition.Records, cancellation);
@@ -161,6 +177,9 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
     /// <summary>On its own, so that only a full batch makes a closure.</summary>
     private void SendFull(PartitionBatch partition, RecordBatchBuilder records, CancellationToken cancellation) =>
         Guarded(() => Send(partition, records, cancellation), cancellation);
+
+    private List<PartitionBatch> Filled() =>
+        [.. _topics.Values.SelectMany(partitions => partitions).Where(partition => partition.Records.Count > 0)];
 
     private PartitionBatch[] PartitionsOf(string topic, CancellationToken cancellation)
     {

@@ -19,6 +19,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
     private ChangePublisher? _publisher;
     private SnapshotRows _rows = new(context.NewPart());
     private SourcePosition _position = position;
+    private int _uncounted;
 
     /// <summary>Reads a range into its channel.</summary>
     /// <exception cref="UnreadableTableException">The table was changed so that the snapshot does not show it.
@@ -93,11 +94,14 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
         CopyText.Parse(row, _row.After);
         if (range.Kept is { } kept)
             _rows.Kept.Add(kept.Encode(_row.After));
-        return _publisher!.PublishAsync(range.Schema, _row, _position, cancellation);
+        _uncounted++;
+        return _publisher!.PublishUncountedAsync(range.Schema, _row, _position, cancellation);
     }
 
     private async ValueTask HandOnAsync(SnapshotRange range, CancellationToken cancellation)
     {
+        _publisher!.Count(_uncounted);
+        _uncounted = 0;
         await range.Rows.Writer.WriteAsync(_rows, cancellation);
         _rows = new SnapshotRows(context.NewPart());
     }
