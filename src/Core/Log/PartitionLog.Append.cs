@@ -121,8 +121,6 @@ internal sealed partial class PartitionLog
             StartSegment(now);
         _epochs.Assign(epoch, new Offset(batch.BaseOffset));
         Segment active = _segments[^1];
-        if (!Settings.Preallocate)
-            active.ReserveAhead();
         active.Append(batch, Settings.IndexIntervalBytes);
         EndedTransaction? ended = _producers.Append(batch, now);
         if (ended is { IsAborted: true } aborted)

@@ -15,7 +15,6 @@ namespace Millrace.Core.Log.Segments;
 internal sealed class Segment : IRecordSource
 {
     private const string Deleted = ".deleted";
-    private const long LeastToReserveFor = 32 << 20;
     private static readonly string[] Suffixes = [".log", ".index", ".timeindex", ".txnindex", ".snapshot"];
 
     private readonly IDisk _disk;
@@ -25,7 +24,6 @@ internal sealed class Segment : IRecordSource
     private SegmentIndexes? _indexes;
     private IDiskFile[] _unflushed = [];
     private long _size;
-    private long _reservedTo = LeastToReserveFor;
     private long _nextOffset;
     private long _gapsBelow;
     private long _certainFrom; // the bytes from here on were appended or checked by this process
@@ -140,25 +138,6 @@ internal sealed class Segment : IRecordSource
         _isSealed = false; // where the disk was too full for the next segment, this one goes on
         _file.Write(_size, batch.Bytes);
         Note(batch, indexIntervalBytes);
-    }
-
-    /// <summary>
-    /// A write into space that the file has costs less. A large file takes a sixteenth more than it needs; small ones,
-    /// of which there may be thousands, take nothing.
-    /// </summary>
-    public void ReserveAhead()
-    {
-        if (_size <= _reservedTo)
-            return;
-        _reservedTo = _size + (_size / 16);
-        try
-        {
-            _file.Reserve(_reservedTo);
-        }
-        catch (DiskFullException)
-        {
-            _file.Truncate(_size); // it has taken all that was left
-        }
     }
 
     /// <summary>Counts a batch that stands in the file behind those already counted.</summary>
@@ -333,10 +312,10 @@ internal sealed class Segment : IRecordSource
         }
     }
 
-    /// <summary>What a failed write left behind the end goes, and the space that was reserved there.</summary>
+    /// <summary>What a failed write left behind the end goes.</summary>
     public void DropUnfinished()
     {
-        if (_file.Length > _size || _size > LeastToReserveFor)
+        if (_file.Length > _size)
             _file.Truncate(_size);
     }
 

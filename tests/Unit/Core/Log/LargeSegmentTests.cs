@@ -7,30 +7,7 @@ namespace Millrace.Unit.Core.Log;
 /// <summary>What keeps a segment fast when it is large.</summary>
 public sealed class LargeSegmentTests
 {
-    private const int Megabyte = 1_000_000;
-
     private readonly LogFixture _fixture = new(LogSettings.Default);
-
-    private long Overhead => _fixture.Disk.Used - _fixture.Log.SizeInBytes;
-
-    [Fact]
-    public void Space_is_reserved_ahead_until_it_is_rolled()
-    {
-        Append(35, Megabyte);
-        Assert.InRange(Overhead, Megabyte, 3 * Megabyte);
-
-        _fixture.Log.Roll(LogFixture.Now);
-
-        Assert.InRange(Overhead, 0, Megabyte / 10);
-    }
-
-    [Fact]
-    public void A_batch_that_fits_on_the_disk_is_taken_where_the_reserve_does_not()
-    {
-        _fixture.Disk.Capacity = (35 * Megabyte) + (Megabyte / 2);
-
-        Append(35, Megabyte);
-    }
 
     [Fact]
     public void Recovery_reads_only_what_is_behind_the_checkpoint_before_the_last()
