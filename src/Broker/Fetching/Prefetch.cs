@@ -7,7 +7,7 @@ namespace Millrace.Broker.Fetching;
 
 /// <summary>
 /// Has what a Fetch wants from the disk brought into memory by a reader's loop, so that a consumer that is far behind
-/// holds up none of the clients that share its own.
+/// holds up none of the clients that share its own. While that is sent, as much again is read for the next Fetch.
 /// </summary>
 /// <remarks>
 /// <para>Owned by the loop of its connection, lent to the reader's. 1. The fetch goes on once, on its own loop; or
@@ -16,6 +16,10 @@ namespace Millrace.Broker.Fetching;
 /// </remarks>
 internal sealed class Prefetch : IAbandonable, IRecyclable
 {
+    /// <summary>The reader's own: it goes on with them when the request may be recycled already.</summary>
+    [ThreadStatic]
+    private static Queue<LogSlice>? s_slices;
+
     private readonly Action _read;
     private readonly Action _goOn;
     private List<(PartitionLog Log, Offset From, int Bytes)> _wanted = [];
@@ -61,11 +65,15 @@ internal sealed class Prefetch : IAbandonable, IRecyclable
 
     private void Read()
     {
+        var slices = s_slices ??= new();
         try
         {
             foreach (var (log, from, bytes) in _wanted)
             {
-                if (_fetch is null || (_bytesLeft -= log.Prefetch(from, bytes)) <= 0)
+                var slice = log.Read(from, bytes, log.LogEndOffset, atLeastOneBatch: true);
+                slice.Prefetch();
+                slices.Enqueue(slice);
+                if (_fetch is null || (_bytesLeft -= slice.Length) <= 0)
                     break;
             }
         }
@@ -73,5 +81,8 @@ internal sealed class Prefetch : IAbandonable, IRecyclable
         {
             _loop!.Post(_goOn);
         }
+
+        while (slices.TryDequeue(out var slice))
+            slice.PrefetchNext();
     }
 }

@@ -42,6 +42,8 @@ internal sealed class FileDiskFile : IDiskFile
     private long _end = -1; // of what was written here; -1 before the first write
     private long _counted; // the blocks below are in the table of written pages, or not this object's
     private long _readBlock = -1; // the last that was read from
+    private long _cachedBlock = -1; // the last that was found in memory
+    private long _cachedAt;
     private volatile IOException? _failure;
 
     private FileDiskFile(string root, string path, FileHandles handles, CachedPages written, CachedPages read)
@@ -105,16 +107,21 @@ internal sealed class FileDiskFile : IDiskFile
 
     /// <remarks>
     /// Pages that the kernel is still reading ahead count as cached for it, and who touches them waits: so it is asked
-    /// beyond them too.
+    /// beyond them too. Small fetches that follow each other in one block ask once in a tick of the clock.
     /// </remarks>
     public bool IsCached(long position, int length, long end)
     {
         if (Volatile.Read(ref _end) >= 0 && position >= Volatile.Read(ref _counted))
             return true;
+        var (block, now) = (position / CachedPages.Block, Environment.TickCount64);
+        if ((block, now) == (_cachedBlock, _cachedAt) && length <= CachedPages.Block)
+            return true;
         var descriptor = Take();
         var isCached = Native.IsCached(descriptor, position)
             && Native.IsCached(descriptor, Math.Min(position + length + MostReadAhead, end - 1));
         Release(0);
+        if (isCached)
+            (_cachedBlock, _cachedAt) = (block, now);
         return isCached;
     }
 
@@ -250,6 +257,7 @@ internal sealed class FileDiskFile : IDiskFile
     /// <summary>The system may forget the range, which was flushed; nothing if the file is closed or gone.</summary>
     public void LetGo(long from, long to)
     {
+        _cachedBlock = -1;
         if (HasFailed || HasFlag(Volatile.Read(ref _state), Disposed))
             return;
         try

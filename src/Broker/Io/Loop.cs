@@ -29,7 +29,7 @@ internal sealed class Loop : ILoop, IDisposable
 
     private const int MostEvents = 256;
     private const int PooledOutgoing = 32;
-    private const int LeastLentBytes = 64 * 1024;
+    private const int LeastLentBytes = 32 * 1024;
 
     private readonly Clock _clock = Clock.Machine;
     private readonly Epoll _epoll = new();

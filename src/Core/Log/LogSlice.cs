@@ -1,3 +1,4 @@
+using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Wire;
@@ -28,6 +29,24 @@ internal readonly record struct LogSlice
         new() { Source = source, Position = position, Length = length, EndOffset = endOffset };
 
     public void CopyTo(Span<byte> destination) => Source?.Read(Position, destination[..Length]);
+
+    /// <summary>Waits for the disk in the place of who copies it.</summary>
+    public void Prefetch() => Prefetch(Position, Length);
+
+    /// <summary>The same for as many bytes that follow it, up to 2 MiB.</summary>
+    public void PrefetchNext() => Prefetch(Position + Length, Math.Min(Length, 2 << 20));
+
+    private void Prefetch(long position, int length)
+    {
+        try
+        {
+            (Source as Segment)?.File.Prefetch(position, length);
+        }
+        catch (IOException)
+        {
+            // Who copies it finds the same.
+        }
+    }
 }
 
 /// <summary>A record found by its time: where, when, and the epoch of its batch.</summary>

@@ -64,21 +64,6 @@ internal sealed partial class PartitionLog
         }
     }
 
-    /// <summary>Waits for the disk in the place of who reads next; the bytes that are in memory by it.</summary>
-    public int Prefetch(Offset from, int maxBytes)
-    {
-        LogSlice slice = Read(from, maxBytes, LogEndOffset, atLeastOneBatch: true);
-        try
-        {
-            (slice.Source as Segment)?.File.Prefetch(slice.Position, slice.Length);
-            return slice.Length;
-        }
-        catch (IOException)
-        {
-            return 0;
-        }
-    }
-
     /// <summary>
     /// The aborted transactions that have records between two offsets, the second excluded, in the order of their
     /// markers.

@@ -40,6 +40,8 @@ internal sealed partial class SimDisk
 
         public bool IsCached(long position, int length, long end) => !_disk.IsCold;
 
+        public void Prefetch(long position, int length) => _disk.PrefetchedTo = position + length;
+
         public void Write(long position, ReadOnlySpan<byte> source)
         {
             ThrowIfClosed();

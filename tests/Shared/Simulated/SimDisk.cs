@@ -50,6 +50,9 @@ internal sealed partial class SimDisk : IDisk
     /// <summary>Files say that nothing of them is in memory.</summary>
     public bool IsCold { get; set; }
 
+    /// <summary>The end of the last range that was brought into memory.</summary>
+    public long PrefetchedTo { get; private set; }
+
     /// <summary>The files and directories that can be neither opened nor deleted.</summary>
     public Predicate<string> Refuses { get; set; } = _ => false;
 

@@ -264,7 +264,7 @@ public sealed class NodeTests : IDisposable
         using var other = Connect(node);
         CreateTopic(other);
         lines.Clear(); // who created it
-        Assert.Equal(ErrorCode.None, Produce(other, new byte[60_000])); // more would be sent from the file
+        Assert.Equal(ErrorCode.None, Produce(other, new byte[30_000])); // more would be sent from the file
         using var writer = new WireWriter();
         for (var i = 0; i < 20; i++)
             Frame(writer, ApiKey.Fetch, 4, body => FetchAll(maxBytes: 1_000_000).Write(body, 4), i);

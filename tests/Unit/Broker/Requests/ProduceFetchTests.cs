@@ -203,6 +203,18 @@ public sealed class ProduceFetchTests
         Assert.Equal(!isClientGone, _connection.IsAnswered(pending) && Fetched(pending).Records.Length > 0);
     }
 
+    [Fact]
+    public void WhatFollowsAFetchFromTheDiskIsReadBeforeItIsAskedFor()
+    {
+        Produce(acks: 1);
+        _fixture.Disk.IsCold = true;
+
+        var pending = Fetch(0, maxWaitMs: 0);
+        _fixture.Loop.RunPosted();
+
+        Assert.Equal(2 * Fetched(pending).Records.Length, _fixture.Disk.PrefetchedTo);
+    }
+
     private PendingRequest Produce(short acks, string topic = "orders") =>
         _connection.Send(_produce, ApiKey.Produce, 9, new ProduceRequest
         {
