@@ -43,6 +43,24 @@ public sealed class BenchTests
         Assert.Equal(0, await server.Terminate());
     }
 
+    [Theory]
+    [InlineData("connections --count 20 --bootstrap", "connectionsPerSecond")]
+    [InlineData("partitions --count 20 --bootstrap", "createSeconds")]
+    [InlineData("start --rounds 1", "recordMillis")]
+    [InlineData("recovery --bytes 1MiB", "records")]
+    public async Task Measures_costs_beside_the_limits_of_the_machine(string arguments, string figure)
+    {
+        await using var server = arguments.EndsWith("--bootstrap", StringComparison.Ordinal)
+            ? await MillraceServer.Start() : null;
+        var broker = server?.Bootstrap
+            ?? MillraceServer.Program + " server --data {data} --kafka 127.0.0.1:{port} --http 127.0.0.1:0";
+
+        using var report = await Report([.. arguments.Split(' '), broker, "--limit-seconds", "0.1", "-o", "json"]);
+
+        Positive(report.RootElement.GetProperty("figures"), figure);
+        Positive(report.RootElement.GetProperty("limits").GetProperty("pingMicros"), "p50");
+    }
+
     [Fact]
     public async Task Measures_end_to_end_at_a_fixed_rate()
     {
@@ -92,9 +110,11 @@ public sealed class BenchTests
         }
     }
 
-    private static async Task<JsonDocument> Bench(params IEnumerable<string> arguments)
+    private static Task<JsonDocument> Bench(params IEnumerable<string> arguments) => Report([.. arguments, .. Brief]);
+
+    private static async Task<JsonDocument> Report(string[] arguments)
     {
-        await using var program = MillraceServer.Run(["bench", .. arguments, .. Brief]);
+        await using var program = MillraceServer.Run(["bench", .. arguments]);
         using var deadline = ChildProcess.Deadline();
         var output = await program.Output.ReadToEndAsync(deadline.Token);
         Assert.True(await program.Exit(deadline.Token) == 0, program.Errors);

@@ -17,6 +17,13 @@ internal sealed class BrokerData : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
+    /// <exception cref="BenchException">This user may not.</exception>
+    public static void EmptyPageCache()
+    {
+        if (!TryEmptyPageCache())
+            throw new BenchException("--cold: the page cache can be emptied by root only.");
+    }
+
     /// <summary>
     /// Writes what is dirty and gives up the page cache, so that who comes next finds the memory as who came before.
     /// False where this user may not.

@@ -15,11 +15,14 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
 
     public int Id => process.Id;
 
+    /// <summary>Since it was started.</summary>
+    public TimeSpan Elapsed => Stopwatch.GetElapsedTime(began);
+
     /// <summary>Waits until it answers a request; the time since it was started.</summary>
     /// <exception cref="BenchException">It ended, or does not answer.</exception>
     public TimeSpan WaitUntilServing()
     {
-        while (Stopwatch.GetElapsedTime(began) < Patience)
+        while (Elapsed < Patience)
         {
             if (process.HasExited)
             {
@@ -30,11 +33,11 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
             try
             {
                 using var connection = WireConnection.Open(address);
-                return Stopwatch.GetElapsedTime(began);
+                return Elapsed;
             }
             catch (BenchException)
             {
-                Thread.Sleep(Pause);
+                Thread.Sleep(Pause + (Elapsed / 100)); // each attempt takes some of the CPU that the start needs
             }
         }
 

@@ -10,6 +10,9 @@ internal static class BrokerOptions
         Description = "A shell command that runs a broker in the foreground, with {data}, {port} and {port+1} in it.",
     };
 
+    public static Option<bool> Cold() =>
+        new("--cold") { Description = "Empty the page cache before the start; needs root." };
+
     public static Option<string> DataParent() => new("--data-dir")
     {
         Description = "Where the broker's data directory is made, and deleted in the end.",

@@ -22,7 +22,10 @@ internal static class ConnectionsBench
         };
         target.AddTo(command);
         command.SetAction(result => BenchCommand.Run(() =>
-            target.Print(result, Measure(target.Bootstrap(result), result.GetValue(count), target.Pid(result)))));
+            target.Print(result, Measure(target.Bootstrap(result), result.GetValue(count), target.Pid(result)) with
+            {
+                Limits = target.Measure(result, machine => machine.Latencies()),
+            })));
         return command;
     }
 

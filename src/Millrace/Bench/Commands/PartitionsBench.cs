@@ -27,7 +27,10 @@ internal static class PartitionsBench
         command.SetAction(result => BenchCommand.Run(() =>
         {
             using var cluster = new Cluster(target.Bootstrap(result));
-            return target.Print(result, Measure(cluster, result.GetValue(count), target.Pid(result)));
+            return target.Print(result, Measure(cluster, result.GetValue(count), target.Pid(result)) with
+            {
+                Limits = target.Measure(result, machine => machine.Latencies()),
+            });
         }));
         return command;
     }

@@ -17,7 +17,7 @@ internal static class RecoveryBench
         var broker = BrokerOptions.Command("COMMAND");
         var data = BrokerOptions.DataParent();
         var bytes = BenchOption.Size("--bytes", "What is appended before.", "1GiB", 1, long.MaxValue);
-        var cold = new Option<bool>("--cold") { Description = "Empty the page cache before the start; needs root." };
+        var cold = BrokerOptions.Cold();
         var command = new DocumentedCommand("recovery",
             "Start a broker, append to one partition, kill -9, start again, and find every acknowledged record.",
             "millrace bench recovery "
@@ -28,7 +28,11 @@ internal static class RecoveryBench
         report.AddTo(command);
         command.SetAction(result => BenchCommand.Run(() => report.Print(result, Measure(
             new BrokerCommand(result.GetValue(broker)!), result.GetValue(data)!, result.GetValue(bytes),
-            result.GetValue(cold)))));
+            result.GetValue(cold)) with
+        {
+            Limits = report.Measure(
+                result, machine => machine.Latencies() with { DiskReadMegabytesPerSecond = machine.ColdRead() }),
+        })));
         return command;
     }
 
@@ -55,8 +59,8 @@ internal static class RecoveryBench
             broker.Kill();
         }
 
-        if (isCold && !BrokerData.TryEmptyPageCache())
-            throw new BenchException("--cold: the page cache can be emptied by root only.");
+        if (isCold)
+            BrokerData.EmptyPageCache();
         using var again = command.Start(data.Path, port);
         var began = Stopwatch.GetTimestamp();
         var serving = again.WaitUntilServing();

@@ -31,6 +31,11 @@ internal sealed class ReportOptions
         ? new MachineLimits(result.GetValue(_limitsDirectory)!, TimeSpan.FromSeconds(seconds))
         : null;
 
+    /// <summary>The limits of the machine; null where they are not wanted.</summary>
+    public LimitReport? Measure(ParseResult result, Func<MachineLimits, LimitReport> measure) =>
+        Limits(result) is { } machine
+            ? ProgressLine.During("Measuring the limits of the machine", null, () => measure(machine)) : null;
+
     public int Print(ParseResult result, BenchReport report) => Print(result, report.ToJson(), ReportText.Of(report));
 
     /// <param name="result">The command line.</param>

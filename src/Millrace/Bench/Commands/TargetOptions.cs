@@ -3,7 +3,6 @@ using Millrace.Bench.Limits;
 using Millrace.Bench.Reports;
 using Millrace.Bench.Wire;
 using Millrace.Commands;
-using Millrace.Commands.Answers;
 
 namespace Millrace.Bench.Commands;
 
@@ -60,8 +59,7 @@ internal sealed class TargetOptions(bool hasTopic = true)
 
     /// <summary>The limits of the machine; null where they are not wanted.</summary>
     public LimitReport? Measure(ParseResult result, Func<MachineLimits, LimitReport> measure) =>
-        _report.Limits(result) is { } machine
-            ? ProgressLine.During("Measuring the limits of the machine", null, () => measure(machine)) : null;
+        _report.Measure(result, measure);
 
     public int Print(ParseResult result, BenchReport report) => _report.Print(result, report);
 }

@@ -36,8 +36,8 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
         Fetch("fetch-64K", connections: 4, fetchBytes: 64 << 10),
         Fetch("fetch-1M", connections: 1, fetchBytes: 1 << 20),
         .. ClientRows.Librdkafka,
-        .. ClientRows.KafkaTools,
-        new("catch-up", CatchUp.Run),
+        .. ClientRows.KafkaTools.Select(row => row with { IsLong = true }),
+        new("catch-up", CatchUp.Run) { IsLong = true },
     ];
 
     /// <summary>Of the first broker alone, in one visit: too long for a broker of any speed.</summary>
@@ -46,6 +46,9 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
         new("produce-20G-1K-64K", Long),
         new("steady", Steady.Run),
     ];
+
+    /// <summary>It runs once a side in a round, not twice.</summary>
+    public bool IsLong { get; init; }
 
     public static IEnumerable<Figure> Figures(BenchReport report)
     {

@@ -27,12 +27,12 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
         List<(Contender Of, bool IsA)> round = b is null
             ? [(a, true), (a, true)]
             : [(a, true), (b, false), (b, false), (a, true)];
-        var isFirst = true;
-        foreach (var (contender, isA) in Enumerable.Repeat(round, options.Rounds).SelectMany(visit => visit))
+        foreach (var (visit, (contender, isA)) in Enumerable.Repeat(round, options.Rounds).SelectMany(it => it).Index())
         {
             progress($"{(isA ? "A" : "B")}  {contender.Text}");
-            Visit(contender, isA, isFirst ? [.. options.Rows, .. options.AloneRows] : options.Rows);
-            isFirst = false;
+            var isFirstHalf = visit % round.Count < round.Count / 2;
+            Visit(contender, isA,
+                [.. options.Rows.Where(row => isFirstHalf || !row.IsLong), .. visit == 0 ? options.AloneRows : []]);
         }
 
         Scale(a, true, [.. options.ScaleRows, .. options.AloneScaleRows]);

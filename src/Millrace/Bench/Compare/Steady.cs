@@ -24,22 +24,21 @@ internal static class Steady
         FetchBench.Fill(visit.Cluster, read.Topic, new BatchSpec(1 << 10, 32 << 10), 64L << 20);
         var window = new LoadWindow(TimeSpan.Zero, TimeSpan.FromHours(1));
         using var own = new Cluster(visit.Cluster.Bootstrap);
-        var threads = new List<Thread>
-        {
+        var loads = Task.WhenAll(
             Start(() => ProduceLoad.Run(visit.Cluster, topic.Topic, new ProduceOptions(
                 new BatchSpec(100, 16 << 10), Connections: 1, InFlight: 5, Acks: 1)
             {
                 BytesPerSecond = BytesPerSecond,
             }, brokerPid: null, window)),
-            Start(() => FetchLoad.Run(own, read.Topic, new FetchOptions(1, 64 << 10), brokerPid: null, window)),
-        };
+            Start(() => FetchLoad.Run(own, read.Topic, new FetchOptions(1, 64 << 10), brokerPid: null, window)));
+        RuntimeFigures.Read(metrics); // the first question costs more than the others
         Thread.Sleep(WarmUp);
         var asked = RuntimeFigures.Read(metrics);
         var before = RuntimeFigures.Read(metrics);
         Thread.Sleep(Seconds);
         var after = RuntimeFigures.Read(metrics);
         window.End();
-        threads.ForEach(thread => thread.Join());
+        loads.GetAwaiter().GetResult(); // of a load that failed there is no figure
         var allocated = after.AllocatedBytes - before.AllocatedBytes - (before.AllocatedBytes - asked.AllocatedBytes);
         return
         [
@@ -48,21 +47,5 @@ internal static class Steady
         ];
     }
 
-    private static Thread Start(Action load)
-    {
-        var thread = new Thread(() =>
-        {
-            try
-            {
-                load();
-            }
-            catch (BenchException failure)
-            {
-                Console.Error.WriteLine(failure.Message);
-            }
-        })
-        { IsBackground = true };
-        thread.Start();
-        return thread;
-    }
+    private static Task Start(Action load) => Task.Factory.StartNew(load, TaskCreationOptions.LongRunning);
 }

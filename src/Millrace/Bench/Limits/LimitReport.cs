@@ -7,7 +7,7 @@ namespace Millrace.Bench.Limits;
 internal sealed record LimitReport
 {
     /// <summary>One stream over loopback, in pieces of the benchmark's requests.</summary>
-    public double LoopbackMegabytesPerSecond { get; init; }
+    public double? LoopbackMegabytesPerSecond { get; init; }
 
     /// <summary>The same load against a broker that stores nothing.</summary>
     public double? NullBrokerMegabytesPerSecond { get; init; }

@@ -26,6 +26,9 @@ internal sealed record MachineLimits(string Directory, TimeSpan Each)
         };
     }
 
+    /// <summary>Of a benchmark that moves few bytes: it waits for round trips, and for flushes.</summary>
+    public LimitReport Latencies() => new() { PingMicros = Loopback.Ping(Each, 0), FdatasyncMicros = Fdatasync(100) };
+
     /// <summary>MB/s of one file that grows and does not stay in the page cache.</summary>
     public double SustainedWrite(int chunkBytes) =>
         Megabytes(DiskLimit.BytesPerSecond(Directory, chunkBytes, 2 * Each).Flushed);
