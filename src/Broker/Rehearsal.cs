@@ -1,7 +1,13 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Io;
+using Millrace.Broker.Partitions;
+using Millrace.Broker.Requests;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
+using Millrace.Core.Log;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
 
@@ -25,5 +31,24 @@ internal static class Rehearsal
         LocalMetadataLog.Fill(batch, records, Clock.Machine.Now);
         foreach (var written in RecordBatch.Enumerate(batch.Build()))
             new LoadedMetadata().TryAdd(written);
+        Load<Recovery>();
+        Load<LocalMetadataLog>();
+        Load<ControllerShard>();
+        Load<MetadataPublisher>();
+        Load<PartitionFolders>();
+        Load<ApiTable>();
+        RuntimeHelpers.RunClassConstructor(typeof(RequestSpans).TypeHandle);
+        Load<MetadataHandler>();
+        Load<ProduceHandler>();
+        Load<Partition>();
+    }
+
+    /// <summary>What can't run without a disk or a client is made ready to, in the order in which it will.</summary>
+    private static void Load<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.AllMethods)] T>()
+    {
+        const BindingFlags Own = BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic
+            | BindingFlags.Instance | BindingFlags.Static;
+        foreach (var method in typeof(T).GetMethods(Own).Where(it => !it.IsGenericMethod))
+            RuntimeHelpers.PrepareMethod(method.MethodHandle);
     }
 }

@@ -24,7 +24,7 @@ public static partial class Program
         "transaction", "doctor", "verify", "cdc", "log", "bench", "completion", "version",
     ];
 
-    public static async Task<int> Main(string[] arguments)
+    public static int Main(string[] arguments)
     {
         if (arguments is ["server", ..])
             new Thread(Broker.Node.Prepare) { IsBackground = true }.Start();
@@ -38,7 +38,7 @@ public static partial class Program
             return Failure.Usage($"There is no option {unknown}. If it is a name, write -- before it.");
 
         // Commands that have something to finish watch for SIGINT and SIGTERM themselves; the others just end.
-        var invoked = await parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
+        var invoked = parsed.Invoke(new InvocationConfiguration { ProcessTerminationTimeout = null });
         return parsed.Errors.Count > 0 ? ExitCode.Usage : invoked;
     }
 

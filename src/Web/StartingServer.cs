@@ -8,33 +8,33 @@ namespace Millrace.Web;
 /// Holds the HTTP port while the broker recovers its logs, if that takes long: the process is alive, and not ready.
 /// Disposed before <see cref="WebServer"/> takes the port.
 /// </summary>
-public sealed class StartingServer(IPEndPoint address) : IAsyncDisposable
+public sealed class StartingServer : IDisposable
 {
     /// <summary>A start in order is over by then, and has not paid for a second server.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _isStarted = new();
-    private Task _serving = Task.CompletedTask;
+    private readonly Thread _thread; // not the pool: to begin that takes a tenth of a start in order
 
-    public static StartingServer Start(IPEndPoint address)
+    public StartingServer(IPEndPoint address)
     {
-        var server = new StartingServer(address);
-        server._serving = Task.Run(server.ServeAsync);
-        return server;
+        _thread = new Thread(() =>
+        {
+            if (!_isStarted.Token.WaitHandle.WaitOne(Patience))
+                ServeAsync(address).GetAwaiter().GetResult();
+        });
+        _thread.Start();
     }
 
-    public async ValueTask DisposeAsync()
+    public void Dispose()
     {
-        await _isStarted.CancelAsync();
-        await _serving;
+        _isStarted.Cancel();
+        _thread.Join();
         _isStarted.Dispose();
     }
 
-    private async Task ServeAsync()
+    private async Task ServeAsync(IPEndPoint address)
     {
-        await Task.Delay(Patience, _isStarted.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_isStarted.IsCancellationRequested)
-            return;
         try
         {
             await using var application = WebServer.Build(address);

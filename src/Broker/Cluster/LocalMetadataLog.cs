@@ -252,7 +252,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
 
     private void BeginEpoch(LeaderEpoch snapshotEpoch, Instant now)
     {
-        var state = QuorumState.Read(_disk);
+        var state = QuorumState.Read(_disk, _log.LatestEpoch, _options.NodeId, _quorum.KRaftVersion);
         int[] voters = _quorum.Voters is { } inLog
             ? [.. inLog.Voters.Select(voter => voter.VoterId)]
             : [.. state?.Voters ?? []];
@@ -263,8 +263,8 @@ internal sealed class LocalMetadataLog : IMetadataLog
                 + "which is alone: reduce the quorum to it before.");
         }
 
-        int[] seen = [state?.Epoch.Value ?? 0, snapshotEpoch.Value, _log.LatestEpoch.Value];
-        _epoch = new LeaderEpoch(seen.Max() + 1);
+        var seen = Math.Max(state?.Epoch.Value ?? 0, Math.Max(snapshotEpoch.Value, _log.LatestEpoch.Value));
+        _epoch = new LeaderEpoch(seen + 1);
         try
         {
             QuorumState.Write(_disk, _epoch, _options.NodeId, _quorum.KRaftVersion);

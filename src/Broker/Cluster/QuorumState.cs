@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
@@ -15,13 +16,24 @@ internal sealed record QuorumState(LeaderEpoch Epoch, ImmutableArray<int> Voters
     private const string Path = $"{LocalMetadataLog.Folder}/quorum-state";
 
     /// <summary>Null where there is no file, or none that can be read: the log knows its epochs too.</summary>
-    public static QuorumState? Read(IDisk disk)
+    /// <remarks>Mostly it is what this node wrote in its last epoch: the start then loads no reader of JSON.</remarks>
+    public static QuorumState? Read(IDisk disk, LeaderEpoch last, int nodeId, short kraftVersion)
     {
         if (!disk.Exists(Path))
             return null;
+        var text = Encoding.UTF8.GetString(DiskFiles.ReadAll(disk, Path));
+        return text == Text(last, nodeId, kraftVersion) ? new QuorumState(last, [nodeId]) : Parse(text);
+    }
+
+    /// <summary>Notes that the node leads the quorum in an epoch.</summary>
+    public static void Write(IDisk disk, LeaderEpoch epoch, int nodeId, short kraftVersion) =>
+        DiskFiles.WriteAtomically(disk, Path, Text(epoch, nodeId, kraftVersion));
+
+    private static QuorumState? Parse(string text)
+    {
         try
         {
-            var json = JsonElement.Parse(DiskFiles.ReadAll(disk, Path));
+            var json = JsonElement.Parse(text);
             return new QuorumState(
                 new LeaderEpoch(json.GetProperty("leaderEpoch").GetInt32()),
                 json.TryGetProperty("currentVoters", out var voters)
@@ -35,9 +47,8 @@ internal sealed record QuorumState(LeaderEpoch Epoch, ImmutableArray<int> Voters
         }
     }
 
-    /// <summary>Notes that the node leads the quorum in an epoch.</summary>
-    public static void Write(IDisk disk, LeaderEpoch epoch, int nodeId, short kraftVersion) =>
-        DiskFiles.WriteAtomically(disk, Path, kraftVersion == 0
+    private static string Text(LeaderEpoch epoch, int nodeId, short kraftVersion) =>
+        kraftVersion == 0
             ? $$"""{"clusterId":"","leaderId":{{nodeId}},"leaderEpoch":{{epoch}},"votedId":-1,"appliedOffset":0,"""
                 + $$"""
                 "currentVoters":[{"voterId":{{nodeId}}}],"data_version":0}
@@ -45,5 +56,5 @@ internal sealed record QuorumState(LeaderEpoch Epoch, ImmutableArray<int> Voters
             : $$"""{"leaderId":{{nodeId}},"leaderEpoch":{{epoch}},"votedId":-1,"""
                 + $$"""
                 "votedDirectoryId":"{{Uuid.Zero}}","data_version":1}
-                """);
+                """;
 }

@@ -250,7 +250,7 @@ internal sealed class Recovery(
         long newest = NumbersOf(disk, directory, ".snapshot")
             .Where(offset => offset < opening.RecoveryPoint.Value)
             .DefaultIfEmpty(0)
-            .Max();
+            .Aggregate(Math.Max); // Max() of numbers is left to the JIT, in each start
         return new Offset(newest);
     }
 

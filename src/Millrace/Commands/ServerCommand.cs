@@ -23,7 +23,7 @@ internal static class ServerCommand
             "millrace server --data ./data", "millrace server --config millrace.yaml",
             "millrace server --connector shop.properties --set num.partitions=3");
         options.AddTo(command);
-        command.SetAction(async (result, _) =>
+        command.SetAction(result =>
         {
             try
             {
@@ -32,7 +32,7 @@ internal static class ServerCommand
                 Log.Level = Enum.Parse<NoticeLevel>(settings.Broker.Text("logging.level"), ignoreCase: true);
                 foreach (var notice in settings.Notices)
                     Log.Line(notice);
-                return await ServeAsync(settings);
+                return Serve(settings);
             }
             catch (Exception wrong) when (wrong is UsageException or DataDirectoryException)
             {
@@ -42,14 +42,15 @@ internal static class ServerCommand
         return command;
     }
 
-    private static async Task<int> ServeAsync(ServerSettings settings)
+    /// <summary>The broker comes first: nothing of HTTP or of connectors is loaded before it serves.</summary>
+    private static int Serve(ServerSettings settings)
     {
         var (kafka, http, data) = (settings.Kafka, settings.Http, settings.Broker.Text("log.dirs"));
         using var stop = new StopSignal();
         Node node;
         try
         {
-            await using var starting = StartingServer.Start(http);
+            using var starting = new StartingServer(http);
             node = Node.Start(
                 data, kafka, settings.Broker, Log.Line, settings.Broker.Boolean("trace.requests") ? Log.Write : null);
         }
@@ -66,38 +67,43 @@ internal static class ServerCommand
         }
 
         using (node)
-        {
-            await using var connectors = new Connectors(settings.Connectors, Reachable(node.Address));
-            WebServer web;
-            try
-            {
-                web = await WebServer.StartAsync(
-                    http, connectors, node, new ConsoleSource(Reachable(node.Address), connectors, Log.Line)
-                    {
-                        RecentLog = () => Log.Recent,
-                        HostNames = settings.Broker.Text("http.host.names").Split(',', StringSplitOptions.TrimEntries),
-                        SchemaRegistry = new[] { "schema.registry.url", "schema.registry.basic.auth.user.info" }
-                            .ToDictionary(name => name, settings.Broker.Text),
-                    });
-            }
-            catch (Exception taken) when (taken is IOException or SocketException)
-            {
-                return Failure.Usage(
-                    $"--http {http}: {taken.Message} Stop what uses the port, or give another address.");
-            }
+            return ServeAsync(node, settings, stop).GetAwaiter().GetResult();
+    }
 
-            await using (web)
-            using (Environment.GetEnvironmentVariable(OtlpExport.Endpoint) is null ? null : Export(node, connectors))
-            {
-                connectors.Start(hasStored: Directory.Exists(Path.Combine(data, $"{IConnectors.Topic}-0")));
-                Log.Line(Notice.Info($"serving {data}; connectors from files: {settings.Connectors.Count}"));
-                Console.WriteLine($"ready kafka={node.Address} http={web.Address}");
-                var systemd = new SystemdNotifier(); // silent where another started the process
-                systemd.Notify(ServiceState.Ready);
-                await stop.Requested;
-                systemd.Notify(ServiceState.Stopping);
-                Log.Line(Notice.Info("stopping"));
-            }
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static async Task<int> ServeAsync(Node node, ServerSettings settings, StopSignal stop)
+    {
+        var (http, data) = (settings.Http, settings.Broker.Text("log.dirs"));
+        await using var connectors = new Connectors(settings.Connectors, Reachable(node.Address));
+        WebServer web;
+        try
+        {
+            web = await WebServer.StartAsync(
+                http, connectors, node, new ConsoleSource(Reachable(node.Address), connectors, Log.Line)
+                {
+                    RecentLog = () => Log.Recent,
+                    HostNames = settings.Broker.Text("http.host.names").Split(',', StringSplitOptions.TrimEntries),
+                    SchemaRegistry = new[] { "schema.registry.url", "schema.registry.basic.auth.user.info" }
+                        .ToDictionary(name => name, settings.Broker.Text),
+                });
+        }
+        catch (Exception taken) when (taken is IOException or SocketException)
+        {
+            return Failure.Usage(
+                $"--http {http}: {taken.Message} Stop what uses the port, or give another address.");
+        }
+
+        await using (web)
+        using (Environment.GetEnvironmentVariable(OtlpExport.Endpoint) is null ? null : Export(node, connectors))
+        {
+            connectors.Start(hasStored: Directory.Exists(Path.Combine(data, $"{IConnectors.Topic}-0")));
+            Log.Line(Notice.Info($"serving {data}; connectors from files: {settings.Connectors.Count}"));
+            Console.WriteLine($"ready kafka={node.Address} http={web.Address}");
+            var systemd = new SystemdNotifier(); // silent where another started the process
+            systemd.Notify(ServiceState.Ready);
+            await stop.Requested;
+            systemd.Notify(ServiceState.Stopping);
+            Log.Line(Notice.Info("stopping"));
         }
 
         return ExitCode.Success;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 
@@ -26,8 +27,7 @@ public readonly record struct Uuid(ulong High, ulong Low)
     {
         Span<byte> bytes = stackalloc byte[Size];
         var valid = text.Length == 22
-            && Base64Url.IsValid(text) // or else decoding throws
-            && Base64Url.TryDecodeFromChars(text, bytes, out var written)
+            && Base64Url.DecodeFromChars(text, bytes, out _, out var written) == OperationStatus.Done
             && written == Size;
         uuid = valid ? Read(bytes) : default;
         return valid;

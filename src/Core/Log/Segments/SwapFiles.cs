@@ -45,7 +45,7 @@ internal static class SwapFiles
         string[] names = [.. disk.List(directory).Where(name => BaseOf(name) >= 0)];
         string[] cleaned = [.. names.Where(name => Has(name, Cleaned))];
         string[] swaps = [.. names.Where(name => Has(name, Swap))];
-        long unfinished = cleaned.Select(BaseOf).DefaultIfEmpty(long.MaxValue).Min();
+        long unfinished = cleaned.Select(BaseOf).Aggregate(long.MaxValue, Math.Min);
         foreach (string name in swaps.Where(name => BaseOf(name) >= unfinished).Concat(cleaned))
             disk.Delete($"{directory}/{name}");
         swaps = [.. swaps.Where(name => BaseOf(name) < unfinished).OrderBy(IsLog)];

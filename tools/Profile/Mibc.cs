@@ -1,0 +1,60 @@
+using System.IO.Compression;
+using Mono.Cecil;
+using Mono.Cecil.Cil;
+using MethodBase = System.Reflection.MethodBase;
+
+namespace Millrace.Profile;
+
+/// <summary>
+/// A profile as the ReadyToRun compiler reads it: a zipped assembly whose code is never run. Its method
+/// AssemblyDictionary names groups, each with the assemblies that it is about; a group loads the token of each method.
+/// </summary>
+internal static class Mibc
+{
+    public static void Write(string path, IEnumerable<MethodBase> methods)
+    {
+        using var module = ModuleDefinition.CreateModule("start", ModuleKind.Dll);
+        var dictionary = Define(module, "AssemblyDictionary");
+        foreach (var group in methods.Where(CanBeNamed).GroupBy(Assemblies))
+        {
+            var list = Define(module, group.Key);
+            foreach (var method in group)
+                Name(list, module.ImportReference(method));
+            dictionary.Emit(OpCodes.Ldstr, group.Key);
+            Name(dictionary, list.Body.Method);
+        }
+
+        File.Delete(path);
+        using var zip = ZipFile.Open(path, ZipArchiveMode.Update);
+        using var entry = zip.CreateEntry(Path.GetFileName(path) + ".dll", CompressionLevel.SmallestSize).Open();
+        module.Write(entry);
+    }
+
+    private static ILProcessor Define(ModuleDefinition module, string name)
+    {
+        var method = new MethodDefinition(name, MethodAttributes.Static, module.ImportReference(typeof(void)));
+        module.GetType("<Module>").Methods.Add(method);
+        return method.Body.GetILProcessor();
+    }
+
+    private static void Name(ILProcessor code, MethodReference method)
+    {
+        code.Emit(OpCodes.Ldtoken, method);
+        code.Emit(OpCodes.Pop);
+    }
+
+    /// <summary>Cecil imports no pointer to a function.</summary>
+    private static bool CanBeNamed(MethodBase method) =>
+        method.DeclaringType is not null && !method.GetParameters().Any(parameter =>
+            (parameter.ParameterType.GetElementType() ?? parameter.ParameterType).IsFunctionPointer)
+        && method is not System.Reflection.MethodInfo { ReturnType.IsFunctionPointer: true };
+
+    /// <summary>The method's own first, then those of its type arguments.</summary>
+    private static string Assemblies(MethodBase method)
+    {
+        Type[] types = [method.DeclaringType!, .. method.IsGenericMethod ? method.GetGenericArguments() : []];
+        return string.Concat(types.SelectMany(Parts).Select(type => $"{type.Assembly.GetName().Name};").Distinct());
+
+        static IEnumerable<Type> Parts(Type type) => type.GenericTypeArguments.SelectMany(Parts).Prepend(type);
+    }
+}
