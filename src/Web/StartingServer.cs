@@ -14,7 +14,7 @@ public sealed class StartingServer : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _isStarted = new();
-    private readonly Thread _thread; // not the pool: to begin that takes a tenth of a start in order
+    private readonly Thread _thread; // not the pool: a start in order is not to wait for that to begin
 
     public StartingServer(IPEndPoint address)
     {

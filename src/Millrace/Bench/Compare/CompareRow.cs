@@ -100,12 +100,11 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
         {
             WarmUp = TimeSpan.Zero, Bytes = LongBytes,
         };
+
+        // Before the load: behind it the disk is still busy with the broker's last writes.
+        var disk = visit.Limit("disk MB/s", limits => limits.SustainedWrite(Large.BatchBytes)).ToList();
         var result = ProduceLoad.Run(visit.Cluster, topic.Topic, options, visit.Pid);
-        return
-        [
-            .. Figures(BenchReport.Of("produce", [], result, "ack", limits: null)),
-            .. visit.Limit("disk MB/s", limits => limits.SustainedWrite(Large.BatchBytes)),
-        ];
+        return [.. Figures(BenchReport.Of("produce", [], result, "ack", limits: null)), .. disk];
     }
 
     private static CompareRow Fetch(string name, int connections, int fetchBytes) => new(name, visit =>
