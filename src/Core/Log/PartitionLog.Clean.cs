@@ -64,6 +64,9 @@ internal sealed partial class PartitionLog
     /// </summary>
     internal bool Replace(Segment[] old, CleanedSegment cleaned, Lock gate)
     {
+        // What has superseded a record must be on stable storage before that record goes.
+        if (FlushedOffset < _segments[^1].BaseOffset && Flush() != Protocol.ErrorCode.None)
+            return false;
         foreach (Segment segment in old)
             _ = segment.Indexes; // readers that still hold it must not look under a name that is another's
         if (!Guarded(() =>

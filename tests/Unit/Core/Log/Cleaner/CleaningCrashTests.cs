@@ -47,6 +47,24 @@ public sealed class CleaningCrashTests
         Assert.Equal(allowed.Distinct().Order(), seen.Order());
     }
 
+    [Fact]
+    public void ARecordGoesOnlyWhenWhatHasSupersededItIsOnStableStorage()
+    {
+        var log = new CleanedLog(disk: _disk);
+        log.Append(("key", "flushed"), ("a", new string('a', 700)));
+        log.Roll();
+        log.Log.Flush();
+        log.Append(("key", "not flushed"), ("b", new string('b', 700)));
+        log.Roll();
+        List<SimDisk> cuts = [];
+        _disk.Before = (_, _) => cuts.Add(_disk.Crash());
+
+        log.Clean();
+
+        Assert.All(cuts, cut =>
+            Assert.Contains(new CleanedLog(disk: cut, clean: false).Records(), record => record.Key == "key"));
+    }
+
     /// <summary>What a process finds after another was killed, and after a power failure; each state once.</summary>
     private static void Add(Dictionary<string, SimDisk> states, SimDisk disk)
     {
