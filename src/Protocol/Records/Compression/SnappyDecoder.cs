@@ -18,8 +18,16 @@ internal static class SnappyDecoder
         Reset(decoder);
         Decompress(decoder, block);
         int written = Read(decoder, destination);
-        return Read(decoder, stackalloc byte[1]) == 0 ? written : throw new InvalidDataException("A block overflows.");
+        return Read(decoder, stackalloc byte[1]) == 0 && UnfinishedTag(decoder) == 0 && UnfinishedLiteral(decoder) == 0
+            ? written
+            : throw new InvalidDataException("A block goes on behind its end."); // which librdkafka refuses
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_scratchLength")]
+    private static extern ref int UnfinishedTag([UnsafeAccessorType(Decoder)] object decoder);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_remainingLiteral")]
+    private static extern ref int UnfinishedLiteral([UnsafeAccessorType(Decoder)] object decoder);
 
     [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
     [return: UnsafeAccessorType(Decoder)]

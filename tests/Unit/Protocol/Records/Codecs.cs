@@ -80,6 +80,18 @@ public sealed class Codecs
         }
     }
 
+    [Theory]
+    [InlineData("00")]
+    [InlineData("01")]
+    [InlineData("F0")]
+    [InlineData("0201")]
+    [InlineData("0041")]
+    public void A_snappy_block_that_goes_on_behind_its_end_is_refused(string more)
+    {
+        byte[] block = [.. Snappy.CompressToArray(Text(300)), .. Convert.FromHexString(more)];
+        Assert.Equal(DecompressResult.Corrupt, Codec.TryDecompress(CompressionType.Snappy, block, 1 << 20, out _));
+    }
+
     [Fact]
     public void Snappy_without_frame_is_read()
     {
