@@ -166,6 +166,20 @@ public sealed class ClusterCommandTests(Clusters clusters)
         Assert.Equal("two", await reader.Output.ReadLineAsync(deadline.Token));
     }
 
+    [Fact]
+    public async Task AGroupRemembersNothingThatCouldNotBeWritten()
+    {
+        await using var server = await MillraceServer.Start();
+        var cli = new CommandLine(server.Bootstrap);
+        await cli.Feed("1\n2\n", "produce t");
+
+        var said = await ChildProcess.Run("", "sh", "-c",
+            $"{MillraceServer.Program} consume t -b {server.Bootstrap} --group g --exit 2>&1 >/dev/full; echo $?");
+
+        Assert.Matches("^No space left[^\n]*\n1\n$", said);
+        Assert.Equal("1\n2\n", await cli.Run("consume t --group g --exit"));
+    }
+
     /// <summary>Offsets that a group committed are of the topic that is gone.</summary>
     [Fact]
     public async Task ATopicThatIsMadeAgainBeginsAnewForGroups()

@@ -77,11 +77,12 @@ internal static class ConsumeCommand
         var left = run.Get(Most) ?? long.MaxValue;
         using var stop = run.Get(Group) is null ? null : new StopSignal(); // a member says goodbye to its group
         var records = stop is null ? run.Cluster.Records.ReadAsync(Query(run, topic), run.Cancelled)
-            : GroupReader.ReadAsync(run.Cluster, GroupQuery(run, topic), run.Get(Group)!, stop.Token);
+            : GroupReader.ReadAsync(run.Cluster, GroupQuery(run, topic), run.Get(Group)!, () => left > 0, stop.Token);
         await using var output = StandardOutput.Open();
+        output.AutoFlush = stop is not null; // a group remembers no record that was not written
         await using var reading = records.GetAsyncEnumerator(run.Cancelled);
         var isUnopenedTold = run.Get(Output) != AnswerForm.Table && !run.Get(Decode); // they are shown as bytes anyway
-        while (left > 0)
+        while (left > 0 || stop is not null)
         {
             var next = reading.MoveNextAsync();
             if (!next.IsCompleted)

@@ -11,24 +11,28 @@ internal static class GroupReader
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Ends, and leaves the group, when <paramref name="stop"/> is cancelled.</summary>
+    /// <summary>
+    /// Ends, and leaves the group, when no more is wanted or <paramref name="stop"/> is cancelled. A record counts as
+    /// read when the next is asked for.
+    /// </summary>
     public static async IAsyncEnumerable<ReadRecord> ReadAsync(KafkaCluster cluster, RecordQuery query, string group,
-        [EnumeratorCancellation] CancellationToken stop)
+        Func<bool> wantsMore, [EnumeratorCancellation] CancellationToken stop)
     {
         await cluster.Topics.DescribeAsync(query.Topic, stop); // says at once what a member would wait for
         var config = new ConsumerConfig(cluster.ClientConfig())
         {
             GroupId = group,
             AutoOffsetReset = query.From == Position.Earliest ? AutoOffsetReset.Earliest : AutoOffsetReset.Latest,
-            EnablePartitionEof = !query.Follow,
+            EnablePartitionEof = true,
+            EnableAutoOffsetStore = false,
             IsolationLevel = (IsolationLevel)query.IsolationLevel,
         };
         using var consumer = new ConsumerBuilder<byte[]?, byte[]?>(config).SetLogHandler((_, _) => { }).Build();
         consumer.Subscribe(query.Topic);
         try
         {
-            var ended = new HashSet<TopicPartition>();
-            while (!stop.IsCancellationRequested)
+            HashSet<TopicPartition> begun = [], ended = [];
+            while (!stop.IsCancellationRequested && wantsMore())
             {
                 var record = consumer.Consume(TimeSpan.Zero)
                     ?? await Task.Run(() => consumer.Consume(Poll), CancellationToken.None);
@@ -37,18 +41,34 @@ internal static class GroupReader
                 if (record.IsPartitionEOF)
                 {
                     ended.Add(record.TopicPartition);
-                    if (ended.Count == consumer.Assignment.Count)
+                    if (begun.Contains(record.TopicPartition))
+                        Store(consumer, record.TopicPartitionOffset); // behind the markers of transactions
+                    if (!query.Follow && ended.Count == consumer.Assignment.Count)
                         yield break;
                     continue;
                 }
 
                 ended.Remove(record.TopicPartition);
                 yield return await cluster.Schemas.OpenAsync(query.Topic, Read(record), CancellationToken.None);
+                begun.Add(record.TopicPartition);
+                Store(consumer, new TopicPartitionOffset(record.TopicPartition, record.Offset + 1));
             }
         }
         finally
         {
             consumer.Close();
+        }
+    }
+
+    private static void Store(IConsumer<byte[]?, byte[]?> consumer, TopicPartitionOffset next)
+    {
+        try
+        {
+            consumer.StoreOffset(next);
+        }
+        catch (KafkaException lost) when (lost.Error.Code == ErrorCode.Local_State)
+        {
+            // The partition has gone to another member, who reads the record again.
         }
     }
 
