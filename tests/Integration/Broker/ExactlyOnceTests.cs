@@ -29,7 +29,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
     public async Task ACopyHasEachRecordOnceAndInOrder(int seed)
     {
         await using var server = await MillraceServer.Start("--set", "num.partitions=1");
-        await Write(server.Bootstrap);
+        var written = await Write(server.Bootstrap, from: 0);
         var random = new Random(seed);
         var started = Stopwatch.StartNew();
         var servers = 0;
@@ -40,6 +40,8 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
             for (var kill = 0; kill < Kills; kill++)
             {
                 var enough = copy.Steps + random.Next(1, mostSteps);
+                while (written < ((enough / Steps) + kill + 1) * PerTransaction) // it has outrun the kills
+                    written = await Write(server.Bootstrap, from: written);
                 await Poll.Until(
                     () => copy.Steps >= enough,
                     () => $"kill {kill}: {copy}\n{server.Errors}");
@@ -55,13 +57,13 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
             }
 
             using var consumer = Reader(server.Bootstrap);
-            await Poll.Until(() => Position(consumer) == Records, () => $"{copy}\n{server.Errors}");
-            output.WriteLine($"seed {seed}: {Records} records in {started.Elapsed.TotalSeconds:F1} s, "
+            await Poll.Until(() => Position(consumer) == written, () => $"{copy}\n{server.Errors}");
+            output.WriteLine($"seed {seed}: {written} records in {started.Elapsed.TotalSeconds:F1} s, "
                 + $"{servers} kills of the server; {copy}");
         }
 
         using (var reader = Reader(server.Bootstrap))
-            Assert.Equal(Enumerable.Range(0, Records).Select(Number), ReadAll(reader));
+            Assert.Equal(Enumerable.Range(0, written).Select(Number), ReadAll(reader));
         await AssertNoneIsOpen(server.Bootstrap);
     }
 
@@ -71,14 +73,15 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         int.TryParse(Environment.GetEnvironmentVariable(name), CultureInfo.InvariantCulture, out var given)
             ? given : otherwise;
 
-    private static async Task Write(string bootstrap)
+    private static async Task<int> Write(string bootstrap, int from)
     {
         using var producer = new ProducerBuilder<string, string>(new ProducerConfig
         {
             BootstrapServers = bootstrap, Acks = Acks.All, EnableIdempotence = true,
         }).SetLogHandler((_, _) => { }).Build();
-        await Task.WhenAll(Enumerable.Range(0, Records).Select(number =>
+        await Task.WhenAll(Enumerable.Range(from, Records).Select(number =>
             producer.ProduceAsync(Input, new() { Key = "key", Value = Number(number) })));
+        return from + Records;
     }
 
     private static IConsumer<string, string> Reader(string bootstrap) =>
