@@ -98,11 +98,11 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
     {
         if (filter.MessageKey(schema, name) is { } configured)
             return configured;
-        if (relation is null || relation.ReplicaIdentity is 'f' or 'n')
-            return relation is not null && table.KeyIsYoungerThan(relation) ? [] : table.KeyColumns;
+        if (relation is null)
+            return table.KeyColumns;
         var inBand = relation.Columns.Where(c => c.InIdentity).Select(c => c.Name).ToList();
-        return inBand.Count == 0 || inBand.ToHashSet(StringComparer.Ordinal).SetEquals(table.KeyColumns)
-            ? table.KeyColumns
-            : inBand;
+        if (inBand.Count == 0 || relation.ReplicaIdentity is 'f' or 'n')
+            return table.KeyIsYoungerThan(relation) ? [] : table.KeyColumns;
+        return inBand.ToHashSet(StringComparer.Ordinal).SetEquals(table.KeyColumns) ? table.KeyColumns : inBand;
     }
 }

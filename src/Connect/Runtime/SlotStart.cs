@@ -17,7 +17,7 @@ internal sealed class SlotStart(
     Action<Notice> log)
 {
     private const string GapCure = "start with gap.policy=resync to read the tables concerned again, or once with "
-        + "snapshot.mode=when_needed to read all of them anew";
+        + "snapshot.mode=when_needed to read all of them anew, which leaves deleted rows in the topics";
 
     private const int FirstWithFailover = 17;
     private static readonly TimeSpan WaitReport = TimeSpan.FromSeconds(5);

@@ -5,11 +5,13 @@ namespace Millrace.Connect.Verification;
 /// <summary>What a record of a table's topic says, as far as it matters for the table's present state.</summary>
 internal readonly ref struct ChangeEvent
 {
-    private ChangeEvent(byte operation, ReadOnlySpan<byte> after, uint transaction)
+    private readonly ReadOnlySpan<byte> _source;
+
+    private ChangeEvent(byte operation, ReadOnlySpan<byte> after, ReadOnlySpan<byte> source)
     {
         Operation = operation;
         After = after;
-        Transaction = transaction;
+        _source = source;
     }
 
     /// <summary>c, u, d, r or t; 0 for what is no change of a row.</summary>
@@ -19,27 +21,31 @@ internal readonly ref struct ChangeEvent
     public ReadOnlySpan<byte> After { get; }
 
     /// <summary>The transaction, or 0.</summary>
-    public uint Transaction { get; }
+    public uint Transaction =>
+        OfSource("txId"u8) is { TokenType: JsonTokenType.Number } id ? (uint)id.GetInt64() : 0;
+
+    /// <summary>Whether it names another table: two names may give one topic.</summary>
+    public bool IsNotOf(string schema, string table) => Differs("schema"u8, schema) || Differs("table"u8, table);
 
     /// <summary>Reads a record's value; with or without its schema.</summary>
     public static ChangeEvent Parse(ReadOnlySpan<byte> value)
     {
         var payload = PayloadOf(value);
         var reader = new Utf8JsonReader(payload);
-        var (operation, transaction) = ((byte)0, 0u);
-        ReadOnlySpan<byte> after = [];
+        byte operation = 0;
+        ReadOnlySpan<byte> after = [], source = "{}"u8;
         for (reader.Read(); reader.Read() && reader.TokenType == JsonTokenType.PropertyName;)
         {
             if (reader.ValueTextEquals("after"u8))
                 after = Value(ref reader, payload);
             else if (reader.ValueTextEquals("source"u8))
-                transaction = TransactionOf(Value(ref reader, payload));
+                source = Value(ref reader, payload);
             else if (reader.ValueTextEquals("op"u8))
                 operation = Value(ref reader, payload) is [_, var letter, ..] ? letter : (byte)0;
             else
                 Value(ref reader, payload);
         }
-        return new ChangeEvent(operation, after is [(byte)'{', ..] ? after : [], transaction);
+        return new ChangeEvent(operation, after is [(byte)'{', ..] ? after : [], source);
     }
 
     /// <summary>What stands beside the schema, or all if there is none.</summary>
@@ -67,17 +73,21 @@ internal readonly ref struct ChangeEvent
         return json[start..(int)reader.BytesConsumed];
     }
 
-    private static uint TransactionOf(ReadOnlySpan<byte> source)
+    private bool Differs(ReadOnlySpan<byte> field, string text) =>
+        OfSource(field) is { TokenType: JsonTokenType.String } value && !value.ValueTextEquals(text);
+
+    /// <summary>A reader at the value of a field of the source block; at nothing if there is none.</summary>
+    private Utf8JsonReader OfSource(scoped ReadOnlySpan<byte> field)
     {
-        var reader = new Utf8JsonReader(source);
+        var reader = new Utf8JsonReader(_source);
         for (reader.Read(); reader.Read() && reader.TokenType == JsonTokenType.PropertyName;)
         {
-            var isTransaction = reader.ValueTextEquals("txId"u8);
+            var isFound = reader.ValueTextEquals(field);
             reader.Read();
-            if (isTransaction)
-                return reader.TokenType == JsonTokenType.Number ? (uint)reader.GetInt64() : 0;
+            if (isFound)
+                return reader;
             reader.Skip();
         }
-        return 0;
+        return default;
     }
 }

@@ -43,7 +43,8 @@ internal sealed class TableVerification(
         var digests = new RowDigests(chunk.Schema);
         for (var attempt = 1; ; attempt++)
         {
-            topic.ReadTo(chunk.Rows.High, Patience, record => Apply(state, digests, record), cancellation);
+            topic.ReadTo(
+                chunk.Rows.High, Patience, record => Apply(chunk.Schema, state, digests, record), cancellation);
             var differing = Compare(state, digests, chunk);
             if (differing.Count > 0 && attempt < Attempts)
             {
@@ -69,11 +70,13 @@ internal sealed class TableVerification(
         }
     }
 
-    private static void Apply(TopicState state, RowDigests digests, ConsumeResult<byte[]?, byte[]?> record)
+    private static void Apply(
+        TableSchema of, TopicState state, RowDigests digests, ConsumeResult<byte[]?, byte[]?> record)
     {
         if (record.Message.Key is not { } key)
         {
-            if (record.Message.Value is { } whole && ChangeEvent.Parse(whole) is { Operation: (byte)'t' } truncate)
+            if (record.Message.Value is { } whole && ChangeEvent.Parse(whole) is { Operation: (byte)'t' } truncate
+                && !truncate.IsNotOf(of.Schema, of.Table))
                 state.Truncate(truncate.Transaction);
             return;
         }
@@ -85,7 +88,7 @@ internal sealed class TableVerification(
         }
         var change = ChangeEvent.Parse(value);
         var version = TopicState.RowVersion.None;
-        if (!change.After.IsEmpty)
+        if (!change.After.IsEmpty && !change.IsNotOf(of.Schema, of.Table)) // another's row takes the key from ours
         {
             var (digest, shape) = digests.OfEvent(change.After);
             version = new TopicState.RowVersion(digest, shape, 0);

@@ -232,6 +232,23 @@ public sealed class SnapshotTests(Servers servers)
     }
 
     [Fact]
+    public async Task VerifyTellsTablesApartWhoseNamesGiveOneTopic()
+    {
+        servers.Require();
+        const string Name = "one_topic";
+        await servers.Postgres.SqlAsync("postgres", $"CREATE DATABASE {Name}");
+        await servers.Postgres.SqlAsync(Name, """
+            CREATE TABLE "x y" (id int PRIMARY KEY); INSERT INTO "x y" VALUES (1);
+            CREATE TABLE x_y (id int PRIMARY KEY); INSERT INTO x_y VALUES (2)
+            """);
+        var properties = ConnectorUnderTest.Properties(servers.Postgres, Name, $"s_{Name}");
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await connector.CaughtUpAsync(servers.Postgres, Name);
+
+        Assert.Equal(0, await VerifyAsync(properties));
+    }
+
+    [Fact]
     public async Task VerifyRefusesTransformedTopics()
     {
         servers.Require();

@@ -12,6 +12,9 @@ internal static class KafkaErrors
             $"a change is too large{In(topic)}: {error.Reason}",
             "raise max.message.bytes of the topic (message.max.bytes of the broker), or leave the large column out "
             + "with column.exclude.list"),
+        ErrorCode.InvalidRecord => new ConnectorException(
+            $"a record is refused{In(topic)}: {error.Reason}",
+            "a compacted topic takes none without a key: set its cleanup.policy=delete, and restart the connector"),
         ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed => new ConnectorException(
             $"the connector may not write{In(topic)}: {error.Reason}",
             "allow its principal to create and write the topics"),

@@ -55,6 +55,43 @@ public sealed class SchemaTimeTests(Servers servers)
         Assert.Contains(second.Log, line => line.Contains("their records have no key", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task RowFromBeforeItsTableHadAKeyHasNone()
+    {
+        servers.Require();
+        const string Name = "key_later";
+        var postgres = servers.Postgres;
+        await postgres.SqlAsync("postgres", $"CREATE DATABASE {Name}");
+        await postgres.SqlAsync(Name, "CREATE TABLE t (a int PRIMARY KEY)");
+        var properties = ConnectorUnderTest.Properties(postgres, Name, $"s_{Name}");
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await first.StreamingAsync();
+        await postgres.SqlAsync(Name, "ALTER TABLE t DROP CONSTRAINT t_pkey; INSERT INTO t VALUES (7), (7); "
+            + "ALTER TABLE t ADD id serial, ADD PRIMARY KEY (a, id)");
+        await using var second = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await second.CaughtUpAsync(postgres, Name);
+
+        Assert.Equal([null, null], TopicReader.Read(servers.Bootstrap, [$"{Name}.public.t"]).Select(r => r.Key));
+    }
+
+    [Fact]
+    public async Task RowWithoutAKeyForACompactedTopicEndsTheConnectorWithTheCure()
+    {
+        servers.Require();
+        const string Name = "key_none";
+        await servers.Postgres.SqlAsync("postgres", $"CREATE DATABASE {Name}");
+        await servers.Postgres.SqlAsync(Name,
+            "CREATE TABLE t (a int); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1)");
+        var properties = ConnectorUnderTest.Properties(servers.Postgres, Name, $"s_{Name}");
+        properties["topic.creation.default.cleanup.policy"] = "compact";
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+
+        var failure = await Assert.ThrowsAnyAsync<Exception>(
+            () => connector.Run.WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken));
+
+        Assert.Matches($"{Name}.public.t.*\n.*cleanup.policy=delete", failure.Message);
+    }
+
     private static string Told(TopicRecord record, string row)
     {
         var value = JsonNode.Parse(record.Value!)!;
