@@ -1,5 +1,4 @@
 using Microsoft.Playwright;
-using Millrace.Shared;
 using static Microsoft.Playwright.Assertions;
 
 namespace Millrace.Browser;
@@ -9,15 +8,6 @@ internal static class Clicks
 {
     public static Task ButtonAsync(this IPage page, string name) =>
         page.GetByRole(AriaRole.Button, new() { Name = name }).ClickAsync();
-
-    /// <summary>Fills a field of a page that has just opened, and may yet move the focus from under the text.</summary>
-    public static Task EnterAsync(this ILocator field, string text) => Poll.Until(
-        async () =>
-        {
-            await field.FillAsync(text);
-            return await field.InputValueAsync() == text;
-        },
-        () => $"{field} does not take '{text}'");
 
     /// <summary>Ends on the topic's page.</summary>
     public static async Task CreateTopicAsync(this IPage page, string name)

@@ -44,8 +44,27 @@ public sealed class EveryPageTests(Chromium chromium, ThousandTopics server) : I
     {
         var page = await chromium.OpenAsync($"http://{server.Http}/ui/topics");
         await Expect(page.GetByText("1,000 topics")).ToBeVisibleAsync();
-        await page.GetByPlaceholder("Search topics").EnterAsync("topic-0777");
+        await page.GetByPlaceholder("Search topics").FillAsync("topic-0777");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "topic-" })).ToHaveCountAsync(1);
+    }
+
+    [Theory]
+    [InlineData(20)]
+    [InlineData(150)]
+    public async Task NoKeyIsLostOnASlowLine(int msBetweenKeys)
+    {
+        var page = await chromium.OpenAsync("about:blank");
+        await page.AddInitScriptAsync("""
+            const send = WebSocket.prototype.send;
+            WebSocket.prototype.send = function (data) { setTimeout(() => send.call(this, data), 300); };
+            """);
+        await page.GotoAsync($"http://{server.Http}/ui/topics");
+        await page.WaitForFunctionAsync("() => document.querySelector('input')");
+        await page.Keyboard.TypeAsync("/topic-0777", new() { Delay = msBetweenKeys });
+
+        await Expect(page.GetByText("1 topic", new() { Exact = true })).ToBeVisibleAsync();
+        await Expect(page.GetByPlaceholder("Search topics")).ToHaveValueAsync("topic-0777");
+        await Expect(page.GetByPlaceholder("Search topics")).ToBeFocusedAsync();
     }
 
     [Fact]

@@ -24,6 +24,14 @@
     },
   };
 
+  // A page's heading has the focus as it appears. Given by the server it would come late, in the middle of a word.
+  let heading;
+  new MutationObserver(() => {
+    const shown = document.querySelector('h1');
+    if (shown !== heading)
+      (heading = shown)?.focus();
+  }).observe(document, { childList: true, subtree: true });
+
   // An element says by data-key which key, or which two after another, is for it. Rows are walked with the arrows.
   let before = '';
   const find = key => [...document.querySelectorAll('[data-key]')].find(element => element.dataset.key === key);
