@@ -91,6 +91,7 @@ internal sealed class Committer : IFlushQueue, IDisposable
     private void Run(Histogram durations)
     {
         TimeSlice.AskForShort();
+        Loop.DeferWakes();
         while (Take() is { } partition)
         {
             do
@@ -150,7 +151,15 @@ internal sealed class Committer : IFlushQueue, IDisposable
         try
         {
             var begin = Stopwatch.GetTimestamp();
-            partition.Flush();
+            try
+            {
+                partition.Flush();
+            }
+            finally
+            {
+                Loop.WakeAll();
+            }
+
             durations.Record(Stopwatch.GetElapsedTime(begin));
             AfterFlush();
             if (partition.TakeFailure() is { } notice)

@@ -64,6 +64,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     private int _responseBytes;
     private uint _interest = Epoll.Readable;
     private bool _isHandling;
+    private int _postedAnswers; // on their way from other threads: the last to come sends them all
     private int _heldBack;
     private bool _isEnding;
     private bool _isClosed;
@@ -167,14 +168,22 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     public void CompleteSilently(PendingRequest request)
     {
         if (_loop.IsCurrent)
+        {
             CompleteOnLoop(request);
-        else
-            _loop.Post(request.Continuation ??= Continuation(request));
+            return;
+        }
+
+        Interlocked.Increment(ref _postedAnswers);
+        _loop.Post(request.Continuation ??= Continuation(request));
     }
 
     /// <summary>Not where it is used: there each request that is answered at once would pay for the closure.</summary>
-    private static Action Continuation(PendingRequest request) =>
-        () => ((Connection)request.Connection).CompleteOnLoop(request);
+    private static Action Continuation(PendingRequest request) => () =>
+    {
+        var connection = (Connection)request.Connection;
+        Interlocked.Decrement(ref connection._postedAnswers);
+        connection.CompleteOnLoop(request);
+    };
 
     public void CloseAfter(PendingRequest request, string reason)
     {
@@ -196,7 +205,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         request.IsDone = true;
         if (_isClosed)
             request.Recycle();
-        else if (!_isHandling)
+        else if (Volatile.Read(ref _postedAnswers) == 0)
             Settle();
     }
 

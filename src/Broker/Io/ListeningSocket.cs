@@ -23,6 +23,7 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
     private const int ReceiveBuffer = 8;
     private const int Tcp = 6;
     private const int NoDelay = 1;
+    private const int Congestion = 13;
     private const int IPv6Level = 41;
     private const int IPv6Only = 26;
 
@@ -38,6 +39,8 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
         {
             Set(SocketLevel, ReuseAddress, 1); // of connections that are closed, not of another who listens
             Set(Tcp, NoDelay, 1); // for those that are accepted, too
+            if (IPAddress.IsLoopback(address.Address))
+                SendUnpaced(Descriptor);
             if (isV6)
                 Set(IPv6Level, IPv6Only, 1);
             _client = address.Serialize();
@@ -64,6 +67,17 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
             Set(SocketLevel, ReceiveBuffer, receiveBytes);
         if (sendBytes >= 0)
             Set(SocketLevel, SendBuffer, sendBytes);
+    }
+
+    /// <summary>
+    /// For a socket on loopback, where no link can be congested: BBR, the default of some systems, would pace what is
+    /// sent by timers. Reno is in every kernel; a system that does not allow it keeps its own.
+    /// </summary>
+    public static void SendUnpaced(int descriptor)
+    {
+        var reno = "reno"u8;
+        fixed (byte* name = reno)
+            _ = setsockopt(descriptor, Tcp, Congestion, name, reno.Length);
     }
 
     public void Listen(int backlog) => Check(listen(Descriptor, backlog));

@@ -31,6 +31,9 @@ internal sealed class Loop : ILoop, IDisposable
     private const int PooledOutgoing = 32;
     private const int LeastLentBytes = 32 * 1024;
 
+    [ThreadStatic]
+    private static HashSet<Loop>? s_unwoken;
+
     private readonly Clock _clock = Clock.Machine;
     private readonly Epoll _epoll = new();
     private readonly Dictionary<int, IWatched> _watched = [];
@@ -113,10 +116,29 @@ internal sealed class Loop : ILoop, IDisposable
         lock (_lock)
         {
             _posted.Add(work);
-            if (_isSleeping)
-                _epoll.Wake(); // under the lock: behind it the descriptor may be closed, and its number a file's
-            _isSleeping = false;
+            if (s_unwoken is null)
+                Wake();
+            else
+                s_unwoken.Add(this);
         }
+    }
+
+    /// <summary>
+    /// From now on what this thread posts wakes no loop before <see cref="WakeAll"/>, which must come before the thread
+    /// waits for anything. A loop that is woken may take the thread's processor, once for each piece.
+    /// </summary>
+    public static void DeferWakes() => s_unwoken = [];
+
+    /// <summary>Wakes the loops that this thread has posted to, behind <see cref="DeferWakes"/>.</summary>
+    public static void WakeAll()
+    {
+        foreach (var loop in s_unwoken!)
+        {
+            lock (loop._lock)
+                loop.Wake();
+        }
+
+        s_unwoken.Clear();
     }
 
     /// <summary>The connection between two addresses; null if there is none. Waits for the loop.</summary>
@@ -172,6 +194,14 @@ internal sealed class Loop : ILoop, IDisposable
             RunPosted();
             RunTimers();
         }
+    }
+
+    /// <summary>Under the lock: behind it the descriptor may be closed, and its number a file's.</summary>
+    private void Wake()
+    {
+        if (_isSleeping)
+            _epoll.Wake();
+        _isSleeping = false;
     }
 
     /// <summary>False if there is work. Else who posts some must wake the loop.</summary>

@@ -38,6 +38,12 @@ internal sealed class TopicPartitions
     public static Partition? Find(HostedTopic? topic, int partition) =>
         Has(topic, partition) && topic!.Partitions[partition] is var found && found.TryOpen() ? found : null;
 
+    /// <summary>The same, but one that is <see cref="Partition.IsUnused"/> stays so.</summary>
+    public static Partition? Peek(HostedTopic? topic, int partition) =>
+        Has(topic, partition) && topic!.Partitions[partition] is { IsUnused: true } unused
+            ? unused
+            : Find(topic, partition);
+
     /// <summary>Whether there is such a partition, which is not used by the question.</summary>
     public static bool Has(HostedTopic? topic, int partition) =>
         topic is not null && (uint)partition < (uint)topic.Partitions.Length;

@@ -50,12 +50,15 @@ internal sealed class ListOffsetsHandler(TopicPartitions topics) : RequestHandle
     private ListOffsetsResponse.ListOffsetsPartitionResponse Find(
         string topic, ListOffsetsRequest.ListOffsetsPartition wanted, short version, bool readCommitted)
     {
-        if (topics.Find(topic, wanted.PartitionIndex) is not { } partition)
+        if (TopicPartitions.Peek(topics.Find(topic), wanted.PartitionIndex) is not { } partition)
             return Failed(wanted, ErrorCode.UnknownTopicOrPartition);
         if (!IsKnown(wanted.Timestamp, version))
             return Failed(wanted, ErrorCode.UnsupportedVersion);
         if (partition.CheckLeaderEpoch(wanted.CurrentLeaderEpoch) is var error and not ErrorCode.None)
             return Failed(wanted, error);
+        var isEdge = wanted.Timestamp is Latest or Earliest or EarliestLocal;
+        if (partition.IsUnused)
+            return Found(partition, isEdge ? Offset.Zero : Offset.None);
 
         var log = partition.Log;
         var end = readCommitted ? partition.LastStableOffset : partition.HighWatermark;
@@ -73,17 +76,19 @@ internal sealed class ListOffsetsHandler(TopicPartitions topics) : RequestHandle
             Earliest or EarliestLocal => (log.LogStartOffset, -1L),
             _ => (found.Offset, found.Timestamp),
         };
-        if (offset > end || (wanted.Timestamp is not Latest && offset == end
-            && wanted.Timestamp is not (Earliest or EarliestLocal)))
-            (offset, timestamp) = (Offset.None, -1L);
-        return new()
+        return offset > end || (offset == end && !isEdge)
+            ? Found(partition, Offset.None)
+            : Found(partition, offset, timestamp);
+    }
+
+    private static ListOffsetsResponse.ListOffsetsPartitionResponse Found(
+        Partition partition, Offset offset, long timestamp = -1) => new()
         {
-            PartitionIndex = wanted.PartitionIndex,
+            PartitionIndex = partition.Id.Partition,
             Offset = offset.Value,
             Timestamp = timestamp,
             LeaderEpoch = offset == Offset.None ? -1 : partition.LeaderEpoch.Value,
         };
-    }
 
     private static bool IsKnown(long timestamp, short version) => timestamp switch
     {

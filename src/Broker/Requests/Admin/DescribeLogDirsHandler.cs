@@ -45,10 +45,7 @@ internal sealed class DescribeLogDirsHandler(TopicPartitions topics, ILogDirecto
         var answer = new DescribeLogDirsResponse.Topic { Name = topic.Name };
         foreach (var index in partitions)
         {
-            if (!TopicPartitions.Has(topic, index))
-                continue;
-            var partition = topic.Partitions[index];
-            if (partition.IsUnused || partition.TryOpen())
+            if (TopicPartitions.Peek(topic, index) is { } partition)
             {
                 answer.Partitions.Add(new()
                 {

@@ -53,6 +53,19 @@ public sealed class NodeTests : IDisposable
     }
 
     [Fact]
+    public void Asking_for_the_end_of_an_unused_partition_makes_no_files()
+    {
+        using var node = Start();
+        using var client = Connect(node);
+        CreateTopic(client);
+
+        Assert.Equal(0, EndOffset(client));
+        Assert.False(Directory.Exists(Path.Combine(_folder, "orders-0")));
+        Assert.Equal(ErrorCode.None, Produce(client));
+        Assert.Equal(1, EndOffset(client));
+    }
+
+    [Fact]
     public void A_topic_does_not_get_the_records_of_a_former_one_of_its_name()
     {
         var partition = Path.Combine(_folder, "orders-0");
