@@ -123,14 +123,16 @@ internal sealed class SpeedTable : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Postgres.DisposeAsync();
 
-    /// <summary>Commits 1,000 transactions a second, of one row each, for 32 seconds: how many a second it were, and
-    /// the milliseconds from a commit's answer to a reader. The first two seconds' do not count.</summary>
+    /// <summary>Commits 1,000 transactions a second, of one row each: how many a second it were, and the milliseconds
+    /// from a commit's answer to a reader. 30 seconds count, behind 35 in which programs are compiled, and in which the
+    /// host of a virtual disk may stall it with what was written before.</summary>
     /// <param name="read">Tells the id of each row that comes, as long as the answer is true.</param>
     private async Task<(double PerSecond, double P50, double P99)> LatenciesAsync(Func<Func<long, bool>, Task> read)
     {
         const int PerSecond = 1000;
+        const int WarmUp = 35 * PerSecond;
         var cancellation = TestContext.Current.CancellationToken;
-        var committed = new long[32 * PerSecond];
+        var committed = new long[WarmUp + (30 * PerSecond)];
         var consumes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await RunAsync("INSERT INTO r (id) VALUES (-1)");
         var latencies = new List<double>(committed.Length);
@@ -161,7 +163,7 @@ internal sealed class SpeedTable : IAsyncDisposable
         }
         var rate = committed.Length / Stopwatch.GetElapsedTime(begin).TotalSeconds;
         await reading;
-        latencies.RemoveRange(0, 2 * PerSecond);
+        latencies.RemoveRange(0, WarmUp);
         latencies.Sort();
         return (rate, latencies[latencies.Count / 2], latencies[latencies.Count * 99 / 100]);
     }

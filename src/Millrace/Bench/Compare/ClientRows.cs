@@ -22,8 +22,8 @@ internal static class ClientRows
 
     public static IReadOnlyList<CompareRow> KafkaTools { get; } =
     [
-        Producer("java-produce-100B", recordBytes: 100, records: 2_000_000),
-        Producer("java-produce-1K", recordBytes: 1024, records: 400_000),
+        Producer("java-produce-100B", recordBytes: 100, perSecond: 1_000_000),
+        Producer("java-produce-1K", recordBytes: 1024, perSecond: 200_000),
         Consumer("java-consume-100B", new BatchSpec(100, 16 << 10), FilledBytes / 2),
         Consumer("java-consume-1K", new BatchSpec(1 << 10, 64 << 10), FilledBytes),
         new("java-e2e", JavaEndToEnd),
@@ -62,20 +62,22 @@ internal static class ClientRows
         ];
     });
 
-    private static CompareRow Producer(string name, int recordBytes, int records)
+    /// <summary>The tool counts records, not time: it gets so many for each second that is to be measured.</summary>
+    private static CompareRow Producer(string name, int recordBytes, int perSecond)
     {
-        Figure Run(PerfTool tool, BrokerAddress broker, string topic, string figure)
+        Figure Run(Visit visit, BrokerAddress broker, string topic, string figure)
         {
-            var output = tool.Run("ProducerPerformance",
+            var records = (long)(perSecond * visit.Duration.TotalSeconds);
+            var output = visit.Tool!.Run("ProducerPerformance",
                 $"--bootstrap-server {broker} --topic {topic} --num-records {records} --record-size {recordBytes} "
                 + "--throughput -1");
             return new Figure(figure, Math.Round(PerfTool.ProducerMegabytes(output), 1));
         }
 
-        return Tool(name, (visit, tool, topic) => Run(tool, visit.Cluster.Bootstrap, topic.Name, "MB/s"), tool =>
+        return Tool(name, (visit, _, topic) => Run(visit, visit.Cluster.Bootstrap, topic.Name, "MB/s"), visit =>
         {
             using var nothing = new NullBroker(partitions: 1);
-            return Run(tool, nothing.Address, name, "null broker MB/s");
+            return Run(visit, nothing.Address, name, "null broker MB/s");
         });
     }
 
@@ -99,7 +101,7 @@ internal static class ClientRows
     /// <param name="run">Runs the tool against the broker of a visit.</param>
     /// <param name="limit">What the tool reaches at most; null where that is not measured.</param>
     private static CompareRow Tool(
-        string name, Func<Visit, PerfTool, TopicPartitions, Figure> run, Func<PerfTool, Figure>? limit = null) =>
+        string name, Func<Visit, PerfTool, TopicPartitions, Figure> run, Func<Visit, Figure>? limit = null) =>
         new(name, visit =>
         {
             if (visit.Tool is not { } tool)
@@ -110,7 +112,7 @@ internal static class ClientRows
             if (ProcessReport.Between(before, ProcessUsage.Of(visit.Pid), bytes: 0) is { } broker)
                 figures.Add(new Figure("CPU cores", broker.CpuCores));
             if (visit.Limits is not null && limit is not null)
-                figures.Add(limit(tool));
+                figures.Add(limit(visit));
             return figures;
         });
 }

@@ -89,7 +89,8 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
                 .. Figures(BenchReport.Of(name, [], result, "ack", limits: null)),
                 .. visit.Limit("null broker MB/s", limits =>
                     ProduceBench.NullThroughput(ProduceLoad.Run, options, 1, limits.Each) / 1e6),
-                .. visit.Limit("disk MB/s", limits => limits.SustainedWrite(spec.BatchBytes)),
+                .. spec.BatchBytes < Large.BatchBytes ? [] // system calls are the limit of these
+                    : visit.Limit("disk MB/s", limits => limits.SustainedWrite(spec.BatchBytes)),
             ];
         });
 

@@ -52,6 +52,7 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
         }
 
         using var data = new BrokerData(options.DataParent);
+        _isPageCacheEmptied &= BrokerData.TryEmptyPageCache();
 
         // The first start may have to make a directory ready, with programs of its own: the second is measured.
         using (var first = command.Start(data.Path, BrokerCommand.FreePorts()))
@@ -60,17 +61,13 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
             first.Stop();
         }
 
-        _isPageCacheEmptied &= BrokerData.TryEmptyPageCache();
         using var broker = command.Start(data.Path, BrokerCommand.FreePorts());
-        Found(isA, StartRow, new Figure("ms, page cache empty", broker.WaitUntilServing().TotalMilliseconds));
-        broker.Stop();
-        using var again = command.Start(data.Path, BrokerCommand.FreePorts());
-        Found(isA, StartRow, new Figure("ms", again.WaitUntilServing().TotalMilliseconds));
+        Found(isA, StartRow, new Figure("ms", broker.WaitUntilServing().TotalMilliseconds));
         Thread.Sleep(TimeSpan.FromSeconds(1));
-        if (ProcessUsage.Of(again.Id) is { } idle)
+        if (ProcessUsage.Of(broker.Id) is { } idle)
             Found(isA, StartRow, new Figure("idle RSS MB", idle.RssBytes / 1e6));
-        Measure(again.Address, again.Id, isA, rows);
-        again.Stop();
+        Measure(broker.Address, broker.Id, isA, rows);
+        broker.Stop();
     }
 
     private void Measure(BrokerAddress address, int? pid, bool isA, IReadOnlyList<CompareRow> rows)

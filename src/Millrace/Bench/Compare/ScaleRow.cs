@@ -72,6 +72,7 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
             cluster.EndOffsets(created); // answered when leaders serve, not only are told
             figures.Add(new Figure("create s", Stopwatch.GetElapsedTime(began).TotalSeconds));
             PartitionsBench.Append(created);
+            figures.Add(new Figure("with a record each s", Stopwatch.GetElapsedTime(began).TotalSeconds));
             figures.Add(new Figure("RSS growth MB", Rss(broker) - before));
             broker.Kill();
         }

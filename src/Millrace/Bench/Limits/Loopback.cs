@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using HdrHistogram;
 using Millrace.Bench.Load;
 using Millrace.Bench.Reports;
+using Millrace.Broker.Io;
 
 namespace Millrace.Bench.Limits;
 
@@ -106,6 +107,7 @@ internal static class Loopback
         {
             NoDelay = true, SendBufferSize = SocketBuffer, ReceiveBufferSize = SocketBuffer,
         };
+        ListeningSocket.SendUnpaced((int)connecting.Handle);
         connecting.Connect((IPEndPoint)listener.LocalEndpoint);
         var accepted = listener.AcceptSocket();
         accepted.NoDelay = true;

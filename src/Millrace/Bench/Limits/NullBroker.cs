@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Millrace.Bench.Wire;
+using Millrace.Broker.Io;
 
 namespace Millrace.Bench.Limits;
 
@@ -19,6 +20,7 @@ internal sealed class NullBroker : IDisposable
     /// <param name="batch">What fetches bring; null for nothing.</param>
     public NullBroker(int partitions, byte[]? batch = null)
     {
+        ListeningSocket.SendUnpaced((int)_listener.Server.Handle);
         _listener.Start();
         Address = new BrokerAddress("127.0.0.1", ((IPEndPoint)_listener.LocalEndpoint).Port);
         _log = new NullLog(Address, partitions, batch);
