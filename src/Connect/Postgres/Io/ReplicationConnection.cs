@@ -32,6 +32,9 @@ internal sealed class ReplicationConnection : IAsyncDisposable
 
     public WireBuffer Input => _input;
 
+    /// <summary>Bytes that wait in the socket.</summary>
+    public int Available => _socket.Available;
+
     private X509Certificate2? ServerCertificate => (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
 
     /// <summary>Connects; with the password as <see cref="SaslPrep"/> has it, else as it is.</summary>

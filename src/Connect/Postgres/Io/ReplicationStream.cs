@@ -16,6 +16,9 @@ internal sealed class ReplicationStream : IAsyncDisposable
     private const int FirstWithStreaming = 14;
     private const string StreamingOptions = "proto_version '2', streaming 'on', messages 'true'";
     private const long MicrosFrom1970To2000 = 946_684_800_000_000;
+    private const long LateMicros = 250_000;
+    private const int WorthReading = 16 * 1024;
+    private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan ConfirmTick = TimeSpan.FromMilliseconds(500);
 
     private readonly ReplicationConnection _connection;
@@ -25,6 +28,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private long _confirmed;
     private long _received;
+    private bool _isServerLate;
     private Task _statusLoop = Task.CompletedTask;
 
     private ReplicationStream(ReplicationConnection connection, StreamRequest request)
@@ -73,10 +77,13 @@ internal sealed class ReplicationStream : IAsyncDisposable
                     var start = new Lsn(BinaryPrimitives.ReadUInt64BigEndian(body.Span[1..]));
                     Received(BinaryPrimitives.ReadUInt64BigEndian(body.Span[9..]));
                     frame = new ReplicationFrame(start, default, false, body[25..]);
+                    if (frame.Payload.Span is [(byte)'B', ..] and { Length: >= 17 } begin)
+                        _isServerLate = IsLate(sent: body.Span[17..], committed: begin[9..]);
                     return true;
                 case 'k' when body.Length >= 18:
                     var end = new Lsn(BinaryPrimitives.ReadUInt64BigEndian(body.Span[1..]));
                     frame = new ReplicationFrame(default, end, body.Span[17] == 1, default);
+                    _isServerLate = false;
                     return true;
                 default:
                     throw new InvalidDataException("unknown message in the replication stream");
@@ -89,7 +96,9 @@ internal sealed class ReplicationStream : IAsyncDisposable
     {
         if (_statusLoop.IsFaulted)
             throw new EndOfStreamException("status could not be sent to PostgreSQL", _statusLoop.Exception);
-        return _connection.Input.FillAsync(cancellation);
+        return _isServerLate && _connection.Available < WorthReading
+            ? GatherAsync(cancellation)
+            : _connection.Input.FillAsync(cancellation);
     }
 
     /// <summary>Everything before <paramref name="lsn"/> is safe in the log: the server may forget it.</summary>
@@ -147,6 +156,18 @@ internal sealed class ReplicationStream : IAsyncDisposable
         await _connection.DisposeAsync();
         _stop.Dispose();
         _writing.Dispose();
+    }
+
+    /// <summary>Both times are of the server's clock.</summary>
+    private static bool IsLate(ReadOnlySpan<byte> sent, ReadOnlySpan<byte> committed) =>
+        BinaryPrimitives.ReadInt64BigEndian(sent) - BinaryPrimitives.ReadInt64BigEndian(committed) > LateMicros;
+
+    /// <summary>The walsender sends each row alone, and pays for waking who waits for it: when it is late, it catches
+    /// up sooner with a reader that comes now and then.</summary>
+    private async ValueTask GatherAsync(CancellationToken cancellation)
+    {
+        await Task.Delay(Gathering, cancellation);
+        await _connection.Input.FillAsync(cancellation);
     }
 
     private void Received(ulong lsn)
