@@ -18,6 +18,7 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
 
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly TableFilter _filter = new(config);
+    private string? _stalled; // the connector has not come on: the other tables need not wait for it again
 
     /// <summary>Gets a sentence on each key that differs.</summary>
     public Action<string>? Differs { get; init; }
@@ -42,7 +43,7 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         var schemas = new TableSchemas(_filter, config);
         await using var reader = new ChunkReader(_endpoint, "millrace verify", _filter, schemas, chunkSize);
         foreach (var table in await TablesAsync(only, cancellation))
-            yield return await VerifyAsync(table, reader, cancellation);
+            yield return _stalled is null ? await VerifyAsync(table, reader, cancellation) : new(table, 0, 0, _stalled);
     }
 
     private async Task<VerifiedTable> VerifyAsync(string table, ChunkReader reader, CancellationToken cancellation)
@@ -54,9 +55,13 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         {
             await verification.RunAsync(cancellation);
         }
-        catch (Exception e) when (e is UnreadableTableException or TimeoutException)
+        catch (UnreadableTableException e)
         {
             problem = e.Message;
+        }
+        catch (TimeoutException e)
+        {
+            problem = _stalled = e.Message;
         }
         return new VerifiedTable(table, verification.Rows, verification.Differences, problem);
     }

@@ -46,15 +46,18 @@ internal sealed class TopicFold : IDisposable
     }
 
     /// <summary>Reads on until the topic holds every transaction that was committed before a position.</summary>
-    /// <exception cref="TimeoutException">The connector does not come that far.</exception>
+    /// <exception cref="TimeoutException">The connector stands still before that.</exception>
     public void ReadTo(Lsn position, TimeSpan patience, Action<ConsumeResult<byte[]?, byte[]?>> apply,
         CancellationToken cancellation)
     {
         var limit = DateTime.UtcNow + patience;
         while (_position < position)
         {
+            var before = _position;
             Consume(apply, cancellation);
-            if (DateTime.UtcNow > limit)
+            if (_position > before)
+                limit = DateTime.UtcNow + patience;
+            else if (DateTime.UtcNow > limit)
                 throw new TimeoutException($"the connector is at {_position} and does not come to {position}; is it "
                     + "running?");
         }

@@ -2,20 +2,19 @@ using System.CommandLine;
 using Millrace.Commands.Answers;
 using Millrace.Connect;
 using Millrace.Connect.Checks;
-using Millrace.Connect.Config;
 
 namespace Millrace.Commands.Cdc;
 
 /// <summary>
-/// <c>millrace cdc preflight [FILE] --KEY VALUE ...</c>: whether a connector would start, and what to do if not.
+/// <c>millrace cdc preflight [CONNECTOR] --KEY VALUE ...</c>: whether a connector would start, and what to do if not.
 /// </summary>
 internal static class CdcPreflightCommand
 {
     public static Command Create()
     {
-        var file = new Argument<string?>("file")
+        var connector = new Argument<string?>("connector")
         {
-            Description = "The connector's file of properties, as for 'millrace server --connector'.",
+            Description = GivenConnector.Description,
             Arity = ArgumentArity.ZeroOrOne,
         };
         var output = Answer.Option();
@@ -26,13 +25,14 @@ internal static class CdcPreflightCommand
             + "'millrace cdc postgres' too.",
             "millrace cdc preflight shop.properties")
         {
-            file, output,
+            connector, GivenConnector.ServerFile, output,
         };
         options.AddTo(command);
         command.SetAction((result, cancelled) => Failure.RunAsync(async () =>
         {
-            var config = options.Config(result,
-                result.GetValue(file) is { } path ? PropertiesFile.Load(path) : CdcCommand.Defaults);
+            var config = options.Config(result, result.GetValue(connector) is { } given
+                ? await GivenConnector.PropertiesAsync(result, given, cancelled)
+                : CdcCommand.Defaults);
             var findings = await new PostgresPreflight(config, config.BootstrapServers!).RunAsync(cancelled);
             var isReady = findings.All(f => f.Severity == Severity.Hint);
             var answer = new Answer(result.GetValue(output), Console.Out);

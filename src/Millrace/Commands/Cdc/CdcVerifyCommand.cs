@@ -6,13 +6,13 @@ using Npgsql;
 
 namespace Millrace.Commands.Cdc;
 
-/// <summary><c>millrace cdc verify FILE</c>: compares a connector's topics with its tables.</summary>
+/// <summary><c>millrace cdc verify CONNECTOR</c>: compares a connector's topics with its tables.</summary>
 internal static class CdcVerifyCommand
 {
     /// <param name="typed">The command as it is typed.</param>
     public static Command Create(string typed = "cdc verify")
     {
-        var file = new Argument<string>("file") { Description = "The connector's file of properties." };
+        var connector = new Argument<string>("connector") { Description = GivenConnector.Description };
         var tables = new Option<string[]>("--table")
         {
             Description = "A table as schema.table, or a regular expression; all that are captured if none is given.",
@@ -28,14 +28,17 @@ internal static class CdcVerifyCommand
             typed.Split(' ')[1],
             "Compare the topics of a connector with its tables, row by row, while both are live. Names each key that "
             + "differs; the exit code is 1 if one does.",
-            $"millrace {typed} shop.properties", $"millrace {typed} shop.properties --table public.orders")
+            $"millrace {typed} shop.properties", $"millrace {typed} shop --table public.orders")
         {
-            file, tables, chunk, output,
+            connector, GivenConnector.ServerFile, tables, chunk, output,
         };
         ClusterOptions.AddTo(command, withProperties: false);
-        command.SetAction((result, cancelled) => Failure.RunAsync(() => RunAsync(
-            ClusterOptions.Connector(result, PropertiesFile.Load(result.GetValue(file)!)), result.GetValue(output),
-            result.GetValue(tables) ?? [], result.GetValue(chunk), cancelled)));
+        command.SetAction((result, cancelled) => Failure.RunAsync(async () =>
+        {
+            var properties = await GivenConnector.PropertiesAsync(result, result.GetValue(connector)!, cancelled);
+            return await RunAsync(ClusterOptions.Connector(result, properties), result.GetValue(output),
+                result.GetValue(tables) ?? [], result.GetValue(chunk), cancelled);
+        }));
         return command;
     }
 

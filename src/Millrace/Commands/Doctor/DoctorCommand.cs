@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Millrace.Commands.Answers;
+using Millrace.Commands.Cdc;
 using Millrace.Connect;
 using Millrace.Connect.Checks;
 using Millrace.Connect.Config;
@@ -14,20 +15,21 @@ internal static class DoctorCommand
     {
         var connectors = new Option<string[]>("--connector")
         {
-            Description = "Look at the database of this connector too, given its file of properties. Repeatable.",
-            HelpName = "FILE",
+            Description = $"Look at its database too. {GivenConnector.Description} Repeatable.",
+            HelpName = "CONNECTOR",
         };
         return new ClusterCommand("doctor",
             "Find what is wrong with a cluster, and what cures it. The exit code is 1 if something is broken.",
             "millrace doctor", "millrace doctor --bootstrap kafka:9092 --connector shop.properties -o json")
         {
-            connectors,
+            connectors, GivenConnector.ServerFile,
         }.Runs(async run =>
         {
             List<Finding> findings = [.. await run.Cluster.CheckAsync(looksBack: true, run.Cancelled)];
-            foreach (var file in run.Get(connectors) ?? [])
+            foreach (var given in run.Get(connectors) ?? [])
             {
-                var config = ConnectorConfig.Load(file);
+                var config = ConnectorConfig.Of(
+                    await GivenConnector.PropertiesAsync(run.Arguments, given, run.Cancelled));
                 var preflight = new PostgresPreflight(config, config.BootstrapServers ?? run.Cluster.BootstrapServers);
                 findings.AddRange(await preflight.RunAsync(run.Cancelled));
             }

@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Text.Json;
 using Millrace.Connect;
 using Millrace.Connect.Checks;
@@ -111,6 +112,28 @@ public sealed class PreflightTests(Servers servers)
             Assert.Equal(5, await program.Exit(TestContext.Current.CancellationToken));
             Assert.Contains(said, program.Errors, StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public async Task AConnectorIsGivenByItsName()
+    {
+        servers.Require();
+        var properties = await CreateAsync("named", "CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1)");
+        await using var server = await MillraceServer.Start();
+        await RunAsync(2, "verify", "named", "-b", server.Bootstrap);
+        using var http = new HttpClient();
+        await http.PutAsJsonAsync(
+            $"http://{server.Http}/connectors/named/config", properties, TestContext.Current.CancellationToken);
+        await Poll.Until(() => server.Errors.Contains("streaming from", StringComparison.Ordinal), () => server.Errors);
+
+        var verified = await RunAsync(0, "verify", "named", "-b", server.Bootstrap, "-o", "json");
+        Assert.Equal(1, verified[0].GetProperty("rows").GetInt32());
+
+        var file = Path.GetTempFileName();
+        File.WriteAllLines(file, properties.Select(property => $"connectors.named.{property.Key}={property.Value}"));
+        await RunAsync(0, "preflight", "named", "--config", file, "-b", server.Bootstrap);
+        await RunAsync(2, "preflight", "other", "--config", file, "-b", server.Bootstrap);
+        File.Delete(file);
     }
 
     /// <summary>Runs <c>millrace cdc</c>; returns its answer if that is JSON.</summary>
