@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -17,6 +18,10 @@ internal sealed class ReplicationConnection : IAsyncDisposable
 {
     private const int ProtocolVersion = 196608;
     private const int SslRequestCode = 80877103;
+
+    /// <summary>Loopback needs no more; and while it is full the walsender's rows gather into large packets.</summary>
+    private const int LocalReceiveBytes = 128 * 1024;
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
 
     private readonly Socket _socket;
@@ -28,9 +33,15 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         _socket = socket;
         _stream = new NetworkStream(socket, ownsSocket: true);
         _input = new WireBuffer(_stream);
+        IsLocal = IPAddress.IsLoopback(((IPEndPoint)socket.RemoteEndPoint!).Address);
+        if (IsLocal)
+            socket.ReceiveBufferSize = LocalReceiveBytes;
     }
 
     public WireBuffer Input => _input;
+
+    /// <summary>It goes over loopback.</summary>
+    public bool IsLocal { get; }
 
     /// <summary>Bytes that wait in the socket.</summary>
     public int Available => _socket.Available;
