@@ -25,6 +25,7 @@ public sealed class PostgresConnector : IAsyncDisposable
     private readonly SignalQueue _signals = new();
     private readonly CancellationTokenSource _stop = new();
     private long _gapsWhenUndefined = -1;
+    private bool _needsWholeTransactions;
     private Task _running = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
 
@@ -120,6 +121,13 @@ public sealed class PostgresConnector : IAsyncDisposable
                 await StopAsync();
                 return;
             }
+            catch (RestartException restart)
+            {
+                _needsWholeTransactions |= restart.NeedsWholeTransactions;
+                (delay, retries) = (initial, -1);
+                _progress.Enter(ConnectorState.Starting);
+                _log.Info($"{restart.Message}; starting again");
+            }
             catch (Exception e) when (IsUndefinedForEver(e))
             {
                 var missing = new ConnectorException(
@@ -159,6 +167,7 @@ public sealed class PostgresConnector : IAsyncDisposable
     private PostgresTask NewTask() => new(_config, _bootstrapServers, _progress, _log)
     {
         FlushOnStop = FlushOnStop,
+        NeedsWholeTransactions = _needsWholeTransactions,
         Signals = _signals,
     };
 

@@ -26,6 +26,8 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             await using var sql = new NpgsqlConnection(_endpoint.ConnectionString("millrace preflight", 60));
             await SqlSession.OpenAsync(sql, cancellation);
             var found = new List<Finding>();
+            // The slot first: a connector that runs moves it beyond a position that was read before.
+            var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
             var stored = await StoredAsync(found, cancellation);
             var filter = new TableFilter(config);
             foreach (var added in SnapshotQueue.FromJson(stored?.Offset?.IncrementalSnapshot).AddedTables)
@@ -34,7 +36,7 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             found.InsertRange(0, await new Preflight(sql, config, filter).RunAsync(tables, cancellation));
             if (stored is not null && !found.Exists(
                 f => f.Name is "replication_privilege" or "senders_exhausted" or "slot_of_another"))
-                found.AddRange(await PositionAsync(sql, stored, filter, tables, cancellation));
+                found.AddRange(await PositionAsync(sql, slot, stored, filter, tables, cancellation));
             return found;
         }
         catch (Exception e) when (PostgresErrors.Fatal(e, _endpoint, _slot) is { } refused)
@@ -52,10 +54,9 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
     }
 
     /// <summary>Compares the slot and the publication with what the connector last stored.</summary>
-    private async Task<List<Finding>> PositionAsync(NpgsqlConnection sql, StoredState stored, TableFilter filter,
-        IEnumerable<TableDescription> tables, CancellationToken cancellation)
+    private async Task<List<Finding>> PositionAsync(NpgsqlConnection sql, ReplicationSlot? slot, StoredState stored,
+        TableFilter filter, IEnumerable<TableDescription> tables, CancellationToken cancellation)
     {
-        var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
         if (stored.Offset is null)
             return slot is not null && SlotStart.Unknown(config) is { } unknown ? [unknown] : [];
         if (!stored.Offset.SnapshotCompleted || config.String("snapshot.mode") == "initial_only")
@@ -67,8 +68,7 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
         var publication = new Publication(sql, config);
         if (stored.Publication is { } before)
             gaps.AddRange(Gaps.OfPublication(before, await publication.StateAsync(cancellation),
-                tables.Where(t => filter.IncludesTable(t.Schema, t.Name)).ToDictionary(t => t.Oid, t => t.FullName),
-                publication.Operations, config.String("publication.name")));
+                filter.Captured(tables), publication.Operations, config.String("publication.name")));
         return [.. gaps.Select(gap => SlotStart.Missing(config, gap))];
     }
 

@@ -99,7 +99,7 @@ internal static class PostgresProperties
         {
             Choices = ["fail", "resync"],
         },
-        new("gap.check.interval.ms", Int, "10000", "Interval of looks whether slot and publication are as they were")
+        new("gap.check.interval.ms", Int, "10000", "Interval of looks for changes of the publication and new tables")
         {
             Min = 100,
         },

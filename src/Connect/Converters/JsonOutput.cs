@@ -21,7 +21,10 @@ internal sealed class JsonOutput
 
     public int Length => _length;
 
-    public void Clear() => _length = 0;
+    /// <summary>The last value that was written as null though it was none; null if there is no such.</summary>
+    public string? Loss { get; private set; }
+
+    public void Clear() => (_length, Loss) = (0, null);
 
     public void Truncate(int length) => _length = length;
 
@@ -53,6 +56,14 @@ internal sealed class JsonOutput
     }
 
     public void Null() => Raw("null"u8);
+
+    /// <summary>In the place of a value that its schema has no room for.</summary>
+    /// <param name="loss">Which value, and what would keep it.</param>
+    public void Null(string loss)
+    {
+        Loss = loss;
+        Null();
+    }
 
     public void Bool(bool value) => Raw(value ? "true"u8 : "false"u8);
 

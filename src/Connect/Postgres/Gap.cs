@@ -5,14 +5,13 @@ namespace Millrace.Connect.Postgres;
 /// <param name="Missing">What happened and what is missing, in a sentence.</param>
 internal sealed record Gap(string Name, string Missing)
 {
-    /// <summary>schema.table of what is concerned, or schema.* for a whole schema; null for everything.</summary>
-    public string? Table { get; init; }
+    /// <summary>The identities of the tables that are concerned; null for all.</summary>
+    public IReadOnlyList<uint>? Tables { get; init; }
 
     /// <summary>The slot can't continue: only a new one can.</summary>
     public bool NeedsSlot { get; init; }
 
-    public bool Concerns(TableDescription table) =>
-        Table is null || Table == table.FullName || Table == $"{table.Schema}.*";
+    public bool Concerns(TableDescription table) => Tables?.Contains(table.Oid) ?? true;
 
     public override string ToString() => $"{Name}: {Missing}";
 }

@@ -43,12 +43,11 @@ internal static class Gaps
 
     /// <param name="before">The publication as it was while the connector last ran.</param>
     /// <param name="now">As it is, before the connector adapts it; null if there is none.</param>
-    /// <param name="tables">Identity and schema.table of what is to be captured now. What was dropped has no
-    /// gap.</param>
+    /// <param name="tables">What is to be captured now. What was dropped has no gap.</param>
     /// <param name="operations">Those that are wanted: of others nothing is missing.</param>
     /// <param name="name">For the texts.</param>
     public static IEnumerable<Gap> OfPublication(
-        PublicationState before, PublicationState? now, IReadOnlyDictionary<uint, string> tables,
+        PublicationState before, PublicationState? now, IReadOnlyList<TableDescription> tables,
         IReadOnlyList<string> operations, string name)
     {
         if (now?.Oid != before.Oid)
@@ -68,35 +67,44 @@ internal static class Gaps
         if (late.Count > 0)
             yield return new Gap("operations_added",
                 $"publication {name} has {string.Join(", ", late)} only now: such changes are missing until then");
-        foreach (var member in before.Members.Where(m => Concerns(m, tables)))
-        {
-            var same = now.Members.FirstOrDefault(m => m.Oid == member.Oid);
-            var other = now.Members.FirstOrDefault(m => m.Table == member.Table);
-            if (same is null && other is null)
-                yield return OfTable("table_removed", member, $"was taken out of publication {name}: its changes are "
-                    + "missing since");
-            else if (same is null && (other!.Filter, other.Columns) == (member.Filter, member.Columns))
-                yield return OfTable("table_readded", member, $"was taken out of publication {name} and put back: its "
-                    + "changes between are missing");
-            else if ((same ?? other)!.Filter != member.Filter)
-                yield return OfTable("row_filter_changed", member, $"has another row filter in publication {name} "
-                    + $"({Printed((same ?? other)!.Filter)}, was {Printed(member.Filter)}): rows of before are missing "
-                    + "or too many");
-            else if ((same ?? other)!.Columns != member.Columns)
-                yield return OfTable("column_list_changed", member, $"has another column list in publication {name}: "
-                    + "values of before are missing");
-        }
+        if (now.Row == before.Row && now.Xmin != before.Xmin)
+            yield return new Gap("publication_altered", $"publication {name} was altered and is as before: if it "
+                + "left out operations between, such changes are missing");
+        var changed = before.Members.Except(now.Members);
+        foreach (var gap in changed.Select(m => OfMember(m, now, tables, name)).OfType<Gap>())
+            yield return gap;
+        var names = before.Members.Select(m => m.Table).ToHashSet();
+        foreach (var table in tables.ExceptBy(before.Members.Select(m => m.Relation), t => t.Oid)
+            .Where(t => names.Contains(t.FullName) && !before.Members.Any(m => m.Brings(t))))
+            yield return OfTables("table_replaced", [table],
+                $"{table.FullName} is another table than the one that was captured: its topic has the former's rows");
     }
 
-    private static bool Concerns(PublicationMember member, IReadOnlyDictionary<uint, string> tables) =>
-        member.Relation != 0
-            ? tables.ContainsKey(member.Relation)
-            : tables.Values.Any(table => table.StartsWith(member.Table[..^1], StringComparison.Ordinal));
+    private static Gap? OfMember(
+        PublicationMember was, PublicationState now, IReadOnlyList<TableDescription> tables, string name)
+    {
+        var member = now.Members.FirstOrDefault(m => m.Oid == was.Oid)
+            ?? now.Members.FirstOrDefault(m => was.Relation == 0 ? m.Table == was.Table : m.Relation == was.Relation);
+        if (!tables.Any(was.Brings))
+            return null;
+        if (member is null)
+            return Of("table_removed", $"was taken out of publication {name}: its changes are missing since");
+        if (member.Filter != was.Filter)
+            return Of("row_filter_changed", $"has another row filter in publication {name} ({Printed(member.Filter)}, "
+                + $"was {Printed(was.Filter)}): rows of before are missing or too many");
+        if (member.Columns != was.Columns)
+            return Of("column_list_changed",
+                $"has another column list in publication {name}: values of before are missing");
+        return member.Oid == was.Oid ? null
+            : Of("table_readded", $"was taken out of publication {name} and put back: its changes between are missing");
+
+        Gap Of(string gap, string missing) => OfTables(gap, tables.Where(was.Brings), $"{was.Table} {missing}");
+    }
 
     private static Gap Lost(string name, string missing) => new(name, missing) { NeedsSlot = true };
 
-    private static Gap OfTable(string name, PublicationMember member, string missing) =>
-        new(name, $"{member.Table} {missing}") { Table = member.Table };
+    private static Gap OfTables(string name, IEnumerable<TableDescription> tables, string missing) =>
+        new(name, missing) { Tables = [.. tables.Select(t => t.Oid)] };
 
     private static string Printed(string filter) => filter.Length == 0 ? "none" : filter;
 }

@@ -13,6 +13,12 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
     /// <summary>The operations that the connector wanted then, in the same form.</summary>
     public string Wanted { get; init; } = "";
 
+    /// <summary>Its row of pg_publication as text; null where that was not stored.</summary>
+    public string? Row { get; init; }
+
+    /// <summary>The transaction that wrote the row.</summary>
+    public uint Xmin { get; init; }
+
     public static byte[] Key(string connector, string server) =>
         JsonSerializer.SerializeToUtf8Bytes(new object[] { connector, new { server, publication = true } });
 
@@ -37,4 +43,9 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
 /// <param name="Table">schema.table, or schema.* for all tables of a schema.</param>
 /// <param name="Filter">The row filter as the server prints it; empty for all rows.</param>
 /// <param name="Columns">Numbers of the published columns; empty for all.</param>
-internal sealed record PublicationMember(uint Oid, uint Relation, string Table, string Filter, string Columns);
+internal sealed record PublicationMember(uint Oid, uint Relation, string Table, string Filter, string Columns)
+{
+    /// <summary>Whether the changes of a table come by it, whatever the table is called by now.</summary>
+    public bool Brings(TableDescription table) =>
+        Relation == 0 ? Table == $"{table.Schema}.*" : Relation == table.Oid || table.Ancestors.Contains(Relation);
+}

@@ -9,7 +9,10 @@ internal sealed record TableDescription(
     /// </summary>
     public IReadOnlyList<string> PrimaryKey { get; init; } = [];
 
-    public bool IsPartition { get; init; }
+    /// <summary>The partitioned tables that it is a part of.</summary>
+    public IReadOnlyList<uint> Ancestors { get; init; } = [];
+
+    public bool IsPartition => Ancestors.Count > 0;
 
     public bool HasPrimaryKey { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 
@@ -15,7 +16,7 @@ internal sealed class TableFilter
     private readonly IReadOnlyList<Regex> _rowState;
     private readonly IReadOnlyList<(Regex Table, string[] Columns)> _keys;
     private readonly bool _viaRoot;
-    private readonly HashSet<string> _added = new(StringComparer.Ordinal);
+    private volatile ImmutableHashSet<string> _added = []; // one task adds, any reads
 
     public TableFilter(ConnectorConfig config)
     {
@@ -29,11 +30,11 @@ internal sealed class TableFilter
         _rowState = config.Regexes("row.state.include.list");
         _keys = ParseKeys(config.String("message.key.columns"));
         if (config.String("signal.data.collection") is { Length: > 0 } signals)
-            _added.Add(signals);
+            Add(signals);
     }
 
     /// <summary>Captures one more table, whatever the lists say.</summary>
-    public void Add(string table) => _added.Add(table);
+    public void Add(string table) => _added = _added.Add(table);
 
     public bool IncludesTable(string schema, string table)
     {

@@ -23,6 +23,7 @@ internal sealed class ChangePublisher
     private readonly RecordPipeline _pipeline;
     private readonly RecordHeader[] _context = [];
     private readonly JsonOutput _output = new();
+    private readonly HashSet<(string Topic, string Loss)> _toldLosses = [];
     private readonly bool _tombstones;
     private readonly HashSet<char> _skipped;
     private readonly bool _skipsUnchanged;
@@ -104,10 +105,15 @@ internal sealed class ChangePublisher
             return change.Operation == Operation.Delete && _tombstones
                 ? TombstoneAsync(written, table.Topic, key, cancellation) : written;
         }
-        catch (Exception e) when (_failure != "fail" && e is (FormatException or OverflowException))
+        catch (Exception e) when (e is FormatException or OverflowException)
         {
+            var which = $"a change of {table.Schema}.{table.Table} at {new Lsn(position.Lsn)}";
+            if (_failure == "fail")
+                throw new ConnectorException($"{which} has a value that does not fit its type in events: {e.Message}",
+                    "choose text for it (interval.handling.mode=string, time.precision.mode=isostring), or leave such "
+                    + "changes out with event.processing.failure.handling.mode=warn", e);
             if (_failure == "warn")
-                _log($"a change of {table.Schema}.{table.Table} at {new Lsn(position.Lsn)} is left out: {e.Message}");
+                _log($"{which} is left out: {e.Message}");
             return ValueTask.CompletedTask;
         }
     }
@@ -173,6 +179,8 @@ internal sealed class ChangePublisher
     {
         var start = _output.Length;
         _envelope.Write(table, change, operation, position, _output);
+        if (_output.Loss is { } loss && _toldLosses.Add((table.Topic, loss)))
+            _log($"events of {table.Schema}.{table.Table} have null in the place of {loss}");
         return SendAsync(table.Topic, key, new Payload(table.ValueSchema, _output.Since(start)), headers, cancellation);
     }
 

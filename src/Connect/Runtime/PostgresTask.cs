@@ -59,6 +59,9 @@ internal sealed class PostgresTask : IAsyncDisposable
     /// <summary>Whether an orderly stop waits for what is under way; without, a stop is like a death.</summary>
     public bool FlushOnStop { get; init; } = true;
 
+    /// <summary>The server is to send no transaction before its commit.</summary>
+    public bool NeedsWholeTransactions { get; init; }
+
     /// <summary>What the connector is asked to do while it streams.</summary>
     public SignalQueue Signals { get; init; } = new();
 
@@ -228,14 +231,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         ReplicationConnection connection, SourceOffset start, DefaultDates defaults, CancellationToken cancellation)
     {
         var interval = _config.Int("status.update.interval.ms");
-        var request = new StreamRequest(
-            _slot, _config.String("publication.name"), _rows?.Position ?? start.End, _sql.PostgreSqlVersion.Major)
-        {
-            StatusInterval = TimeSpan.FromMilliseconds(interval),
-            Confirms = _config.String("lsn.flush.mode") != "manual",
-            Options = StreamRequest.OptionsOf(_config),
-        };
-        await using var stream = await ReplicationStream.StartAsync(connection, request, cancellation);
+        await using var stream = await ReplicationStream.StartAsync(connection, RequestOf(start), cancellation);
         Volatile.Write(ref _stream, stream);
         _rows?.Stored = stream.Confirm;
         _progress.Enter(ConnectorState.Streaming);
@@ -246,7 +242,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
         var tables = new TableCatalog(_sql, _filter, _schemas, defaults, _log);
-        var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!);
+        var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!, _progress, _log);
         await using var snapshots = new StreamSnapshots(_snapshots, _sql, _filter, Signals, _progress, _log)
         {
             CheckPublication = token => source.CheckAsync(_sql, token),
@@ -291,6 +287,15 @@ internal sealed class PostgresTask : IAsyncDisposable
                 await FlushAsync(stream, transactions.Offset, hardStop.Token);
         }
     }
+
+    private StreamRequest RequestOf(SourceOffset start) => new(
+        _slot, _config.String("publication.name"), _rows?.Position ?? start.End, _sql.PostgreSqlVersion.Major)
+    {
+        StatusInterval = TimeSpan.FromMilliseconds(_config.Int("status.update.interval.ms")),
+        Confirms = _config.String("lsn.flush.mode") != "manual",
+        NeedsWholeTransactions = NeedsWholeTransactions,
+        Options = StreamRequest.OptionsOf(_config),
+    };
 
     private async Task WatchAsync(SourceWatch source, CancellationToken cancellation)
     {

@@ -36,8 +36,7 @@ internal sealed class PublicationStart(
         Tables = filter.Captured(all);
         if (before is null)
             return [];
-        var captured = all.Where(t => filter.IncludesTable(t.Schema, t.Name)).ToDictionary(t => t.Oid, t => t.FullName);
-        return [.. Gaps.OfPublication(before, await _publication.StateAsync(cancellation), captured,
+        return [.. Gaps.OfPublication(before, await _publication.StateAsync(cancellation), Tables,
             _publication.Operations, config.String("publication.name"))];
     }
 
@@ -62,7 +61,7 @@ internal sealed class PublicationStart(
             // Changes of partitions come into other topics from now on, which lack what was before.
             var renamed = changed?.Contains("publish_via_partition_root =", StringComparison.Ordinal) == true
                 ? Tables.Where(t => t.Kind == 'p' || t.IsPartition).Select(t => t.FullName) : [];
-            Added = [.. added.Select(m => m.Table).Union(renamed)];
+            Added = [.. added.SelectMany(m => Tables.Where(m.Brings)).Select(t => t.FullName).Union(renamed)];
         }
         if (Added.Count > 0)
             log.Info($"new in the publication: {string.Join(", ", Added)}");

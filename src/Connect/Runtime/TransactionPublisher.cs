@@ -84,6 +84,14 @@ internal sealed class TransactionPublisher(
     public async ValueTask PublishAsync(
         TransactionSpool? spool, PgOutputDecoder commit, Lsn start, CancellationToken cancellation)
     {
+        if (spool is { IsInDoubt: true })
+        {
+            throw new RestartException($"transaction {commit.TransactionId} may have taken back a logical message, "
+                + "which the server tells only of transactions that it keeps until their commit")
+            {
+                NeedsWholeTransactions = true,
+            };
+        }
         await BeginAsync(commit, start, cancellation);
         if (spool is not null)
         {

@@ -10,7 +10,7 @@ public sealed class GapsTests
     private static readonly ServerIdentity Server = new("7", 1, new Lsn(500));
     private static readonly PublicationMember Orders = new(20, 5, "public.orders", "", "");
     private static readonly PublicationState Before = new(1, "insert, update, delete", [Orders]);
-    private static readonly Dictionary<uint, string> Captured = new() { [5] = "public.orders" };
+    private static readonly TableDescription[] Captured = [new(5, "public", "orders", 'r', 'd', [])];
     private static readonly string[] Wanted = ["insert", "update", "delete"];
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class GapsTests
 
     [Fact]
     public void TableThatIsNotCapturedAnyMoreHasNoGap() => Assert.Empty(
-        Gaps.OfPublication(Before, Before with { Members = [] }, new Dictionary<uint, string>(), Wanted, "p"));
+        Gaps.OfPublication(Before, Before with { Members = [] }, [], Wanted, "p"));
 
     [Fact]
     public void OperationThatIsNotWantedHasNoGap() => Assert.Empty(

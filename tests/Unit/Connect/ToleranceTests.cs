@@ -15,7 +15,8 @@ public sealed class ToleranceTests : IRecordWriter
     [Fact]
     public async Task ChangesThatCannotBeReadEndTheConnectorUnlessToldOtherwise()
     {
-        await Assert.ThrowsAsync<FormatException>(() => PublishAsync("no date"));
+        var ended = await Assert.ThrowsAsync<ConnectorException>(() => PublishAsync("no date"));
+        Assert.IsType<FormatException>(ended.InnerException);
         await PublishAsync("no date", (Mode, "skip"));
         Assert.Empty(_log);
         await PublishAsync("no date", (Mode, "warn"));

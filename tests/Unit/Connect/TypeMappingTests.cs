@@ -22,6 +22,8 @@ public sealed class TypeMappingTests
     [InlineData("timetz", Unbounded, "23:59:59.999999-11:30", "\"11:29:59.999999Z\"")]
     [InlineData("time", Unbounded, "24:00:00", "86400000000")]
     [InlineData("interval", Unbounded, "P1Y2M3DT4H5M6.789012S", "37091106789012")]
+    [InlineData("interval", Unbounded, "infinity", "9223372036854775807")]
+    [InlineData("interval", Unbounded, "-infinity", "-9223372036854775808")]
     [InlineData("bit", 8, "10101010", "\"qg==\"")]
     [InlineData("bytea", Unbounded, "\\x0102", "\"AQI=\"")]
     [InlineData("money", Unbounded, "-$1,234.56", "\"/h3A\"")]

@@ -9,7 +9,8 @@ internal sealed class Catalog(NpgsqlConnection connection)
     private const int MaxTypeDepth = 32;
 
     private const string TablesSql = """
-        SELECT c.oid, n.nspname, c.relname, c.relkind::text, c.relreplident::text, c.relispartition
+        SELECT c.oid, n.nspname, c.relname, c.relkind::text, c.relreplident::text,
+               ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE c.relispartition AND relid <> c.oid)
         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
         WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND n.nspname !~ '^pg_'
           AND n.nspname <> 'information_schema' AND ($1::oid[] IS NULL OR c.oid = ANY ($1))
@@ -56,24 +57,29 @@ internal sealed class Catalog(NpgsqlConnection connection)
     /// <summary>All ordinary and partitioned tables, or those with the given identities.</summary>
     public async Task<List<TableDescription>> TablesAsync(uint[]? oids, CancellationToken cancellation)
     {
-        var tables = new List<TableDescription>();
-        await using (var command = new NpgsqlCommand(TablesSql, connection))
-        {
-            command.Parameters.Add(OidArray(oids));
-            await using var reader = await command.ExecuteReaderAsync(cancellation);
-            while (await reader.ReadAsync(cancellation))
-            {
-                tables.Add(new TableDescription(reader.GetFieldValue<uint>(0), reader.GetString(1), reader.GetString(2),
-                    reader.GetString(3)[0], reader.GetString(4)[0], [])
-                {
-                    IsPartition = reader.GetBoolean(5),
-                });
-            }
-        }
+        var tables = await NamesAsync(oids, cancellation);
         var ids = tables.Select(t => t.Oid).ToArray();
         var columns = await ColumnsAsync(ids, cancellation);
         var indexes = await IndexesAsync(ids, cancellation);
         return [.. tables.Select(t => WithIndexes(t with { Columns = [.. columns[t.Oid]] }, [.. indexes[t.Oid]]))];
+    }
+
+    /// <summary>The same without columns and keys.</summary>
+    public async Task<List<TableDescription>> NamesAsync(uint[]? oids, CancellationToken cancellation)
+    {
+        var tables = new List<TableDescription>();
+        await using var command = new NpgsqlCommand(TablesSql, connection);
+        command.Parameters.Add(OidArray(oids));
+        await using var reader = await command.ExecuteReaderAsync(cancellation);
+        while (await reader.ReadAsync(cancellation))
+        {
+            tables.Add(new TableDescription(reader.GetFieldValue<uint>(0), reader.GetString(1), reader.GetString(2),
+                reader.GetString(3)[0], reader.GetString(4)[0], [])
+            {
+                Ancestors = reader.GetFieldValue<uint[]>(5),
+            });
+        }
+        return tables;
     }
 
     /// <summary>Reads the types, and those they consist of, anew.</summary>

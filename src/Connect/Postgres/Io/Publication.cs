@@ -14,7 +14,7 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
     private const string SettingsSql = """
         SELECT oid, concat_ws(', ', CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END,
                               CASE WHEN pubdelete THEN 'delete' END, CASE WHEN pubtruncate THEN 'truncate' END),
-               puballtables, pubviaroot, coalesce(to_jsonb(p) ->> 'pubgencols', 's') = 's'
+               puballtables, pubviaroot, coalesce(to_jsonb(p) ->> 'pubgencols', 's') = 's', p::text, xmin
         FROM pg_publication p WHERE pubname = $1
         """;
 
@@ -125,6 +125,8 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
         return new PublicationState(settings.Oid, string.Join(", ", settings.Operations), members)
         {
             Wanted = string.Join(", ", Operations),
+            Row = settings.Row,
+            Xmin = settings.Xmin,
         };
     }
 
@@ -218,6 +220,11 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
             throw new ConnectorException([missing]);
         return change?.Problem is null ? null : change.Sql;
     }
+
+    /// <summary>Those of the captured tables that have to be in it and are not.</summary>
+    public async Task<List<TableDescription>> UnpublishedAsync(
+        IReadOnlyList<TableDescription> tables, CancellationToken cancellation) =>
+        _mode == "no_tables" ? [] : [.. tables.ExceptBy(await PublishedAsync(cancellation), t => t.FullName)];
 
     /// <summary>Adds tables to a publication that the connector's user may change.</summary>
     public async Task AddAsync(IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
@@ -401,10 +408,7 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
     /// <summary>A captured table outside of the publication would silently give nothing.</summary>
     private async Task<Finding?> MissingAsync(IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
     {
-        if (_mode == "no_tables" || config.Bool("publish.via.partition.root"))
-            return null;
-        var published = await PublishedAsync(cancellation);
-        var missing = tables.Where(t => t.Kind == 'r' && !published.Contains(t.FullName)).ToList();
+        var missing = await UnpublishedAsync(tables, cancellation);
         return missing.Count == 0 ? null : new Finding("publication_lacks_tables",
             $"publication {_name} does not contain {string.Join(", ", missing.Select(t => t.FullName))}",
             $"ALTER PUBLICATION {PostgresEndpoint.Quoted(_name)} ADD TABLE {Names(missing)}; or narrow "
@@ -459,7 +463,7 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         return !await reader.ReadAsync(cancellation) ? null : new PublicationSettings(reader.GetFieldValue<uint>(0),
             reader.GetString(1).Split(", ", StringSplitOptions.RemoveEmptyEntries), reader.GetBoolean(2),
-            reader.GetBoolean(3), reader.GetBoolean(4));
+            reader.GetBoolean(3), reader.GetBoolean(4), reader.GetString(5), reader.GetFieldValue<uint>(6));
     }
 
     /// <summary>A command with the publication's name as its parameter.</summary>
@@ -472,8 +476,8 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
         string.Join(", ", tables.Select(t => (t.Kind == 'r' ? "ONLY " : "") + t.QuotedName));
 
     /// <summary>A publication as it is, but for its tables.</summary>
-    private sealed record PublicationSettings(
-        uint Oid, IReadOnlyList<string> Operations, bool AllTables, bool ViaRoot, bool Generated);
+    private sealed record PublicationSettings(uint Oid, IReadOnlyList<string> Operations, bool AllTables, bool ViaRoot,
+        bool Generated, string Row, uint Xmin);
 
     /// <param name="Problem">What is wrong with what it publishes; null if there is none.</param>
     /// <param name="Added">The tables that come into it.</param>

@@ -14,7 +14,6 @@ namespace Millrace.Connect.Postgres.Io;
 internal sealed class ReplicationStream : IAsyncDisposable
 {
     private const int FirstWithStreaming = 14;
-    private const string StreamingOptions = "proto_version '2', streaming 'on', messages 'true'";
     private const long MicrosFrom1970To2000 = 946_684_800_000_000;
     private const long LateMicros = 250_000;
     private const int WorthReading = 16 * 1024;
@@ -50,10 +49,11 @@ internal sealed class ReplicationStream : IAsyncDisposable
         var names = PostgresEndpoint.Literal(PostgresEndpoint.Quoted(request.Publication));
         var more = string.Concat(request.Options.Select(
             o => $", {PostgresEndpoint.Quoted(o.Name)} {PostgresEndpoint.Literal(o.Value)}"));
+        var protocol = request.ServerVersion < FirstWithStreaming ? "proto_version '1'"
+            : $"proto_version '2', streaming '{(request.NeedsWholeTransactions ? "off" : "on")}', messages 'true'";
         await connection.StartCopyBothAsync(string.Create(CultureInfo.InvariantCulture,
             $"START_REPLICATION SLOT {PostgresEndpoint.Quoted(request.Slot)} LOGICAL {request.Start} " +
-            $"({(request.ServerVersion >= FirstWithStreaming ? StreamingOptions : "proto_version '1'")}, " +
-            $"publication_names {names}{more})"), cancellation);
+            $"({protocol}, publication_names {names}{more})"), cancellation);
         var stream = new ReplicationStream(connection, request);
         stream._statusLoop = stream.StatusLoopAsync();
         return stream;
@@ -96,7 +96,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
     {
         if (_statusLoop.IsFaulted)
             throw new EndOfStreamException("status could not be sent to PostgreSQL", _statusLoop.Exception);
-        return _isServerLate && _connection.Available < WorthReading
+        return _isServerLate && _connection is { IsLocal: true, Available: < WorthReading }
             ? GatherAsync(cancellation)
             : _connection.Input.FillAsync(cancellation);
     }
@@ -162,8 +162,8 @@ internal sealed class ReplicationStream : IAsyncDisposable
     private static bool IsLate(ReadOnlySpan<byte> sent, ReadOnlySpan<byte> committed) =>
         BinaryPrimitives.ReadInt64BigEndian(sent) - BinaryPrimitives.ReadInt64BigEndian(committed) > LateMicros;
 
-    /// <summary>The walsender sends each row alone, and pays for waking who waits for it: when it is late, it catches
-    /// up sooner with a reader that comes now and then.</summary>
+    /// <summary>The walsender sends each row alone, and on loopback pays for its delivery too: when it is late, it
+    /// catches up sooner with a reader that comes now and then.</summary>
     private async ValueTask GatherAsync(CancellationToken cancellation)
     {
         await Task.Delay(Gathering, cancellation);
@@ -202,6 +202,9 @@ internal sealed record StreamRequest(string Slot, string Publication, Lsn Start,
 
     /// <summary>False: the slot moves only when somebody else moves it.</summary>
     public bool Confirms { get; init; } = true;
+
+    /// <summary>The server is to send no transaction before its commit.</summary>
+    public bool NeedsWholeTransactions { get; init; }
 
     /// <summary>Further options of pgoutput.</summary>
     public IReadOnlyList<(string Name, string Value)> Options { get; init; } = [];

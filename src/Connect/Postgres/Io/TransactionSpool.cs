@@ -12,11 +12,12 @@ internal sealed class TransactionSpool : IDisposable
     private const int BufferSize = 64 * 1024;
     private const int Header = sizeof(int) + sizeof(ulong);
     private readonly SafeFileHandle _file;
-    private readonly Dictionary<uint, long> _starts = [];
+    private readonly Dictionary<uint, (long At, bool IsBehindMessage)> _starts = [];
     private byte[] _buffer = new byte[BufferSize];
     private int _buffered;
     private long _written;
     private uint _last;
+    private bool _endsWithMessage;
 
     public TransactionSpool(string directory)
     {
@@ -25,6 +26,12 @@ internal sealed class TransactionSpool : IDisposable
         _file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Delete);
         File.Delete(path);
     }
+
+    /// <summary>
+    /// A logical message stands where a part that was rolled back began. The server names the whole transaction for
+    /// those, never the part: it may be of that or not.
+    /// </summary>
+    public bool IsInDoubt { get; private set; }
 
     private long Length => _written + _buffered;
 
@@ -35,7 +42,8 @@ internal sealed class TransactionSpool : IDisposable
     public void Append(uint subtransaction, Lsn start, byte kind, ReadOnlySpan<byte> body)
     {
         if (subtransaction != _last)
-            _starts.TryAdd(_last = subtransaction, Length);
+            _starts.TryAdd(_last = subtransaction, (Length, _endsWithMessage));
+        _endsWithMessage = kind == (byte)'M';
         Span<byte> header = stackalloc byte[Header + 1];
         BinaryPrimitives.WriteInt32LittleEndian(header, body.Length + 1);
         BinaryPrimitives.WriteUInt64LittleEndian(header[sizeof(int)..], start.Value);
@@ -50,16 +58,12 @@ internal sealed class TransactionSpool : IDisposable
     /// </summary>
     public void Drop(uint subtransaction)
     {
-        if (!_starts.Remove(subtransaction, out var start) || start >= Length)
-            return;
-        _last = 0;
-        if (start >= _written)
+        if (_starts.Remove(subtransaction, out var start) && start.At < Length)
         {
-            _buffered = (int)(start - _written);
-            return;
+            CutAt(start.At);
+            _endsWithMessage = start.IsBehindMessage;
         }
-        _buffered = 0;
-        _written = start;
+        IsInDoubt |= _endsWithMessage;
     }
 
     /// <summary>The messages in their order; each is valid until the next is asked for.</summary>
@@ -91,6 +95,13 @@ internal sealed class TransactionSpool : IDisposable
     }
 
     public void Dispose() => _file.Dispose();
+
+    private void CutAt(long length)
+    {
+        _last = 0;
+        _written = Math.Min(_written, length);
+        _buffered = (int)(length - _written);
+    }
 
     private void Write(ReadOnlySpan<byte> bytes)
     {

@@ -10,6 +10,11 @@ internal static class IntervalText
 
     public static void WriteMicros(ReadOnlySpan<byte> text, JsonOutput output)
     {
+        if (TemporalText.IsInfinity(text, out var negative))
+        {
+            output.Long(negative ? long.MinValue : long.MaxValue);
+            return;
+        }
         var parts = Parse(text);
         output.Long(checked((parts.Years * 12 + parts.Months) * MicrosPerMonth + parts.Days * TemporalText.MicrosPerDay
             + (parts.Hours * 3600 + parts.Minutes * 60) * TemporalText.MicrosPerSecond + parts.Micros));
@@ -43,6 +48,9 @@ internal static class IntervalText
 
     private static Parts Parse(ReadOnlySpan<byte> text)
     {
+        if (TemporalText.IsInfinity(text, out var isLeast)) // the server keeps it as each field's extreme
+            text = isLeast ? "P-178956970Y-8M-2147483648DT-2562047788H-54.775808S"u8
+                : "P178956970Y7M2147483647DT2562047788H54.775807S"u8;
         var parts = default(Parts);
         var inTime = false;
         text = text[1..];

@@ -90,7 +90,7 @@ internal sealed class NumberTypes(ValueModes modes)
         if (NumericText.IsFinite(text))
             writer(text, output);
         else
-            output.Null();
+            output.Null("NaN or infinity, which decimal.handling.mode=string keeps");
     }
 
     private static void WriteText(ReadOnlySpan<byte> text, JsonOutput output) => output.String(text switch

@@ -126,7 +126,7 @@ internal sealed class TemporalTypes(ValueModes modes)
         }
         var micros = TemporalText.Epoch(TemporalText.Timestamp(text));
         if (micros is > long.MaxValue / NanosPerMicro or < long.MinValue / NanosPerMicro)
-            output.Null();
+            output.Null("a time before 1677 or after 2262, which time.precision.mode=microseconds keeps");
         else
             output.Long(micros * NanosPerMicro);
     }

@@ -9,6 +9,10 @@ public sealed class PublicationTests(Servers servers)
 {
     private const string Default = "publish = 'insert, update, delete'";
 
+    private const string Partitioned = "CREATE TABLE r (id int PRIMARY KEY) PARTITION BY RANGE (id); "
+        + "CREATE TABLE r_1 PARTITION OF r FOR VALUES FROM (0) TO (10); CREATE TABLE a (id int PRIMARY KEY); "
+        + "INSERT INTO r VALUES (1); INSERT INTO a VALUES (1); ";
+
     /// <summary>PostgreSQL refuses UPDATE on a table without identity in a publication that has updates.</summary>
     [Fact]
     public async Task SkippedOperationsLeaveThePublicationBeforeATableComes()
@@ -125,8 +129,7 @@ public sealed class PublicationTests(Servers servers)
         Assert.Contains("r_1", refused.Problem, StringComparison.Ordinal);
     }
 
-    /// <summary>No start finds it, for the publication is there again: without an end it would be tried for ever.
-    /// </summary>
+    /// <summary>The publication is there again, and no resync helps: it must not be tried for ever.</summary>
     [Fact]
     public async Task WhatWasNotThereWhenSomethingChangedEndsTheConnector()
     {
@@ -138,6 +141,7 @@ public sealed class PublicationTests(Servers servers)
         await servers.Postgres.SqlAsync(Name, $"ALTER PUBLICATION p_{Name} RENAME TO other");
         await servers.Postgres.SqlAsync(Name, "INSERT INTO a VALUES (1)");
         await servers.Postgres.SqlAsync(Name, $"ALTER PUBLICATION other RENAME TO p_{Name}");
+        properties["gap.policy"] = "resync";
         await using var second = new ConnectorUnderTest(properties, servers.Bootstrap);
         var ended = await Assert.ThrowsAsync<ConnectorException>(() => second.Run);
         Assert.Contains("did not exist", ended.Message, StringComparison.Ordinal);
@@ -173,8 +177,7 @@ public sealed class PublicationTests(Servers servers)
             await connector.StreamingAsync();
             await servers.Postgres.SqlAsync(Name, $"INSERT INTO r VALUES ({rows})");
             await connector.CaughtUpAsync(servers.Postgres, Name);
-            Assert.Equal(rows, TopicReader.Read(servers.Bootstrap, [$"{Name}.public.{table}"])
-                .GroupBy(r => r.Key).Count(key => key.Last().Value is not null));
+            Assert.Equal(rows, KeysIn($"{Name}.public.{table}").Count());
         }
     }
 
@@ -198,6 +201,72 @@ public sealed class PublicationTests(Servers servers)
         await Assert.ThrowsAsync<ConnectorException>(() => connector.Run);
         Assert.Equal("operations_added", Assert.Single(connector.Status.Gaps).Key);
     }
+
+    [Theory]
+    [InlineData("table_replaced", "a", "DROP TABLE a; CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (2)")]
+    [InlineData("table_readded", "r_1",
+        "ALTER PUBLICATION p DROP TABLE r; UPDATE r SET id = 2; ALTER PUBLICATION p ADD TABLE r")]
+    [InlineData("table_removed", "b", "ALTER TABLE a RENAME TO b; ALTER PUBLICATION p DROP TABLE b; UPDATE b SET id=2")]
+    [InlineData("publication_altered", "a",
+        $"ALTER PUBLICATION p SET (publish = 'insert'); UPDATE a SET id = 2; ALTER PUBLICATION p SET ({Default})")]
+    public async Task WhatWasNotPublishedIsNamedAndReadAgain(string gap, string table, string meanwhile)
+    {
+        servers.Require();
+        var name = $"publish_{gap}";
+        var properties = await CreateAsync(name, $"{Partitioned}CREATE PUBLICATION p FOR TABLE a, r WITH ({Default})");
+        (properties["publication.name"], properties["gap.policy"]) = ("p", "resync");
+        properties["table.exclude.list"] = "public.r";
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await first.CaughtUpAsync(servers.Postgres, name);
+        foreach (var statement in meanwhile.Split(';'))
+            await servers.Postgres.SqlAsync(name, statement);
+
+        await using var second = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await second.CaughtUpAsync(servers.Postgres, name);
+
+        Assert.Equal(gap, Assert.Single(second.Status.Gaps).Key);
+        Assert.Contains("{\"id\":2}", Assert.Single(KeysIn($"{name}.public.{table}")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task NewTablesAreCapturedAsSoonAsTheyCanBe()
+    {
+        servers.Require();
+        const string Name = "publish_new";
+        var properties = await CreateAsync(Name, Partitioned);
+        properties["gap.check.interval.ms"] = "100";
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await connector.CaughtUpAsync(servers.Postgres, Name);
+
+        await servers.Postgres.SqlAsync(Name, "CREATE TABLE b (id int); INSERT INTO b VALUES (1)");
+        await connector.LoggedAsync("table_unpublished: public.b");
+        await servers.Postgres.SqlAsync(Name, "UPDATE b SET id = 2; ALTER TABLE b ADD PRIMARY KEY (id); "
+            + "CREATE TABLE r_2 PARTITION OF r FOR VALUES FROM (10) TO (20); UPDATE r SET id = 12");
+        await connector.UntilAsync(() => connector.Status.Topics.Any(topic => topic.Table == "public.r_2"));
+        await connector.CaughtUpAsync(servers.Postgres, Name);
+
+        Assert.Single(KeysIn($"{Name}.public.b"));
+        Assert.Empty(KeysIn($"{Name}.public.r_1"));
+        Assert.Single(KeysIn($"{Name}.public.r_2"));
+    }
+
+    [Fact]
+    public async Task ATableThatIsNotPublishedIsFoundBesideRoots()
+    {
+        servers.Require();
+        const string Name = "publish_beside";
+        var properties = await CreateAsync(
+            Name, $"{Partitioned}CREATE PUBLICATION p_{Name} FOR TABLE r WITH (publish_via_partition_root)");
+        (properties["publication.autocreate.mode"], properties["publish.via.partition.root"]) = ("disabled", "true");
+
+        var found = await new PostgresPreflight(ConnectorConfig.Of(properties), servers.Bootstrap)
+            .RunAsync(TestContext.Current.CancellationToken);
+
+        Assert.Contains(found, f => f.Problem == $"publication p_{Name} does not contain public.a");
+    }
+
+    private IEnumerable<string?> KeysIn(string topic) => TopicReader.Read(servers.Bootstrap, [topic])
+        .GroupBy(r => r.Key).Where(key => key.Last().Value is not null).Select(key => key.Key);
 
     private async Task<Dictionary<string, string>> CreateAsync(string database, string sql)
     {

@@ -1,0 +1,75 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres;
+using Millrace.Connect.Postgres.Io;
+using Millrace.Connect.Runtime;
+using Millrace.Shared;
+
+namespace Millrace.Integration.Connect.Source;
+
+/// <summary>What the stream must not hide, invent, or fall silent over.</summary>
+public sealed class StreamTests(Servers servers)
+{
+    [Fact]
+    public async Task AMessageThatALargeTransactionTookBackIsNotPublished()
+    {
+        const string Name = "stream_message";
+        const string Rows = "INSERT INTO t SELECT generate_series(1, 5000)";
+        var properties = await CreateAsync(
+            Name, $"CREATE TABLE t (id int PRIMARY KEY); ALTER DATABASE {Name} SET logical_decoding_work_mem = '64kB'");
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await connector.StreamingAsync();
+
+        await servers.Postgres.SqlAsync(Name, "BEGIN; INSERT INTO t VALUES (0); "
+            + $"SELECT pg_logical_emit_message(true, 'kept', ''); SAVEPOINT s; {Rows}; ROLLBACK TO s; "
+            + $"SELECT pg_logical_emit_message(true, 'undone', ''); {Rows}; ROLLBACK TO s; COMMIT");
+        await connector.CaughtUpAsync(servers.Postgres, Name);
+
+        var message = Assert.Single(TopicReader.Read(servers.Bootstrap, [$"{Name}.message"]));
+        Assert.Contains("kept", message.Key, StringComparison.Ordinal);
+        Assert.Equal(1, TopicReader.Count(servers.Bootstrap, $"{Name}.public.t"));
+    }
+
+    [Fact]
+    public async Task AValueThatDoesNotFitItsTypeIsTold()
+    {
+        const string Name = "stream_unfit";
+        var properties = await CreateAsync(Name, "CREATE TABLE t (id int PRIMARY KEY, n numeric(5, 2), i interval)");
+        await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await connector.StreamingAsync();
+
+        await servers.Postgres.SqlAsync(Name, "INSERT INTO t VALUES (1, 'NaN'), (2, 'NaN'); "
+            + "INSERT INTO t VALUES (3, 0, '300000 years')");
+
+        var failure = await Assert.ThrowsAsync<ConnectorException>(() => connector.Run);
+        Assert.Contains("public.t", failure.Problem, StringComparison.Ordinal);
+        Assert.Single(connector.Log, line => line.Contains("decimal.handling.mode=string", StringComparison.Ordinal));
+    }
+
+    /// <summary>As while a huge transaction is published.</summary>
+    [Fact]
+    public async Task TheServerGetsTheStatusWhileNobodyReads()
+    {
+        const string Name = "stream_status";
+        var cancellation = TestContext.Current.CancellationToken;
+        var config = ConnectorConfig.Of(await CreateAsync(Name, "CREATE PUBLICATION p"));
+        var connection = await ReplicationConnection.OpenAsync(PostgresEndpoint.Of(config), Name, cancellation);
+        await connection.QueryAsync($"CREATE_REPLICATION_SLOT {Name} TEMPORARY LOGICAL pgoutput", cancellation);
+        var request = new StreamRequest(Name, "p", default, 15) { StatusInterval = TimeSpan.FromMilliseconds(50) };
+        await using var stream = await ReplicationStream.StartAsync(connection, request, cancellation);
+
+        var replies = new HashSet<string>();
+        await Poll.Until(
+            async () => replies.Add(await servers.Postgres.ScalarAsync<string>(Name,
+                $"SELECT concat(reply_time) FROM pg_stat_replication WHERE application_name = '{Name}'"))
+                && replies.Count > 3,
+            () => string.Join(", ", replies));
+    }
+
+    private async Task<Dictionary<string, string>> CreateAsync(string database, string sql)
+    {
+        servers.Require();
+        await servers.Postgres.SqlAsync("postgres", $"CREATE DATABASE {database}");
+        await servers.Postgres.SqlAsync(database, sql);
+        return ConnectorUnderTest.Properties(servers.Postgres, database, database);
+    }
+}
