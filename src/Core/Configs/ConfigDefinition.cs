@@ -88,6 +88,11 @@ internal sealed class ConfigRule
     public static readonly ConfigRule OneDirectory = new(
         "must be one directory", text => text.Length > 0 && !text.Contains(','));
 
+    /// <summary>An address is shown to whoever asks for the settings.</summary>
+    public static readonly ConfigRule NoUserInfo = new(
+        "must not hold a user or password: give them as schema.registry.basic.auth.user.info",
+        text => !text.Contains('@'));
+
     public static ConfigRule AtLeast(double least) =>
         new($"must be at least {least}", text => double.Parse(text) >= least);
 

@@ -10,10 +10,11 @@ internal sealed record GivenValue(string Key, string Text, string Origin)
     private static readonly string[] SecretWords =
         ["password", "secret", "jaas", "credential", "keystore.key", "user.info"];
 
-
     /// <summary>The value for people to see: a reference as it stands, but no secret.</summary>
-    public string Shown =>
-        SecretWords.Any(word => Key.Contains(word, StringComparison.OrdinalIgnoreCase)) && !IsReference ? Hidden : Text;
+    public string Shown => IsSecret && !IsReference ? Hidden : Text;
+
+    private bool IsSecret => SecretWords.Any(word => Key.Contains(word, StringComparison.OrdinalIgnoreCase))
+        || (Key.EndsWith(".url", StringComparison.Ordinal) && Text.Contains('@'));
 
     private bool IsReference => Text.StartsWith("${", StringComparison.Ordinal) && Text.IndexOf('}') == Text.Length - 1;
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using Millrace.Core.Configs;
 
 namespace Millrace.Configuration;
@@ -17,7 +18,8 @@ internal sealed record KafkaListener(string Name, string Address)
     /// <exception cref="InvalidConfigException">There is not one, or it wants more than plain text.</exception>
     public static KafkaListener OfClients(string listeners, string controllers, string protocols)
     {
-        var served = All(listeners).Where(each => !ConfigText.Items(controllers).Contains(each.Name)).ToList();
+        var served = All(listeners, "0.0.0.0")
+            .Where(each => !ConfigText.Items(controllers).Contains(each.Name)).ToList();
         if (served is not [var only])
         {
             throw new InvalidConfigException("listeners", listeners,
@@ -35,12 +37,13 @@ internal sealed record KafkaListener(string Name, string Address)
     /// <exception cref="InvalidConfigException">Others are said, and this one is not.</exception>
     public string Advertised(string advertised)
     {
-        var all = All(advertised).ToList();
+        var all = All(advertised, Dns.GetHostName()).ToList();
         return (all.Count > 1 ? all.Find(each => each.Name == Name) : all.FirstOrDefault())?.Address
             ?? throw new InvalidConfigException("advertised.listeners", advertised, $"says nothing of {Name}://");
     }
 
-    private static IEnumerable<KafkaListener> All(string listeners) => ConfigText.Items(listeners).Select(listener =>
-        listener.Split("://", 2) is not [var name, var address] ? new KafkaListener(Plaintext, listener)
-        : new KafkaListener(name, address.StartsWith(':') ? "0.0.0.0" + address : address));
+    private static IEnumerable<KafkaListener> All(string listeners, string defaultHost) =>
+        ConfigText.Items(listeners).Select(listener =>
+            listener.Split("://", 2) is not [var name, var address] ? new KafkaListener(Plaintext, listener)
+            : new KafkaListener(name, address.StartsWith(':') ? defaultHost + address : address));
 }

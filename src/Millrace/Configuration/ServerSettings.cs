@@ -31,6 +31,7 @@ internal sealed class ServerSettings
         Broker = OfBroker();
         Kafka = Address("listeners");
         Http = Address("http.listeners");
+        CheckPlaces();
         Connectors = [.. OfConnectors(), .. connectorFiles.Select(LoadConnector).OfType<ConnectorConfig>()];
         if (Connectors.GroupBy(connector => connector.Name).FirstOrDefault(same => same.Count() > 1) is { } twice)
             _problems.Add($"Two connectors are named {twice.Key}: give each a name and a slot.name of its own.");
@@ -124,6 +125,22 @@ internal sealed class ServerSettings
             return address;
         Add(_given[key], problem);
         return new IPEndPoint(IPAddress.Loopback, 0);
+    }
+
+    /// <summary>What is well written, and yet no server can work with.</summary>
+    private void CheckPlaces()
+    {
+        static bool IsEvery(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
+        if (IPAddress.TryParse(Node.AdvertisedAddress(Broker).Host, out var advertised) && IsEvery(advertised))
+            Add(_given["advertised.listeners"], "no client can come to that: name this machine, or leave it out");
+        if (Http.Port != 0 && Http.Port == Kafka.Port && Http.AddressFamily == Kafka.AddressFamily
+            && (Http.Equals(Kafka) || IsEvery(Http.Address) || IsEvery(Kafka.Address)))
+            Add(_given.GetValueOrDefault("http.listeners") ?? _given["listeners"],
+                "each of listeners and http.listeners needs a port of its own");
+        if (Broker.Text("log.dirs") is var data && File.Exists(data))
+            _problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "
+                + "give the name of a directory.");
     }
 
     private IEnumerable<ConnectorConfig> OfConnectors()

@@ -1,3 +1,4 @@
+using System.Net;
 using Millrace.Commands.Config;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
@@ -109,6 +110,10 @@ public sealed class ServerSettingsTests
     [InlineData("listeners", "A://:9092,B://:9093", "there is one listener")]
     [InlineData("listeners", "nonsense", "give it as HOST:PORT")]
     [InlineData("advertised.listeners", "nowhere", "must be HOST:PORT")]
+    [InlineData("advertised.listeners", "0.0.0.0:9092", "no client can come to")]
+    [InlineData("advertised.listeners", "PLAINTEXT://[::]:9092", "no client can come to")]
+    [InlineData("http.listeners", "127.0.0.1:9092", "a port of its own")]
+    [InlineData("listeners", "PLAINTEXT://:8083", "a port of its own")]
     [InlineData("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "no authorizer")]
     [InlineData("controller.quorum.voters", "1@a:9093,2@b:9093", "there is one node")]
     [InlineData("process.roles", "controller", "broker and controller in one")]
@@ -118,6 +123,26 @@ public sealed class ServerSettingsTests
     [InlineData("num.partitions", "${env:MILLRACE_NOBODY_SETS_THIS}", "names a variable that is not there")]
     public void WhatCanNotBeKeptIsRefused(string key, string value, string why) =>
         Assert.Contains(why, Refuses(new GivenValue(key, value, "x:1")), Comparison);
+
+    [Fact]
+    public void AnAdvertisedListenerWithoutAHostHasTheMachinesName() => Assert.Equal(
+        $"{Dns.GetHostName()}:9092",
+        Of(new GivenValue("advertised.listeners", "PLAINTEXT://:9092", "x:1")).Broker.Text("advertised.listeners"));
+
+    [Fact]
+    public void AFileIsNoDataDirectory() =>
+        Assert.Contains("is a file", Refuses(new GivenValue("log.dirs", Checkout.File("dev"), "x:1")), Comparison);
+
+    [Theory]
+    [InlineData("http://u:hush@x")]
+    [InlineData("http://x,u:hush@y:8081")]
+    public void APasswordInTheRegistrysAddressIsRefusedAndNotShown(string url)
+    {
+        var wrong = Refuses(new GivenValue("schema.registry.url", url, "x:1"));
+
+        Assert.Contains("schema.registry.basic.auth.user.info", wrong, Comparison);
+        Assert.DoesNotContain("hush", wrong, Comparison);
+    }
 
     [Fact]
     public void EverySettingOfKafkaIsKnown() => Assert.All(
