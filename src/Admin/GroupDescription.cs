@@ -62,7 +62,7 @@ public sealed record OffsetReset
 
     /// <summary>Records forward, or back if negative, from where it is.</summary>
     public static OffsetReset ShiftBy(long count) =>
-        new((offset, _) => (offset.Committed ?? offset.LogEnd!.Value) + count);
+        new((offset, _) => long.CreateSaturating((Int128)(offset.Committed ?? offset.LogEnd!.Value) + count));
 
     /// <summary>The first record from then on; the end if there is none.</summary>
     public static OffsetReset ToTimestamp(DateTimeOffset time) =>

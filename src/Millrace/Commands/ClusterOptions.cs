@@ -116,8 +116,8 @@ internal static class ClusterOptions
 
     private static Dictionary<string, string> OfProfile(string name) => File.Exists(PathOf(name))
         ? PropertiesFile.Load(PathOf(name))
-        : throw new UsageException(
-            $"There is no profile {name}: {PathOf(name)} does not exist. There are: {string.Join(", ", Profiles())}.");
+        : throw new UsageException($"There is no profile {name}: {PathOf(name)} does not exist."
+            + (Profiles().Any() ? $" There are: {string.Join(", ", Profiles())}." : ""));
 
     private static string PathOf(string profile) => Path.Combine(Folder, $"{profile}.properties");
 

@@ -58,6 +58,7 @@ public sealed class ClusterCommandTests(Clusters clusters)
             .Replace("\"copy\"", "\"source\"", StringComparison.Ordinal));
 
         Assert.Equal("a\t{\"total\":5}\n", await cli.Run("consume source --exit -n 1"));
+        Assert.Equal("a\nb\n", await cli.Run("consume source --exit -n 2 -o name"));
         Assert.Equal("0@1 b from=shop\n", await cli.Run(
             "consume source --exit --filter {0} -f {1}", "value.total > 40", @"%p@%o %k %h\n"));
         Assert.Equal("2\n3\n", await cli.Run("consume source --exit --from -2 -f {0}", @"%o\n"));
@@ -80,6 +81,10 @@ public sealed class ClusterCommandTests(Clusters clusters)
         Assert.Equal(0, await Lag(cli));
         await cli.Run("group reset-offsets visitors --topic visits:0 --shift-by -2 --execute");
         Assert.Equal(2, await Lag(cli));
+        await cli.Run($"group reset-offsets visitors --shift-by {long.MaxValue} --execute");
+        Assert.Equal(0, await Lag(cli));
+        await cli.Run("group reset-offsets visitors --to-earliest --dry-run");
+        Assert.Equal(0, await Lag(cli));
         Assert.Contains("visitors", await cli.Run("group list"), StringComparison.Ordinal);
         Assert.Contains("visits", await cli.Run("group describe visitors"), StringComparison.Ordinal);
 
@@ -227,6 +232,11 @@ public sealed class ClusterCommandTests(Clusters clusters)
             await using var other = ChildProcess.Start("env", [.. command, "--profile", "nosuch"]);
             Assert.Equal(2, await other.Exit(Cancellation));
             Assert.Contains("There are: staging.", other.Errors, StringComparison.Ordinal);
+
+            File.Delete(Path.Combine(profiles, "staging.properties"));
+            await using var none = ChildProcess.Start("env", [.. command, "--profile", "nosuch"]);
+            Assert.Equal(2, await none.Exit(Cancellation));
+            Assert.EndsWith("does not exist.", none.Errors.TrimEnd(), StringComparison.Ordinal);
         }
         finally
         {
@@ -239,6 +249,7 @@ public sealed class ClusterCommandTests(Clusters clusters)
     [InlineData(2, "topic alter none", "Nothing to change")]
     [InlineData(2, "consume none --from yesterday", "--from yesterday: give beginning, end")]
     [InlineData(2, "consume none --client-config /nosuch", "/nosuch")]
+    [InlineData(2, "group reset-offsets none --to-latest --dry-run --execute", "not both")]
     [InlineData(3, "topic list -X security.protocol=SSL", "set security.protocol=PLAINTEXT")]
     [InlineData(5, "topic describe none", "none: there is no such topic")]
     [InlineData(5, "group describe none", "none: there is no such group")]

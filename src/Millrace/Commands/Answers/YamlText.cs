@@ -1,28 +1,34 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using YamlDotNet.Core;
+using YamlDotNet.RepresentationModel;
 using YamlDotNet.Serialization;
 
 namespace Millrace.Commands.Answers;
 
-/// <summary>A JSON document as YAML.</summary>
+/// <summary>A JSON document as YAML, its numbers digit by digit.</summary>
 internal static class YamlText
 {
-    private static readonly ISerializer Serializer = new SerializerBuilder().WithQuotingNecessaryStrings().Build();
+    private static readonly ISerializer Serializer = new SerializerBuilder().DisableAliases().Build();
+    private static readonly string[] Words = ["null", "true", "false", "yes", "no", "y", "n", "on", "off"];
 
-    public static void Write(TextWriter output, JsonNode? document) => Serializer.Serialize(output, Plain(document));
+    public static void Write(TextWriter output, JsonNode? document) =>
+        Serializer.Serialize(output, Node(JsonSerializer.SerializeToElement(document)));
 
-    private static object? Plain(JsonNode? node) => node switch
+    private static YamlNode Node(JsonElement value) => value.ValueKind switch
     {
-        JsonObject fields => fields.ToDictionary(field => field.Key, field => Plain(field.Value)),
-        JsonArray items => items.Select(Plain).ToList(),
-        _ => node?.GetValueKind() switch
-        {
-            JsonValueKind.True => true,
-            JsonValueKind.False => false,
-            JsonValueKind.Number => node.GetValue<JsonElement>().TryGetInt64(out var whole) ? whole
-                : node.GetValue<double>(),
-            JsonValueKind.String => node.GetValue<string>(),
-            _ => null,
-        },
+        // YAML has each name once: the last counts, as for most who read JSON.
+        JsonValueKind.Object => new YamlMappingNode(value.EnumerateObject().GroupBy(field => field.Name)
+            .Select(same => new KeyValuePair<YamlNode, YamlNode>(Text(same.Key), Node(same.Last().Value)))),
+        JsonValueKind.Array => new YamlSequenceNode(value.EnumerateArray().Select(Node)),
+        JsonValueKind.String => Text(value.GetString()!),
+        _ => new YamlScalarNode(value.GetRawText()),
+    };
+
+    /// <summary>In quotes wherever a reader, be it one of YAML 1.1, might see a number, a time or a truth.</summary>
+    private static YamlScalarNode Text(string text) => new(text)
+    {
+        Style = text is [var first, ..] && (char.IsLetter(first) || first == '/') && !text.Any(char.IsControl)
+            && !Words.Contains(text, StringComparer.OrdinalIgnoreCase) ? ScalarStyle.Any : ScalarStyle.DoubleQuoted,
     };
 }

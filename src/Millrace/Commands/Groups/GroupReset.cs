@@ -35,6 +35,7 @@ internal static class GroupReset
     };
 
     private static readonly Option<bool> Execute = ClusterRun.Execute();
+    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Only show it, as by default." };
 
     public static Command Create()
     {
@@ -44,9 +45,11 @@ internal static class GroupReset
             "millrace group reset-offsets billing --to-earliest",
             "millrace group reset-offsets billing --topic orders:0 --to-datetime 2026-01-31T12:00Z --execute")
         {
-            id, ToEarliest, ToLatest, ToCurrent, ToOffset, ShiftBy, ToDatetime, ByDuration, Topics, Execute,
+            id, ToEarliest, ToLatest, ToCurrent, ToOffset, ShiftBy, ToDatetime, ByDuration, Topics, Execute, DryRun,
         }.Runs(async run =>
         {
+            if (run.Get(DryRun) && run.Get(Execute))
+                throw new UsageException("Give --dry-run or --execute, not both.");
             var topics = (run.Get(Topics) ?? []).Select(ParseTopic).ToLookup(topic => topic.Partitions is null);
             var reset = Wanted(run) with
             {

@@ -56,8 +56,7 @@ internal static class ConsumeCommand
             + "headers.",
     };
 
-    private static readonly Option<AnswerForm> Output = Answer.Option(
-        AnswerForm.Table, AnswerForm.Json, AnswerForm.Yaml);
+    private static readonly Option<AnswerForm> Output = Answer.Option();
 
     public static Command Create() => new ClusterCommand("consume", "Print a topic's records.",
         "millrace consume orders --from -10",
@@ -81,7 +80,7 @@ internal static class ConsumeCommand
         await using var output = StandardOutput.Open();
         output.AutoFlush = stop is not null; // a group remembers no record that was not written
         await using var reading = records.GetAsyncEnumerator(run.Cancelled);
-        var isUnopenedTold = run.Get(Output) != AnswerForm.Table && !run.Get(Decode); // they are shown as bytes anyway
+        var isUnopenedTold = run.Get(Output) is AnswerForm.Json or AnswerForm.Yaml && !run.Get(Decode); // bytes anyway
         while (left > 0 || stop is not null)
         {
             var next = reading.MoveNextAsync();
@@ -155,6 +154,8 @@ internal static class ConsumeCommand
         {
             AnswerForm.Json => record => RecordJson.Write(record, topic, isDecoded) + '\n',
             AnswerForm.Yaml => record => Yaml(RecordJson.Write(record, topic, isDecoded)),
+            AnswerForm.Name => record =>
+                Answer.Line(record.Key is null ? "" : RecordText.Decode(record, topic).Key.Text) + '\n',
             _ => record => Text(record, topic, isDecoded) + '\n',
         };
     }

@@ -40,7 +40,8 @@ internal static class ProduceCommand
     };
 
     private static readonly Option<string> Input = CommonOptions.Among("--input", "-i",
-        "What a line is: the value as text, or an object as 'consume -o json' writes it.", "text", Json);
+        "What a line is: the value as text, or an object as 'consume -o json' writes it, whose topic, partition and "
+        + "offset are ignored.", "text", Json);
 
     private static readonly Option<string> Codec = CommonOptions.Among(
         "--compression", "-z", "Codec of the batches.", "none", "gzip", "snappy", "lz4", "zstd");
