@@ -133,7 +133,8 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
             found.Start();
         }
 
-        Log.Line(Notice.Audit($"connector {connector} was {(target == TargetState.Started ? "resumed" : "paused")}"));
+        var done = target switch { TargetState.Started => "resumed", TargetState.Stopped => "stopped", _ => "paused" };
+        Log.Line(Notice.Audit($"connector {connector} was {done}"));
         return null;
     });
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -16,7 +15,7 @@ internal static class Log
 
     // Opened at the start: a process that is out of files must still be able to say so.
     private static readonly TextWriter Error = Console.Error;
-    private static readonly ConcurrentQueue<LogLine> Lines = [];
+    private static readonly RecentLines Lines = new(MostRecent);
     private static readonly NoticeLimit Limit = new(Keep, TimeProvider.System);
 
     /// <summary>Each line is an object of JSON: time, level, message, and the values in the message by name.</summary>
@@ -26,7 +25,7 @@ internal static class Log
     public static NoticeLevel Level { get; set; } = NoticeLevel.Info;
 
     /// <summary>What was written last, the oldest first; without traces of requests.</summary>
-    public static IReadOnlyList<LogLine> Recent => [.. Lines];
+    public static IReadOnlyList<LogLine> Recent => Lines.All();
 
     /// <summary>Writes the notice, unless there are many of its kind.</summary>
     public static void Line(Notice notice)
@@ -55,9 +54,7 @@ internal static class Log
 
     private static void Keep(Notice notice)
     {
-        Lines.Enqueue(new LogLine(DateTimeOffset.UtcNow, notice.Level, notice.Text, notice.IsAudit));
-        if (Lines.Count > MostRecent)
-            Lines.TryDequeue(out _);
+        Lines.Add(new LogLine(DateTimeOffset.UtcNow, notice.Level, notice.Text, notice.IsAudit));
         Write(notice);
     }
 

@@ -40,6 +40,16 @@ public sealed class LogTests
         Assert.Equal(["80 more lines were left out that say: {} sends garbage", "it goes on"], written[21..]);
     }
 
+    [Fact]
+    public void Other_lines_do_not_push_changes_out()
+    {
+        var recent = new RecentLines(most: 2);
+        foreach (var text in new[] { "change 1", "change 2", "a", "b", "change 3", "c" })
+            recent.Add(new(Time, NoticeLevel.Info, text, text.StartsWith("change", StringComparison.Ordinal)));
+
+        Assert.Equal(["change 2", "b", "change 3", "c"], recent.All().Select(line => line.Text));
+    }
+
     private sealed class ManualClock : TimeProvider
     {
         public long Seconds { get; set; }

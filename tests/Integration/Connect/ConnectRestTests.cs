@@ -44,6 +44,10 @@ public sealed class ConnectRestTests
         Assert.Equal("PAUSED", status.Body!.RootElement.GetProperty("connector").GetProperty("state").GetString());
         Assert.Empty(status.Body.RootElement.GetProperty("gaps").EnumerateObject());
         Assert.Equal(HttpStatusCode.Accepted, (await SendAsync(HttpMethod.Put, "connectors/shop/resume", null)).Code);
+        Assert.Equal(HttpStatusCode.NoContent, (await SendAsync(HttpMethod.Put, "connectors/shop/stop", null)).Code);
+        await Poll.Until(
+            () => Task.FromResult(server.Errors.Contains("connector shop was stopped", StringComparison.Ordinal)),
+            () => server.Errors);
         Assert.Equal(HttpStatusCode.NoContent, (await SendAsync(HttpMethod.Delete, "connectors/shop", null)).Code);
         Assert.Equal(HttpStatusCode.NotFound, (await SendAsync(HttpMethod.Get, "connectors/shop", null)).Code);
 
