@@ -98,7 +98,8 @@ public sealed class Records
             .Select(partition => new TopicPartition(query.Topic, partition)).ToList();
         var starts = await _topics.OffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var end = query.IsolationLevel == IsolationLevel.ReadCommitted ? OffsetSpec.LastStable : OffsetSpec.Latest;
-        var ends = query.Ends ?? await _topics.OffsetsAsync(partitions, end, cancellation);
+        var ends = query.Ends?.IntersectBy(partitions, known => known.Key).ToDictionary()
+            ?? await _topics.OffsetsAsync(partitions, end, cancellation);
         foreach (var missing in partitions.Where(p => !starts.ContainsKey(p) || !ends.ContainsKey(p)))
             throw ClusterException.Of(topic.Partitions.Any(p => p.Id == missing.Partition)
                 ? ErrorCode.LeaderNotAvailable : ErrorCode.UnknownTopicOrPartition, $"{missing}");

@@ -136,16 +136,25 @@ internal sealed class RecordFeed : IDisposable
     {
         await foreach (var record in _cluster.Records.ReadAsync(query, stop))
         {
-            Scanned++;
-            Unopened ??= record.Unopened;
-            if (Scanned % PageSize == 0)
-                _isChanged = true;
-            if (_filter?.Matches(record, _search.Topic) != false)
+            if (Scan(record))
                 yield return record;
         }
     }
 
-    /// <summary>From the end to the start, in steps that grow as long as nothing is found; newest first.</summary>
+    /// <summary>Counts the record, and tells whether it matches.</summary>
+    private bool Scan(ReadRecord record)
+    {
+        Scanned++;
+        Unopened ??= record.Unopened;
+        if (Scanned % PageSize == 0)
+            _isChanged = true;
+        return _filter?.Matches(record, _search.Topic) != false;
+    }
+
+    /// <summary>
+    /// Each partition from its end to its start, in steps that grow as long as nothing is found. The one that stands at
+    /// the newest record goes on.
+    /// </summary>
     private async IAsyncEnumerable<ReadRecord> BackwardsAsync(
         RecordQuery query, [EnumeratorCancellation] CancellationToken stop)
     {
@@ -156,24 +165,41 @@ internal sealed class RecordFeed : IDisposable
             throw new ArgumentException($"{_search.Topic} has no partition {_search.Partition}.");
         var starts = await _cluster.Topics.OffsetsAsync(partitions, OffsetSpec.Earliest, stop);
         var ends = await _cluster.Topics.OffsetsAsync(partitions, OffsetSpec.LastStable, stop);
-        var longest = partitions.Max(p => ends.GetValueOrDefault(p) - starts.GetValueOrDefault(p));
+        var cursors = partitions
+            .Select(p => new Cursor(p.Partition, ends.GetValueOrDefault(p) - starts.GetValueOrDefault(p))).ToList();
         long step = Math.Max(1, PageSize / partitions.Count);
-        for (long near = 0, far; near < longest; near = far)
+        while (cursors.Where(cursor => !cursor.IsDone).MaxBy(cursor => cursor.Time) is { } newest)
         {
-            far = near + step;
-            var found = new List<ReadRecord>();
-            await foreach (var record in MatchesAsync(query with
+            if (newest.Found.TryPop(out var record))
             {
-                Ends = ends, // what comes meanwhile would move every step
-                From = Position.Last(far),
-                Until = near == 0 ? Position.Latest : Position.Last(near),
-            }, stop))
-                found.Add(record);
-            if (found.Count == 0)
-                step = Math.Min(step * 4, Math.Max(PageSize, LongestStep / partitions.Count));
-            foreach (var record in found.OrderByDescending(r => r.Timestamp).ThenByDescending(r => r.Offset))
                 yield return record;
+                continue;
+            }
+
+            // Those that need the same step take it in one request; few that fill the page take longer ones.
+            var due = cursors.FindAll(c => c is { IsDone: false, Found.Count: 0 } && c.Back == newest.Back);
+            var size = Math.Max(step, Math.Min(newest.Back, PageSize / due.Count));
+            await StepAsync(query with { Ends = ends }, due, size, stop); // what comes meanwhile would move every step
+            if (due.All(cursor => cursor.Found.Count == 0))
+                step = Math.Min(step * 4, Math.Max(PageSize, LongestStep / partitions.Count));
         }
+    }
+
+    private async Task StepAsync(RecordQuery query, List<Cursor> due, long step, CancellationToken stop)
+    {
+        var cursors = due.ToDictionary(cursor => cursor.Partition);
+        var (near, far) = (due[0].Back, due[0].Back + step);
+        query = query with { Partitions = cursors.Keys, From = Position.Last(far), Until = Position.Last(near) };
+        await foreach (var record in _cluster.Records.ReadAsync(query, stop))
+        {
+            var cursor = cursors[record.Partition];
+            if (cursor.Back == near)
+                (cursor.Back, cursor.Reached) = (far, record.Timestamp);
+            if (Scan(record))
+                cursor.Found.Push(record);
+        }
+
+        due.ForEach(cursor => cursor.Back = far); // also where the step held no record
     }
 
     /// <summary>All that comes, but for what comes too fast.</summary>
@@ -220,4 +246,23 @@ internal sealed class RecordFeed : IDisposable
     private static long Size(ReadRecord record) =>
         (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0) + (record.KeyJson?.Length ?? 0)
         + (record.ValueJson?.Length ?? 0) + record.Headers.Sum(h => h.Value?.Length ?? 0);
+
+    /// <summary>How far a partition has been read backwards.</summary>
+    private sealed class Cursor(int partition, long length)
+    {
+        public int Partition => partition;
+
+        /// <summary>Offsets before the end.</summary>
+        public long Back { get; set; }
+
+        /// <summary>The time of the record there, matching or not: what is newer elsewhere need not wait.</summary>
+        public DateTimeOffset Reached { get; set; } = DateTimeOffset.MaxValue;
+
+        /// <summary>What matches and is not shown yet.</summary>
+        public Stack<ReadRecord> Found { get; } = new();
+
+        public DateTimeOffset Time => Found.TryPeek(out var next) ? next.Timestamp : Reached;
+
+        public bool IsDone => Found.Count == 0 && Back >= length;
+    }
 }

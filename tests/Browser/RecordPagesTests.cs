@@ -1,0 +1,74 @@
+using Microsoft.Playwright;
+using Millrace.Shared;
+using static Microsoft.Playwright.Assertions;
+
+namespace Millrace.Browser;
+
+/// <summary>In which order records are shown and written, where to, and how often.</summary>
+public sealed class RecordPagesTests(Chromium chromium)
+{
+    [Fact]
+    public async Task AReplayKeepsPartitionAndOrder()
+    {
+        await using var server = await StartAsync();
+        await ProduceAsync(server, 0, [3, 1, 2]);
+        await ProduceAsync(server, 1, [4]);
+        var page = await chromium.OpenAsync($"http://{server.Http}/ui/topics/events");
+        await Expect(Rows(page)).ToHaveCountAsync(4);
+        await page.ButtonAsync("Replay these…");
+        await ClickTwiceAsync(page, "Replay");
+
+        Assert.Equal("312312", await RunAsync(server, "consume events --exit -p 0 -f %s"));
+        Assert.Equal("44", await RunAsync(server, "consume events --exit -p 1 -f %s"));
+    }
+
+    [Fact]
+    public async Task ADoubleClickSendsOneRecord()
+    {
+        await using var server = await StartAsync();
+        var page = await chromium.OpenAsync($"http://{server.Http}/ui/topics/events");
+        await page.ButtonAsync("New record");
+        await ClickTwiceAsync(page, "Send");
+
+        Assert.Equal("0", await RunAsync(server, "consume events --exit -f %o"));
+        await Expect(page.GetByText("1 record", new() { Exact = true })).ToHaveCountAsync(2); // above and below
+    }
+
+    [Fact]
+    public async Task TheNewestComeFirstWhateverTheirPartition()
+    {
+        await using var server = await StartAsync();
+        await ProduceAsync(server, 0, Enumerable.Range(100, 100));
+        await ProduceAsync(server, 1, Enumerable.Range(200, 200));
+        var page = await chromium.OpenAsync($"http://{server.Http}/ui/topics/events?filter=99");
+
+        await Expect(page.GetByText("3 records of 300")).ToBeVisibleAsync();
+        await Expect(Rows(page).Locator("td:last-child")).ToHaveTextAsync(["399", "299", "199"]);
+    }
+
+    private static ILocator Rows(IPage page) => page.Locator("table.records tbody tr[tabindex]");
+
+    /// <summary>Both clicks are on their way before the server can disable the button.</summary>
+    private static async Task ClickTwiceAsync(IPage page, string name)
+    {
+        var dialog = page.GetByRole(AriaRole.Dialog);
+        await dialog.GetByRole(AriaRole.Button, new() { Name = name })
+            .EvaluateAsync("button => { button.click(); button.click(); }");
+        await Expect(dialog).ToBeHiddenAsync();
+    }
+
+    private static async Task<MillraceServer> StartAsync()
+    {
+        var server = await MillraceServer.Start();
+        await RunAsync(server, "topic create events -p 2 -c retention.ms=-1");
+        return server;
+    }
+
+    /// <summary>All have one key, and their time as their value.</summary>
+    private static Task<string> ProduceAsync(MillraceServer server, int partition, IEnumerable<int> times) =>
+        RunAsync(server, $"produce events -i json -p {partition}",
+            string.Join('\n', times.Select(time => $$"""{"key":"k","value":{{time}},"timestamp":{{time}}}""")));
+
+    private static Task<string> RunAsync(MillraceServer server, string command, string input = "") =>
+        ChildProcess.Run(input, MillraceServer.Program, [.. command.Split(' '), "--bootstrap", server.Bootstrap]);
+}
