@@ -7,14 +7,14 @@ namespace Millrace;
 /// </summary>
 internal sealed class RecentLines(int most)
 {
-    private readonly ConcurrentQueue<(long Number, LogLine Line)> _changes = [];
-    private readonly ConcurrentQueue<(long Number, LogLine Line)> _others = [];
+    private readonly ConcurrentQueue<Numbered> _changes = [];
+    private readonly ConcurrentQueue<Numbered> _others = [];
     private long _count;
 
     public void Add(LogLine line)
     {
         var lines = line.IsChange ? _changes : _others;
-        lines.Enqueue((Interlocked.Increment(ref _count), line));
+        lines.Enqueue(new(Interlocked.Increment(ref _count), line));
         if (lines.Count > most)
             lines.TryDequeue(out _);
     }
@@ -22,4 +22,7 @@ internal sealed class RecentLines(int most)
     /// <summary>The oldest first.</summary>
     public IReadOnlyList<LogLine> All() =>
         [.. _changes.Concat(_others).OrderBy(kept => kept.Number).Select(kept => kept.Line)];
+
+    /// <summary>A class: code for it is there at the start.</summary>
+    private sealed record Numbered(long Number, LogLine Line);
 }
