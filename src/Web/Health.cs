@@ -1,6 +1,4 @@
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 using Millrace.Broker;
 
 namespace Millrace.Web;
@@ -17,12 +15,12 @@ internal static class Health
     /// <c>/livez</c>: whether to start it again would help. <c>/readyz</c>: whether clients should come.
     /// <c>/healthz</c>: both.
     /// </summary>
-    public static void Map(IEndpointRouteBuilder endpoints, Node node)
+    public static Dictionary<string, RequestDelegate> Probes(Node node) => new(StringComparer.OrdinalIgnoreCase)
     {
-        endpoints.MapGet("/livez", async () => Answer(await StalledAsync(node)));
-        endpoints.MapGet("/readyz", () => Answer(node.Failure));
-        endpoints.MapGet("/healthz", async () => Answer(node.Failure ?? await StalledAsync(node)));
-    }
+        ["/livez"] = async context => await Answer(await StalledAsync(node)).ExecuteAsync(context),
+        ["/readyz"] = context => Answer(node.Failure).ExecuteAsync(context),
+        ["/healthz"] = async context => await Answer(node.Failure ?? await StalledAsync(node)).ExecuteAsync(context),
+    };
 
     public static IResult Answer(string? problem) => problem is null
         ? Results.Text("ok")

@@ -46,6 +46,12 @@ public sealed class WebServer : IAsyncDisposable
         var application = Build(address);
         var groups = new GroupHistory(node.ReadLags);
         var pipeline = new ConsolePipeline(console, groups);
+        var probes = Health.Probes(node);
+        probes["/metrics"] = async context =>
+        {
+            context.Response.ContentType = PrometheusText.ContentType;
+            await PrometheusText.WriteAsync(context.Response.BodyWriter, MetricCatalogue.Read(node, connectors));
+        };
         application.Use(next => context =>
         {
             RequestGuard.Protect(context.Response);
@@ -54,17 +60,14 @@ public sealed class WebServer : IAsyncDisposable
                 context.Response.StatusCode = StatusCodes.Status403Forbidden;
                 return context.Response.WriteAsync(refusal);
             }
+            if (probes.TryGetValue($"{context.Request.Path}".TrimEnd('/'), out var probe))
+                return probe(context);
             return context.Request.Path.StartsWithSegments(ConsolePipeline.Path) ? pipeline.HandleAsync(context)
                 : next(context);
         });
-        Health.Map(application, node);
+        application.UseRouting(); // behind the probes: its first request compiles every route, which takes memory
         application.MapGet("/", () => Results.Redirect(ConsolePipeline.Path));
         ConnectRest.Map(application, connectors);
-        application.MapGet("/metrics", async (HttpResponse response) =>
-        {
-            response.ContentType = PrometheusText.ContentType;
-            await PrometheusText.WriteAsync(response.BodyWriter, MetricCatalogue.Read(node, connectors));
-        });
         application.MapGet("/clients", () => Results.Json(node.Clients, SnakeCase));
         await application.StartAsync();
         groups.Start();

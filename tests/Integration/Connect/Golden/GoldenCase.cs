@@ -50,8 +50,6 @@ internal sealed partial class GoldenCase(string name)
             }
             if (NeedsAllTables)
                 properties["publication.autocreate.mode"] = "all_tables";
-            if (Name == "tables-include-filtered") // Debezium finds a new table at its next start only
-                properties["gap.check.interval.ms"] = $"{int.MaxValue}";
             return properties;
         }
     }
