@@ -27,6 +27,8 @@ public sealed class DebeziumTests
         SpeedTable.Report("|---|---|---|---|---|---|---|---|");
         var ours = await MillraceAsync(rows);
         Line("Millrace", "#,0.#", ours.All);
+        var relaxed = await MillraceAsync(rows, "--set", "log.flush.relaxed=true");
+        Line("Millrace, not flushing, as Kafka", "#,0.#", relaxed.All);
         await BesideAsync("Debezium, default settings", "debezium");
         await BesideAsync("Debezium, tuned", "tuned", Tuned);
 
@@ -41,12 +43,12 @@ public sealed class DebeziumTests
     private static void Line(string title, string format, IEnumerable<double> figures) => SpeedTable.Report(
         $"| {title} | {string.Join(" | ", figures.Select(f => f.ToString(format, CultureInfo.InvariantCulture)))} |");
 
-    private static async Task<CaptureFigures> MillraceAsync(int rows)
+    private static async Task<CaptureFigures> MillraceAsync(int rows, params string[] options)
     {
         await using var table = await SpeedTable.StartAsync();
         await table.FillAsync(SpeedTable.Apart, rows, rows);
         var connector = table.Connector("millrace", ("status.update.interval.ms", "10000"));
-        await using var server = await MillraceServer.Start("--connector", connector);
+        await using var server = await MillraceServer.Start(["--connector", connector, .. options]);
         using var capture = new Capture(
             server.Bootstrap, "millrace.public.r", () => server.Process, server.StartAgain);
         var figures = await capture.MeasureAsync(table, rows);
