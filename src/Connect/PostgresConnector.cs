@@ -121,12 +121,10 @@ public sealed class PostgresConnector : IAsyncDisposable
                 await StopAsync();
                 return;
             }
-            catch (RestartException restart)
+            catch (MessageInDoubtException doubt)
             {
-                _needsWholeTransactions |= restart.NeedsWholeTransactions;
-                (delay, retries) = (initial, -1);
-                _progress.Enter(ConnectorState.Starting);
-                _log.Info($"{restart.Message}; starting again");
+                (_needsWholeTransactions, delay, retries) = (true, initial, -1);
+                Retry(doubt, delay);
             }
             catch (Exception e) when (IsUndefinedForEver(e))
             {

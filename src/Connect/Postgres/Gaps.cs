@@ -73,9 +73,8 @@ internal static class Gaps
         var changed = before.Members.Except(now.Members);
         foreach (var gap in changed.Select(m => OfMember(m, now, tables, name)).OfType<Gap>())
             yield return gap;
-        var names = before.Members.Select(m => m.Table).ToHashSet();
-        foreach (var table in tables.ExceptBy(before.Members.Select(m => m.Relation), t => t.Oid)
-            .Where(t => names.Contains(t.FullName) && !before.Members.Any(m => m.Brings(t))))
+        var named = before.Members.ToLookup(m => m.Table);
+        foreach (var table in tables.Where(t => named[t.FullName].Any(m => m.Relation != t.Oid)))
             yield return OfTables("table_replaced", [table],
                 $"{table.FullName} is another table than the one that was captured: its topic has the former's rows");
     }

@@ -1,5 +1,4 @@
 using Millrace.Connect.Checks;
-using Millrace.Connect.Checks.Io;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
@@ -10,16 +9,15 @@ namespace Millrace.Connect.Runtime;
 
 /// <summary>
 /// Looks now and then, beside the stream, whether the publication still gives everything. A gap ends the attempt; the
-/// next start finds it again and does what gap.policy says. So does a new table that the lists choose, which the next
-/// start publishes and reads. Owned by one task; has a connection of its own.
+/// next start finds it again and does what gap.policy says. A new table that the lists choose is told, and the others
+/// go on: to publish it would wait for its locks. Owned by one task; has a connection of its own.
 /// </summary>
 internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig config, TableFilter filter,
     Func<PublicationState> publication, ConnectorProgress progress, Action<Notice> log)
 {
-    private Gap? _told;
+    private HashSet<uint> _told = [];
 
-    /// <summary>Runs until cancelled, or to a <see cref="GapFoundException"/> or <see cref="RestartException"/>.
-    /// </summary>
+    /// <summary>Runs until cancelled, or until something is missing: <see cref="GapFoundException"/>.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config.Int("gap.check.interval.ms")));
@@ -28,7 +26,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         while (await timer.WaitForNextTickAsync(cancellation))
         {
             await CheckAsync(sql, cancellation);
-            await FindNewTablesAsync(sql, cancellation);
+            await TellNewTablesAsync(sql, cancellation);
         }
     }
 
@@ -46,24 +44,23 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             throw new GapFoundException(gap);
     }
 
-    /// <summary>Where a start would fail the other tables go on, and the new ones are told as a gap.</summary>
-    private async Task FindNewTablesAsync(NpgsqlConnection sql, CancellationToken cancellation)
+    /// <summary>Also those that somebody else has published since: what was in them then is in no topic.</summary>
+    private async Task TellNewTablesAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
-        var catalog = new Catalog(sql);
-        var unpublished = await new Publication(sql, config).UnpublishedAsync(
-            filter.Captured(await catalog.NamesAsync(null, cancellation)), cancellation);
-        if (unpublished.Count == 0)
+        if (publication().Members.Count == 0 || config.String("publication.autocreate.mode") == "no_tables")
+            return; // It has all tables, or says itself which are captured.
+        var captured = filter.Captured(await new Catalog(sql).NamesAsync(null, cancellation));
+        var members = publication().Members; // Last: a table that is added meanwhile is not new.
+        var unpublished = captured.ExceptBy(members.Select(m => m.Relation), t => t.Oid)
+            .Where(t => !members.Any(m => m.Brings(t))).ToList();
+        var names = unpublished.ExceptBy(_told, t => t.Oid).Select(t => t.FullName).ToList();
+        _told = [.. unpublished.Select(t => t.Oid)];
+        if (names.Count == 0)
             return;
-        var names = TableChecks.Names(unpublished.Select(t => t.FullName));
-        var found = await new Preflight(sql, config, filter)
-            .RunAsync(await catalog.TablesAsync(null, cancellation), cancellation);
-        if (found.Find(f => f.Severity == Severity.Error) is not { } obstacle)
-            throw new RestartException($"{names}: chosen by the lists, and not published yet");
-        var gap = new Gap("table_unpublished", $"{names}: changes are missing, for {obstacle.Problem}");
-        if (gap == _told)
-            return;
-        progress.Found(_told = gap);
-        log($"{gap}; cure: {obstacle.Cure}");
+        var gap = new Gap("table_new", $"the lists choose {TableChecks.Names(names)}, not there at the start: rows may "
+            + $"be missing until 'millrace cdc add {config.Name} {names[0]}'");
+        progress.Found(gap);
+        log($"{gap}");
     }
 }
 

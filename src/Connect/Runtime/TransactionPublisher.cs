@@ -85,13 +85,7 @@ internal sealed class TransactionPublisher(
         TransactionSpool? spool, PgOutputDecoder commit, Lsn start, CancellationToken cancellation)
     {
         if (spool is { IsInDoubt: true })
-        {
-            throw new RestartException($"transaction {commit.TransactionId} may have taken back a logical message, "
-                + "which the server tells only of transactions that it keeps until their commit")
-            {
-                NeedsWholeTransactions = true,
-            };
-        }
+            throw new MessageInDoubtException(commit.TransactionId);
         await BeginAsync(commit, start, cancellation);
         if (spool is not null)
         {
@@ -251,3 +245,8 @@ internal sealed class TransactionPublisher(
         await publisher.BeginAsync(_position, cancellation);
     }
 }
+
+/// <summary>Ends an attempt; the next has the server keep transactions until their commit, which leaves no doubt.
+/// </summary>
+internal sealed class MessageInDoubtException(uint transaction)
+    : Exception($"transaction {transaction}, sent while it was in progress, may have taken back a logical message");

@@ -70,6 +70,13 @@ public sealed class GapsTests
     }
 
     [Fact]
+    public void PublishedTableThatTakesTheNameOfAnotherReplacesIt()
+    {
+        var former = Before with { Members = [Orders with { Table = "public.next" }, new(9, 4, Orders.Table, "", "")] };
+        Assert.Equal("table_replaced", Assert.Single(Gaps.OfPublication(former, Before, Captured, Wanted, "p")).Name);
+    }
+
+    [Fact]
     public void TableThatIsNotCapturedAnyMoreHasNoGap() => Assert.Empty(
         Gaps.OfPublication(Before, Before with { Members = [] }, [], Wanted, "p"));
 

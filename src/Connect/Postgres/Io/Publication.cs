@@ -145,7 +145,7 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
         return await LackedAsync(change.Added, cancellation) is not { } lacked ? [] :
         [
             new Finding("publication_privilege", $"user {config.String("database.user")} may not make publication "
-                + $"{_name} what it has to be: its owner also owns the tables",
+                + $"{_name} what it has to be: its owner must also own the tables",
                 $"{lacked} or run it yourself, as their owner, and set publication.autocreate.mode=disabled: "
                 + $"{change.Sql};"),
         ];
@@ -220,11 +220,6 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
             throw new ConnectorException([missing]);
         return change?.Problem is null ? null : change.Sql;
     }
-
-    /// <summary>Those of the captured tables that have to be in it and are not.</summary>
-    public async Task<List<TableDescription>> UnpublishedAsync(
-        IReadOnlyList<TableDescription> tables, CancellationToken cancellation) =>
-        _mode == "no_tables" ? [] : [.. tables.ExceptBy(await PublishedAsync(cancellation), t => t.FullName)];
 
     /// <summary>Adds tables to a publication that the connector's user may change.</summary>
     public async Task AddAsync(IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
@@ -408,7 +403,9 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
     /// <summary>A captured table outside of the publication would silently give nothing.</summary>
     private async Task<Finding?> MissingAsync(IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
     {
-        var missing = await UnpublishedAsync(tables, cancellation);
+        if (_mode == "no_tables")
+            return null;
+        var missing = tables.ExceptBy(await PublishedAsync(cancellation), t => t.FullName).ToList();
         return missing.Count == 0 ? null : new Finding("publication_lacks_tables",
             $"publication {_name} does not contain {string.Join(", ", missing.Select(t => t.FullName))}",
             $"ALTER PUBLICATION {PostgresEndpoint.Quoted(_name)} ADD TABLE {Names(missing)}; or narrow "

@@ -28,8 +28,8 @@ internal static class GivenConnector
         {
             var settings = ServerSettings.Of(
                 [.. SettingsFile.Load(path), .. EnvironmentSettings.Read(Environment.GetEnvironmentVariables())], []);
-            return new(settings.Connectors.FirstOrDefault(connector => connector.Name == given)?.Given
-                ?? throw new UsageException($"--config {path} has no connector {given}: name one below 'connectors'."));
+            if (settings.Connectors.FirstOrDefault(connector => connector.Name == given) is { } found)
+                return new(found.Given);
         }
 
         if (Path.GetExtension(given) is ".yaml" or ".yml")
@@ -37,8 +37,8 @@ internal static class GivenConnector
         if (File.Exists(given) || given.Contains('/') || Path.GetExtension(given) == ".properties")
             return PropertiesFile.Load(given);
         return new((await StoredAsync(result, cancelled)).GetValueOrDefault(given)?.Properties
-            ?? throw new UsageException($"{given} is no file, and no connector that was made in the console or by "
-                + "REST. Give its file of properties, or the server's with --config."));
+            ?? throw new UsageException($"{given} is no file, and no connector of the console, of REST or in "
+                + "--config. Give its file of properties, or the server's with --config."));
     }
 
     private static async Task<Dictionary<string, StoredConnector>> StoredAsync(

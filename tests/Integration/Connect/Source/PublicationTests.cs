@@ -229,7 +229,7 @@ public sealed class PublicationTests(Servers servers)
     }
 
     [Fact]
-    public async Task NewTablesAreCapturedAsSoonAsTheyCanBe()
+    public async Task ANewPartitionIsToldWithItsCure()
     {
         servers.Require();
         const string Name = "publish_new";
@@ -238,14 +238,13 @@ public sealed class PublicationTests(Servers servers)
         await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
         await connector.CaughtUpAsync(servers.Postgres, Name);
 
-        await servers.Postgres.SqlAsync(Name, "CREATE TABLE b (id int); INSERT INTO b VALUES (1)");
-        await connector.LoggedAsync("table_unpublished: public.b");
-        await servers.Postgres.SqlAsync(Name, "UPDATE b SET id = 2; ALTER TABLE b ADD PRIMARY KEY (id); "
-            + "CREATE TABLE r_2 PARTITION OF r FOR VALUES FROM (10) TO (20); UPDATE r SET id = 12");
-        await connector.UntilAsync(() => connector.Status.Topics.Any(topic => topic.Table == "public.r_2"));
+        await servers.Postgres.SqlAsync(
+            Name, "CREATE TABLE r_2 PARTITION OF r FOR VALUES FROM (10) TO (20); UPDATE r SET id = 12");
+        await connector.LoggedAsync($"millrace cdc add {Name} public.r_2");
+        Assert.Null(await connector.AskAsync("add-table", "public.r_2"));
         await connector.CaughtUpAsync(servers.Postgres, Name);
 
-        Assert.Single(KeysIn($"{Name}.public.b"));
+        Assert.Equal(new("table_new", 1), Assert.Single(connector.Status.Gaps));
         Assert.Empty(KeysIn($"{Name}.public.r_1"));
         Assert.Single(KeysIn($"{Name}.public.r_2"));
     }
