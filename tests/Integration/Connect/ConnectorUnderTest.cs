@@ -65,6 +65,7 @@ internal sealed class ConnectorUnderTest : IAsyncDisposable
         await StreamingAsync();
         await PassedAsync();
         await PassedAsync(); // The end of a table's reading is told before it is committed.
+        await PassedAsync(); // A commit is answered before its markers are written; the next one waits for them.
 
         async Task PassedAsync()
         {

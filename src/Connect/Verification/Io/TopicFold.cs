@@ -68,10 +68,13 @@ internal sealed class TopicFold : IDisposable
     }
 
     /// <summary>The key of a record; null if it is gone.</summary>
+    /// <exception cref="TimeoutException">The broker does not say.</exception>
     public byte[]? KeyAt(int partition, long offset)
     {
         _consumer.Assign(new TopicPartitionOffset(_topic, partition, offset));
-        return _consumer.Consume(Timeout) is { IsPartitionEOF: false } record ? record.Message.Key : null;
+        var record = _consumer.Consume(Timeout)
+            ?? throw new TimeoutException($"the broker does not give offset {offset} of {_topic}-{partition}");
+        return record.IsPartitionEOF ? null : record.Message.Key;
     }
 
     public void Dispose()
