@@ -20,6 +20,7 @@ internal static class TopicLogSettings
         var policies = ConfigText.Items(Text("cleanup.policy"));
         var compacts = policies.Contains("compact");
         var compression = Text("compression.type");
+        var isBounded = settings.Long("log.page.cache.bytes") >= 0;
         return new LogSettings
         {
             SegmentBytes = int.Parse(Text("segment.bytes")),
@@ -48,7 +49,8 @@ internal static class TopicLogSettings
             FlushMessages = long.Parse(Text("flush.messages")),
             FlushMs = long.Parse(Text("flush.ms")),
             IsRelaxed = settings.Boolean("log.flush.relaxed"),
-            WriteBehindBytes = settings.Long("log.page.cache.bytes") < 0 ? long.MaxValue : WriteBehindBytes,
+            WriteBehindBytes = isBounded ? WriteBehindBytes : long.MaxValue,
+            MaxPendingBytes = isBounded ? settings.Long("log.flush.max.pending.bytes") : long.MaxValue,
             Preallocate = bool.Parse(Text("preallocate")),
             MinCleanableDirtyRatio = double.Parse(Text("min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture),
             MinCompactionLagMs = long.Parse(Text("min.compaction.lag.ms")),

@@ -26,6 +26,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
 
     private readonly Lock _lock = new();
     private readonly Queue<FlushWaiter> _flushWaiters = new();
+    private readonly List<IFlushListener> _progressWaiters = [];
     private readonly List<IFlushListener> _released = []; // of the flush that is at work, of which there is one
     private readonly Lock _readersLock = new();
     private readonly HashSet<IAppendListener> _listeners = [];
@@ -61,6 +62,9 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
 
     /// <summary>The end of what read_committed shows: the high watermark, or the first open transaction.</summary>
     public Offset LastStableOffset => Log.LastStableOffset(HighWatermark);
+
+    /// <summary>Producers are faster than the disk, and are to wait with <see cref="AwaitProgress"/>.</summary>
+    public bool IsAheadOfDisk => Log.PendingBytes >= Log.Settings.MaxPendingBytes;
 
     /// <summary>Bytes of records that clients were given since the start.</summary>
     public long FetchedBytes => Interlocked.Read(ref _fetchedBytes);
@@ -140,6 +144,14 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             listener.OnFlushed(ErrorCode.None);
     }
 
+    /// <summary>The listener hears when the flush that is at work has ended, or else the next.</summary>
+    public void AwaitProgress(IFlushListener listener)
+    {
+        lock (_lock)
+            _progressWaiters.Add(listener);
+        flushQueue.Enqueue(this);
+    }
+
     /// <summary>
     /// Forces the log to stable storage and answers those who wait for it. On one thread at a time, which may wait.
     /// </summary>
@@ -152,6 +164,8 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         {
             while (_flushWaiters.TryPeek(out var next) && (error != ErrorCode.None || next.End <= flushed))
                 _released.Add(_flushWaiters.Dequeue().Listener);
+            _released.AddRange(_progressWaiters);
+            _progressWaiters.Clear();
             if (error == ErrorCode.None)
             {
                 // Behind the flushed records may stand others that wait for nothing but them.
@@ -235,7 +249,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
 
     /// <summary>
     /// What a log needs now and then: a flush after flush.ms, a checkpoint when much or long ago was appended since the
-    /// last, its dropped files deleted. On a thread that may wait.
+    /// last, its file trimmed when it is at rest, its dropped files deleted. On a thread that may wait.
     /// </summary>
     /// <returns>True when nothing is left to do until something changes.</returns>
     /// <exception cref="IOException">The disk refuses what is tried again at the next call.</exception>
@@ -261,6 +275,10 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             if (now.Milliseconds - _dirtySince.Milliseconds >= CheckpointMs)
                 Checkpoint();
         }
+        else
+        {
+            TrimZeros();
+        }
 
         var isSettled = Log.DeleteObsolete(now, isDiskFull || Log.IsDiskFull);
         ReportFailure();
@@ -284,6 +302,15 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         Log.WriteCheckpoint(checkpoint);
         _checkpointed = checkpoint.Offset;
         _dirtySince = Instant.Never;
+    }
+
+    private void TrimZeros()
+    {
+        bool mustFlush;
+        lock (_lock)
+            mustFlush = Log.LogEndOffset == _checkpointed && Log.TrimZeros();
+        if (mustFlush)
+            flushQueue.Enqueue(this);
     }
 
     private void SetHighWatermark(Offset offset)

@@ -21,7 +21,7 @@ namespace Millrace.Broker.Requests;
 /// message. zstd needs version 7.</para>
 /// <para>Before the first batch of a transaction in a partition the coordinator is asked whether the partition is part
 /// of the transaction; from version 12 on this makes it so (KIP-890). Meanwhile the connection's further requests are
-/// held back, for they must not overtake this one.</para>
+/// held back, for they must not overtake this one. So are they while a log is too far ahead of the disk.</para>
 /// </remarks>
 internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier verifier)
     : RecyclingRequestHandler<ProduceRequest>
@@ -195,6 +195,8 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
         {
             answer.BaseOffset = result.BaseOffset.Value;
             answer.LogStartOffset = partition.Log.LogStartOffset.Value;
+            if (partition.IsAheadOfDisk)
+                partition.AwaitProgress(new HeldBack(pending.Connection));
             return answer;
         }
 
@@ -259,6 +261,16 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
     }
 
     private readonly record struct Appended(ProduceResponse Response, DelayedReply? Delayed, bool HasFailed);
+
+    /// <summary>A connection of which no more is read until a flush has ended.</summary>
+    private sealed class HeldBack : IFlushListener
+    {
+        private readonly IConnection _connection;
+
+        public HeldBack(IConnection connection) => (_connection = connection).HoldBack();
+
+        public void OnFlushed(ErrorCode error) => _connection.Loop.Post(_connection.GoOn);
+    }
 
     private sealed class Places : IRecyclable
     {

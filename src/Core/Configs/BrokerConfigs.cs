@@ -39,8 +39,9 @@ internal static class BrokerConfigs
         new("socket.receive.buffer.bytes", ConfigType.Int, "-1",
             "SO_RCVBUF of the sockets of clients; -1 leaves it to the system.", AtLeast(-1)),
         new("queued.max.request.bytes", ConfigType.Long, "0",
-            "Most memory for requests that have not come whole, of all clients: who then sends more of one is "
-            + "disconnected. 0 is an eighth of the memory, at least 64 MiB; -1 is no limit.", AtLeast(-1)),
+            "Most memory for requests that have not come whole or wait for their answers, of all clients: who then "
+            + "sends more is disconnected. 0 is an eighth of the memory, at least 64 MiB; -1 is no limit.",
+            AtLeast(-1)),
         new("queued.max.response.bytes", ConfigType.Long, "0",
             "Most memory for responses that clients have not taken: who then leaves more is disconnected. 0 is an "
             + "eighth of the memory, at least 64 MiB; -1 is no limit.", AtLeast(-1)),
@@ -95,6 +96,9 @@ internal static class BrokerConfigs
         new("group.coordinator.max.groups", ConfigType.Int, "10000",
             "Most groups of one partition of __consumer_offsets: a further one is refused with "
             + "GROUP_MAX_SIZE_REACHED.", AtLeast(1)),
+        new("group.coordinator.max.member.bytes", ConfigType.Long, "67108864",
+            "Most memory for the members of those groups, each counted as 1 KiB and the metadata that it joins a "
+            + "classic group with: a further one is refused with GROUP_MAX_SIZE_REACHED.", AtLeast(1)),
         new("transaction.coordinator.max.ids", ConfigType.Int, "100000",
             "Most transactional ids of one partition of __transaction_state: a further one is refused with "
             + "POLICY_VIOLATION.", AtLeast(1)),
@@ -109,6 +113,10 @@ internal static class BrokerConfigs
             "How much of what was written last stays in the page cache, over all logs: what is beyond is written to "
             + "the disk early and let go. 0 is a thirty-second of the memory, at least 64 MiB; -1 leaves it to the "
             + "operating system.", AtLeast(-1)),
+        new("log.flush.max.pending.bytes", ConfigType.Long, "67108864",
+            "How far producers that wait for no flush may be ahead of the disk, in each log: beyond it they are slowed "
+            + "down. More takes longer bursts, and a longer recovery. No limit with log.page.cache.bytes=-1.",
+            AtLeast(1 << 20)),
         new("log.cleaner.enable", ConfigType.Boolean, "true", "Whether compacted topics are compacted."),
         new("log.cleaner.backoff.ms", ConfigType.Long, "15000",
             "How long the cleaner rests when no log needs it.", AtLeast(0)),

@@ -81,6 +81,9 @@ internal sealed record LogSettings
     /// </summary>
     public long WriteBehindBytes { get; init; } = long.MaxValue;
 
+    /// <summary>log.flush.max.pending.bytes: it bounds dirty pages, and what recovery has to read.</summary>
+    public long MaxPendingBytes { get; init; } = long.MaxValue;
+
     /// <summary>preallocate</summary>
     public bool Preallocate { get; init; }
 

@@ -121,7 +121,7 @@ internal sealed partial class PartitionLog
             StartSegment(now);
         _epochs.Assign(epoch, new Offset(batch.BaseOffset));
         Segment active = _segments[^1];
-        active.Append(batch, Settings.IndexIntervalBytes);
+        active.Append(batch, Settings, PendingBytes);
         EndedTransaction? ended = _producers.Append(batch, now);
         if (ended is { IsAborted: true } aborted)
         {
@@ -169,7 +169,7 @@ internal sealed partial class PartitionLog
     private void StartSegment(Instant now)
     {
         Segment active = _segments[^1];
-        active.DropUnfinished();
+        active.Trim();
         active.Seal();
         if (LogEndOffset.Value > _snapshotOffset)
             WriteSnapshot(LogEndOffset, ProducerSnapshot.Encode(_producers));

@@ -92,6 +92,12 @@ internal sealed partial class PartitionLog
             Guarded(() => StartSegment(now));
     }
 
+    /// <summary>
+    /// The log is at rest: its file is to end with its last batch, as those expect who read it with Kafka's tools. True
+    /// if that wants a flush.
+    /// </summary>
+    public bool TrimZeros() => !_offline && _segments[^1].HasZerosAhead && Guarded(_segments[^1].Trim);
+
     /// <summary>Cuts off all from an offset on; a batch that crosses it goes wholly.</summary>
     public ErrorCode TruncateTo(Offset offset, Instant now)
     {

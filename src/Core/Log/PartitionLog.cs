@@ -57,6 +57,7 @@ internal sealed partial class PartitionLog
     private long _flushedOffset;
     private long _appendedBytes;
     private long _flushedBytes; // of those appended, when the last flush began
+    private long _durableBytes; // the same of the last that succeeded
     private long _firstUnstableOffset;
     private long _gapsBelow;
 
@@ -133,6 +134,9 @@ internal sealed partial class PartitionLog
 
     /// <summary>So many bytes were appended since the last flush began.</summary>
     public long UnflushedBytes => Volatile.Read(ref _appendedBytes) - Volatile.Read(ref _flushedBytes);
+
+    /// <summary>So many bytes are not known to be on stable storage: those, and what a flush is at work on.</summary>
+    public long PendingBytes => Volatile.Read(ref _appendedBytes) - Volatile.Read(ref _durableBytes);
 
     /// <summary>Appended since the opening.</summary>
     public long AppendedBytes => Volatile.Read(ref _appendedBytes);
@@ -234,6 +238,7 @@ internal sealed partial class PartitionLog
             }
 
             Volatile.Write(ref _flushedOffset, end);
+            Volatile.Write(ref _durableBytes, _flushedBytes);
             return ErrorCode.None;
         }
     }
@@ -300,7 +305,7 @@ internal sealed partial class PartitionLog
     private bool CloseWhatIsNew() =>
         Guarded(() =>
         {
-            _segments[^1].DropUnfinished();
+            _segments[^1].Trim();
             _segments[^1].Seal();
             if (LogEndOffset.Value > _snapshotOffset)
                 WriteSnapshot(LogEndOffset, ProducerSnapshot.Encode(_producers));
@@ -317,7 +322,7 @@ internal sealed partial class PartitionLog
         Segment active = _segments[^1];
         if (active.IsIndexSaved)
             return true;
-        if (!Guarded(active.DropUnfinished) || !Guarded(active.Seal))
+        if (!Guarded(active.Trim) || !Guarded(active.Seal))
             return false;
         if (active.Size == 0)
             return true;

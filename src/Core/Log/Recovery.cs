@@ -13,7 +13,7 @@ namespace Millrace.Core.Log;
 /// ends below its recovery point, or is lost as a whole, goes on at the recovery point, so that no offset is given
 /// twice. 4. Everything that is cut, damaged or missing is reported, before it is cut. 5. What lies above the recovery
 /// point is written once more before it counts as durable: a flush that failed in an earlier life leaves pages that
-/// only look as if they were on the disk.
+/// only look as if they were on the disk. 6. <see cref="ZerosAhead"/> are no part of the log, and go without a word.
 /// </summary>
 internal sealed class Recovery(
     IDisk disk, string directory, LogSettings settings, Instant now, LogOpening opening, Action<DamagedRange> report)
@@ -319,8 +319,14 @@ internal sealed class Recovery(
             Walk(segment, length, expected, epochs);
             if (segment.Size == length)
                 return isWhole;
-            isWhole = false;
             Offset end = segment.NextOffset;
+            if (end >= opening.RecoveryPoint && segment.Size >= ZerosAhead.From(segment.File, length))
+            {
+                segment.Trim();
+                return isWhole;
+            }
+
+            isWhole = false;
             if (end >= opening.RecoveryPoint)
             {
                 Cut(segment, length);

@@ -23,6 +23,7 @@ internal sealed class Segment : IRecordSource
     private readonly VerifiedRanges _verified = new();
     private SegmentIndexes? _indexes;
     private IDiskFile[] _unflushed = [];
+    private ZerosAhead _zeros;
     private long _size;
     private long _nextOffset;
     private long _gapsBelow;
@@ -31,6 +32,7 @@ internal sealed class Segment : IRecordSource
     private int _offsetOfMaxTimestamp;
     private bool _isSealed;
     private bool _isUsed;
+    private volatile bool _isShortened; // since the last flush began
     private bool _isMarkedDeleted;
 
     public Segment(IDisk disk, string directory, Offset baseOffset, Instant created)
@@ -99,8 +101,11 @@ internal sealed class Segment : IRecordSource
     /// </summary>
     public bool IsIndexSaved { get; private set; }
 
-    /// <summary>Files that a flush has to reach beside the log file.</summary>
-    public bool HasUnflushedFiles => Volatile.Read(ref _unflushed).Length > 0;
+    /// <summary>A flush has more to reach than batches: files beside the log file, or its new length.</summary>
+    public bool HasUnflushedFiles => _isShortened || Volatile.Read(ref _unflushed).Length > 0;
+
+    /// <summary>Its file may be longer than its batches, until <see cref="Trim"/>.</summary>
+    public bool HasZerosAhead => _zeros.AreWritten;
 
     /// <summary>Starts with nothing known but an empty file.</summary>
     public void StartEmpty() => StartAt(0, BaseOffset, new SegmentIndexes { IsCertain = true });
@@ -133,11 +138,15 @@ internal sealed class Segment : IRecordSource
     public void CompareIndexes((int Offsets, TimeIndex.Entry Latest) files) =>
         IsIndexSaved = files == (Indexes.Offsets.Count, new TimeIndex.Entry(_maxTimestamp, _offsetOfMaxTimestamp));
 
-    public void Append(scoped in RecordBatch batch, int indexIntervalBytes)
+    /// <param name="batch">With its offsets.</param>
+    /// <param name="settings">Of the log.</param>
+    /// <param name="pendingBytes">Of the log, not yet on stable storage.</param>
+    public void Append(scoped in RecordBatch batch, LogSettings settings, long pendingBytes)
     {
         _isSealed = false; // where the disk was too full for the next segment, this one goes on
+        _zeros.Write(_file, _size, batch.SizeInBytes, pendingBytes, settings.SegmentBytes);
         _file.Write(_size, batch.Bytes);
-        Note(batch, indexIntervalBytes);
+        Note(batch, settings.IndexIntervalBytes);
     }
 
     /// <summary>Counts a batch that stands in the file behind those already counted.</summary>
@@ -205,6 +214,7 @@ internal sealed class Segment : IRecordSource
 
     public void Flush()
     {
+        _isShortened = false;
         _file.Flush();
         foreach (IDiskFile file in Interlocked.Exchange(ref _unflushed, []))
         {
@@ -290,6 +300,7 @@ internal sealed class Segment : IRecordSource
 
         _file.Truncate(end);
         _file.Flush();
+        _zeros = default;
         StartEmpty();
         _isSealed = false;
         var batches = new BatchScanner(_file, 0, end, window);
@@ -312,11 +323,16 @@ internal sealed class Segment : IRecordSource
         }
     }
 
-    /// <summary>What a failed write left behind the end goes.</summary>
-    public void DropUnfinished()
+    /// <summary>What stands behind the last batch goes: zeros, and what a failed write has left.</summary>
+    public void Trim()
     {
         if (_file.Length > _size)
+        {
             _file.Truncate(_size);
+            _isShortened = true;
+        }
+
+        _zeros = default;
     }
 
     /// <summary>A sealed segment that nobody has used since the last call keeps nothing in memory.</summary>

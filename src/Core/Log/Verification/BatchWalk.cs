@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Millrace.Core.Log.Segments;
 using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log.Verification;
@@ -41,11 +42,13 @@ internal sealed class BatchWalk : IDisposable
 
     private readonly ReadAhead _window;
     private readonly long _baseOffset;
+    private readonly long _zerosFrom; // what a broker writes there during the walk is not looked at
     private long _searchBudget;
 
     public BatchWalk(IDiskFile file, long end, long baseOffset)
     {
         _window = new ReadAhead(file, end);
+        _zerosFrom = ZerosAhead.From(file, end);
         _searchBudget = (4 * end) + (64L * 1024 * 1024);
         _baseOffset = LowestOffset = baseOffset;
     }
@@ -85,7 +88,7 @@ internal sealed class BatchWalk : IDisposable
     {
         Position = Next;
         IsTorn = false;
-        if (Position >= End)
+        if (Position >= Math.Min(End, _zerosFrom))
             return false;
         long size = SizeAt(Position, out bool isFormat2);
         if (size > 0 && isFormat2 && IsCrcValid(Position, size))
@@ -149,7 +152,7 @@ internal sealed class BatchWalk : IDisposable
     private bool IsBatch(long position)
     {
         ReadOnlySpan<byte> header = _window.At(position, RecordBatch.HeaderSize);
-        if (header.Length < RecordBatch.HeaderSize || header[MagicAt] != 2
+        if (position >= _zerosFrom || header.Length < RecordBatch.HeaderSize || header[MagicAt] != 2
             || (BinaryPrimitives.ReadInt16BigEndian(header[AttributesAt..]) & 0xFF80) != 0
             || BinaryPrimitives.ReadInt32BigEndian(header[LastOffsetDeltaAt..]) < 0
             || BinaryPrimitives.ReadInt32BigEndian(header[CountAt..]) < 0)
@@ -192,6 +195,6 @@ internal sealed class BatchWalk : IDisposable
         if (header.Length < RecordBatch.HeaderSize)
             return header.Length < sizeof(long) || BinaryPrimitives.ReadInt64BigEndian(header) == LowestOffset;
         return header[MagicAt] == 2 && BinaryPrimitives.ReadInt64BigEndian(header) == LowestOffset
-            && BinaryPrimitives.ReadInt32BigEndian(header[LengthAt..]) > End - Position - RecordBatch.Overhead;
+            && BinaryPrimitives.ReadInt32BigEndian(header[LengthAt..]) > _zerosFrom - Position - RecordBatch.Overhead;
     }
 }

@@ -34,6 +34,22 @@ public sealed class PartitionTests
     }
 
     [Fact]
+    public void AtRestTheFileEndsWithItsLastBatch()
+    {
+        const string file = "orders-0/00000000000000000000.log";
+        var partition = _fixture.Partition;
+        for (var i = 0; i < 2000; i++)
+            _fixture.Append();
+        partition.Checkpoint();
+        Assert.True(_fixture.Disk.LengthOf(file) > partition.Log.SizeInBytes);
+
+        partition.Maintain(_fixture.Loop.Steady);
+        _fixture.Flush();
+
+        Assert.Equal(partition.Log.SizeInBytes, _fixture.Disk.Crash().LengthOf(file));
+    }
+
+    [Fact]
     public void OneFlushServesAllThatWait()
     {
         var all = Enumerable.Range(0, 64).Select(_ => new Heard(_order)).ToList();

@@ -147,10 +147,14 @@ public sealed class AllocationTests : IFlushQueue, IDisposable
         long allocated = 0;
         for (var i = -Requests; i < Requests; i++)
         {
+            var paused = GC.GetTotalPauseDuration();
             var before = GC.GetAllocatedBytesForCurrentThread();
             request();
-            if (i >= 0)
-                allocated += GC.GetAllocatedBytesForCurrentThread() - before;
+            var taken = GC.GetAllocatedBytesForCurrentThread() - before;
+
+            // A collection for other tests may count as taken what the runtime had set aside for this thread.
+            if (i >= 0 && GC.GetTotalPauseDuration() == paused)
+                allocated += taken;
             after?.Invoke();
         }
 

@@ -53,6 +53,25 @@ public sealed class ProduceFetchTests
     public void AcksOneIsAnsweredAtOnce() => Assert.Equal(0, Answer(Produce(acks: 1)).BaseOffset);
 
     [Fact]
+    public void WhoIsAheadOfTheDiskIsHeldBackUntilAFlushEnds()
+    {
+        var log = _fixture.Partition.Log;
+        Produce(acks: 1);
+        log.Settings = log.Settings with { MaxPendingBytes = 3 * log.AppendedBytes };
+        Produce(acks: 1);
+        Assert.False(_connection.IsHeldBack);
+
+        Assert.Equal(2, Answer(Produce(acks: 1)).BaseOffset);
+        Assert.True(_connection.IsHeldBack);
+
+        _fixture.Flush();
+        _fixture.Loop.RunPosted();
+        Assert.False(_connection.IsHeldBack);
+        Produce(acks: 1);
+        Assert.False(_connection.IsHeldBack);
+    }
+
+    [Fact]
     public void AcksNoneHasNoAnswerButAnErrorCloses()
     {
         Produce(acks: 0);

@@ -344,6 +344,7 @@ public sealed class VerificationTests
         directory.Disk.Delete(".kafka_cleanshutdown");
         foreach (string suffix in (string[])[".index", ".timeindex"])
             directory.Edit(Path(21, suffix), content => [.. content, .. new byte[4096]]);
+        directory.Edit(Path(21, ".log"), content => [.. content, .. new byte[(64 * 1024) - content.Length]]);
         Assert.Empty(directory.Verify());
     }
 
