@@ -59,13 +59,13 @@ public class CodecBenchmarks
     }
 
     [Benchmark]
-    public ProduceRequest ReadProduceRequest() => Read<ProduceRequest>(_produce);
+    public int ReadProduceRequest() => Read<ProduceRequest>(_produce);
 
     [Benchmark]
     public int WriteProduceResponse() => Written(_produced, ProduceVersion);
 
     [Benchmark]
-    public FetchRequest ReadFetchRequest() => Read<FetchRequest>(_fetch);
+    public int ReadFetchRequest() => Read<FetchRequest>(_fetch);
 
     [Benchmark]
     public int WriteFetchResponse16K() => Written(_fetched, FetchVersion);
@@ -78,12 +78,16 @@ public class CodecBenchmarks
         return _writer.WrittenSpan.ToArray();
     }
 
-    private T Read<T>(byte[] frame)
-        where T : IMessage, new()
+    /// <summary>Into what is recycled, as the broker does.</summary>
+    private int Read<T>(byte[] frame)
+        where T : class, IMessage, IRecyclable, new()
     {
         var reader = new WireReader(frame, _strings);
         var header = RequestHeader.Read(ref reader);
-        return reader.Struct<T>(header.ApiVersion);
+        var request = Recycled<T>.Take();
+        request.Read(ref reader, header.ApiVersion);
+        request.Recycle();
+        return reader.Position;
     }
 
     private int Written(IMessage message, short version)

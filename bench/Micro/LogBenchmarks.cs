@@ -5,6 +5,7 @@ using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Records;
+using Millrace.Protocol.Wire;
 
 namespace Millrace.Micro;
 
@@ -13,10 +14,11 @@ public class LogBenchmarks
 {
     private const int Indexed = 100_000;
     private const int Filled = 2_000;
+    private const int FetchBytes = 1 << 20;
 
     private readonly Instant _now = new(Batches.NowMs);
     private readonly OffsetIndex _index = new();
-    private readonly byte[] _response = new byte[1 << 20];
+    private readonly WireWriter _response = new() { MostSlices = 1 };
     private string _directory = "";
     private PartitionLog? _appended;
     private PartitionLog? _read;
@@ -54,11 +56,13 @@ public class LogBenchmarks
     [Benchmark]
     public int FindFetch1M() => Slice().Length;
 
+    /// <summary>The range with its file lent, as it is handed to sendfile.</summary>
     [Benchmark]
     public int AssembleFetch1M()
     {
         var slice = Slice();
-        slice.CopyTo(_response);
+        _response.Records(new RecordData(slice.Source!, slice.Position, slice.Length), flexible: true);
+        _response.Clear();
         return slice.Length;
     }
 
@@ -72,7 +76,7 @@ public class LogBenchmarks
     }
 
     private LogSlice Slice() => _read!.Read(
-        new Offset(Next(_read.LogEndOffset.Value / 2)), _response.Length, _read.LogEndOffset, atLeastOneBatch: true);
+        new Offset(Next(_read.LogEndOffset.Value / 2)), FetchBytes, _read.LogEndOffset, atLeastOneBatch: true);
 
     /// <summary>Steps that fall everywhere and are the same in every run.</summary>
     private long Next(long below) => _next = (_next + 982_451_653) % below;

@@ -61,7 +61,8 @@ internal static class CompareBench
                 Tool = result.GetValue(tool) is { } template ? new PerfTool(template) : null,
                 Metrics = result.GetValue(metrics),
             };
-            var compared = new Comparison(options, Console.Error.WriteLine).Run(
+            var comparison = new Comparison(options, Console.Error.WriteLine);
+            var compared = comparison.Run(
                 Contender(result.GetValue(a)!), result.GetValue(b) is { } other ? Contender(other) : null);
             report.Print(result, compared.ToJson(), CompareText.Of(compared));
             if (result.GetValue(write) is { } document)
@@ -70,7 +71,7 @@ internal static class CompareBench
                 File.WriteAllText(document, CompareMarkdown.Into(File.ReadAllText(document), markdown));
             }
 
-            return ExitCode.Success;
+            return comparison.HasFailed ? ExitCode.Failure : ExitCode.Success;
         }));
         return command;
     }

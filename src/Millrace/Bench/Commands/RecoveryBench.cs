@@ -37,6 +37,7 @@ internal static class RecoveryBench
     }
 
     /// <summary>Appends, kills, starts, and counts what is there.</summary>
+    /// <exception cref="BenchException">Records are lost.</exception>
     public static BenchReport Measure(BrokerCommand command, string dataParent, long bytes, bool isCold)
     {
         using var data = new BrokerData(dataParent);
@@ -69,6 +70,8 @@ internal static class RecoveryBench
         var endFound = recovered.EndOffset(found, found.Partitions[0]);
         var whole = Stopwatch.GetElapsedTime(began);
         again.Stop();
+        if (endFound < end)
+            throw new BenchException($"{command.Text} lost {end - endFound} records that it had acknowledged.");
         return new BenchReport("recovery")
         {
             Settings = { ["command"] = command.Text, ["bytes"] = bytes, ["cold"] = isCold },
@@ -78,7 +81,6 @@ internal static class RecoveryBench
                 ["recoveredMillis"] = Math.Round(whole.TotalMilliseconds, 1),
                 ["secondsPerGib"] = Math.Round(whole.TotalSeconds / bytes * (1 << 30), 3),
                 ["records"] = endFound,
-                ["acknowledgedRecordsLost"] = Math.Max(0, end - endFound),
             },
         };
     }

@@ -1,6 +1,5 @@
 using Millrace.Bench.Brokers;
 using Millrace.Bench.Commands;
-using Millrace.Bench.Limits;
 using Millrace.Bench.Load;
 using Millrace.Bench.Reports;
 using Millrace.Bench.Wire;
@@ -41,7 +40,6 @@ internal static class CatchUp
             new Figure("produced MB/s", Math.Round(produced.MegabytesPerSecond, 1)),
             .. fetched.Broker is { } broker ? [new Figure("CPU cores", broker.CpuCores)] : Array.Empty<Figure>(),
             .. visit.Limit("disk read MB/s", limits => limits.ColdRead()),
-            .. visit.Limit("loopback MB/s", limits => Loopback.BytesPerSecond(FetchBytes, limits.Each) / 1e6),
         ];
     }
 

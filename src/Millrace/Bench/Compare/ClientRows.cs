@@ -11,8 +11,6 @@ namespace Millrace.Bench.Compare;
 /// <summary>Workloads through clients that people use: librdkafka, and Kafka's own tools in Java.</summary>
 internal static class ClientRows
 {
-    private const long FilledBytes = 1L << 30;
-
     public static IReadOnlyList<CompareRow> Librdkafka { get; } =
     [
         Produce("librdkafka-produce-100B", new BatchSpec(100, 128 << 10)),
@@ -24,8 +22,8 @@ internal static class ClientRows
     [
         Producer("java-produce-100B", recordBytes: 100, perSecond: 1_000_000),
         Producer("java-produce-1K", recordBytes: 1024, perSecond: 200_000),
-        Consumer("java-consume-100B", new BatchSpec(100, 16 << 10), FilledBytes / 2),
-        Consumer("java-consume-1K", new BatchSpec(1 << 10, 64 << 10), FilledBytes),
+        Consumer("java-consume-100B", new BatchSpec(100, 16 << 10)),
+        Consumer("java-consume-1K", new BatchSpec(1 << 10, 64 << 10)),
         new("java-e2e", JavaEndToEnd),
     ];
 
@@ -48,7 +46,7 @@ internal static class ClientRows
     private static CompareRow Consume(string name, BatchSpec spec) => new(name, visit =>
     {
         using var topic = BenchTopic.Open(visit.Cluster, null);
-        FetchBench.Fill(visit.Cluster, topic.Topic, spec, FilledBytes);
+        FetchBench.Fill(visit.Cluster, topic.Topic, spec, CompareRow.FilledBytes);
         var options = new FetchOptions(Connections: 1, FetchBytes: 1 << 20)
         {
             WarmUp = visit.WarmUp, Duration = visit.Duration,
@@ -81,9 +79,9 @@ internal static class ClientRows
         });
     }
 
-    private static CompareRow Consumer(string name, BatchSpec spec, long bytes) => Tool(name, (visit, tool, topic) =>
+    private static CompareRow Consumer(string name, BatchSpec spec) => Tool(name, (visit, tool, topic) =>
     {
-        FetchBench.Fill(visit.Cluster, topic, spec, bytes);
+        FetchBench.Fill(visit.Cluster, topic, spec, CompareRow.FilledBytes);
         var records = visit.Cluster.EndOffset(topic, topic.Partitions[0]);
         var output = tool.Run("ConsumerPerformance",
             $"--bootstrap-server {visit.Cluster.Bootstrap} --topic {topic.Name} --num-records {records}");

@@ -11,8 +11,10 @@ namespace Millrace.Bench.Compare;
 /// <param name="Run">Measures the broker of a visit.</param>
 internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> Run)
 {
+    /// <summary>What consumers read: so little that it stays in the page cache.</summary>
+    public const long FilledBytes = 512L << 20;
+
     private const short AllReplicas = -1;
-    private const long FilledBytes = 512L << 20;
     private const long LongBytes = 20L << 30;
 
     private static readonly BatchSpec Small = new(100, 16 << 10);
@@ -54,6 +56,8 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
     {
         if (report.Figures.TryGetValue(BenchReport.Throughput, out var throughput))
             yield return new Figure("MB/s", throughput);
+        if (report.Figures.TryGetValue(BenchReport.RecordRate, out var records))
+            yield return new Figure("records/s", Math.Round(records));
         foreach (var (name, latency) in report.LatencyMicros)
         {
             yield return new Figure($"{name} p50 µs", latency.P50);
@@ -83,14 +87,14 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
                 WarmUp = visit.WarmUp, Duration = visit.Duration,
             };
             using var topic = BenchTopic.Open(visit.Cluster, null, configs: configs);
+            var disk = spec.BatchBytes < Large.BatchBytes ? [] : Disk(visit, spec); // system calls limit small ones
             var result = ProduceLoad.Run(visit.Cluster, topic.Topic, options, visit.Pid);
             return
             [
                 .. Figures(BenchReport.Of(name, [], result, "ack", limits: null)),
                 .. visit.Limit("null broker MB/s", limits =>
                     ProduceBench.NullThroughput(ProduceLoad.Run, options, 1, limits.Each) / 1e6),
-                .. spec.BatchBytes < Large.BatchBytes ? [] // system calls are the limit of these
-                    : visit.Limit("disk MB/s", limits => limits.SustainedWrite(spec.BatchBytes)),
+                .. disk,
             ];
         });
 
@@ -101,12 +105,14 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
         {
             WarmUp = TimeSpan.Zero, Bytes = LongBytes,
         };
-
-        // Before the load: behind it the disk is still busy with the broker's last writes.
-        var disk = visit.Limit("disk MB/s", limits => limits.SustainedWrite(Large.BatchBytes)).ToList();
+        var disk = Disk(visit, Large);
         var result = ProduceLoad.Run(visit.Cluster, topic.Topic, options, visit.Pid);
         return [.. Figures(BenchReport.Of("produce", [], result, "ack", limits: null)), .. disk];
     }
+
+    /// <summary>Before the load: behind it the disk is still busy with the broker's last writes.</summary>
+    private static List<Figure> Disk(Visit visit, BatchSpec spec) =>
+        [.. visit.Limit("disk MB/s", limits => limits.SustainedWrite(spec.BatchBytes))];
 
     private static CompareRow Fetch(string name, int connections, int fetchBytes) => new(name, visit =>
     {

@@ -20,6 +20,9 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
     private readonly List<string> _warnings = [];
     private bool _isPageCacheEmptied = true;
 
+    /// <summary>A row could not be measured, or what came back was wrong.</summary>
+    public bool HasFailed { get; private set; }
+
     /// <param name="a">The first.</param>
     /// <param name="b">The second; null to measure the first alone.</param>
     public CompareReport Run(Contender a, Contender? b)
@@ -117,7 +120,7 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
     /// <summary>A row that can't be measured is told and has no figure; the others are measured all the same.</summary>
     private void Try(bool isA, string row, Func<IEnumerable<Figure>> run)
     {
-        if (Idle.Share() is { } share and < Quiet)
+        if (Idle.Await(Quiet) is { } share and < Quiet)
             Warn($"before {row} of {(isA ? "A" : "B")} the machine was idle for {share:0%} only");
         try
         {
@@ -130,6 +133,7 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
         }
         catch (BenchException failure)
         {
+            HasFailed = true;
             Warn($"{row} of {(isA ? "A" : "B")} has no figure: {failure.Message}");
         }
     }

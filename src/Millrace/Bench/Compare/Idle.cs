@@ -6,10 +6,20 @@ namespace Millrace.Bench.Compare;
 internal static class Idle
 {
     private const int IdleAt = 3;
+    private const int MostLooks = 16;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Waits a few seconds at most for a share to be idle; the last that was seen.</summary>
+    public static double? Await(double wanted)
+    {
+        var share = Share();
+        for (var looks = 1; share < wanted && looks < MostLooks; looks++)
+            share = Share();
+        return share;
+    }
+
     /// <summary>The share from 0 to 1 in a quarter of a second; null where the system does not tell.</summary>
-    public static double? Share()
+    private static double? Share()
     {
         const string statistics = "/proc/stat";
         if (!File.Exists(statistics))

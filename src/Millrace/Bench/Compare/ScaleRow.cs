@@ -49,9 +49,8 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
     private static List<Figure> Recover(BrokerCommand command, string parent)
     {
         var report = RecoveryBench.Measure(command, parent, RecoveredBytes, isCold: false);
-        if (report.Figures["acknowledgedRecordsLost"] > 0)
-            throw new BenchException($"{command.Text} lost {report.Figures["acknowledgedRecordsLost"]} records.");
-        return [new Figure("recovered ms", report.Figures["recoveredMillis"])];
+        var (serving, recovered) = (report.Figures["servingMillis"], report.Figures["recoveredMillis"]);
+        return [new Figure("recovered ms", recovered), new Figure("of these the start ms", serving)];
     }
 
     /// <summary>Makes them, with a record in each; restarts after kill -9, and after an end in order.</summary>
@@ -77,24 +76,32 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
             broker.Kill();
         }
 
-        figures.Add(new Figure("start after kill -9 ms", Restart(command, data, topic, count)));
-        figures.Add(new Figure("start ms", Restart(command, data, topic, count)));
-        return figures;
+        return
+        [
+            .. figures,
+            .. Restart("start after kill -9", command, data, topic, count),
+            .. Restart("start", command, data, topic, count),
+        ];
     }
 
-    /// <summary>Milliseconds from the start until a partition's end is known; then ends it in order.</summary>
-    private static double Restart(BrokerCommand command, BrokerData data, string topic, int partitions)
+    /// <summary>
+    /// From the start until a partition's end is known, and until those of all are: a broker may open a log when it is
+    /// first used. Then ends it in order.
+    /// </summary>
+    private static Figure[] Restart(string name, BrokerCommand command, BrokerData data, string topic, int partitions)
     {
         var began = Stopwatch.GetTimestamp();
         using var broker = command.Start(data.Path, BrokerCommand.FreePorts());
         broker.WaitUntilServing();
         using var cluster = new Cluster(broker.Address);
         var found = cluster.FindTopic(topic, partitions);
-        if (cluster.EndOffset(found, found.Partitions[^1]) == 0)
-            throw new BenchException($"{topic}-{found.Partitions[^1].Index} has lost its record.");
-        var time = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
+        cluster.EndOffset(found, found.Partitions[^1]);
+        var one = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
+        if (cluster.EndOffsets(found).ContainsValue(0))
+            throw new BenchException($"A partition of {topic} has lost its record.");
+        var all = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
         broker.Stop();
-        return time;
+        return [new Figure($"{name} ms", one), new Figure($"{name}, all logs ms", all)];
     }
 
     private static double Rss(BrokerProcess broker) => (ProcessUsage.Of(broker.Id)?.RssBytes ?? 0) / 1e6;

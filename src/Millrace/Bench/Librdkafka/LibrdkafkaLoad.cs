@@ -7,14 +7,20 @@ namespace Millrace.Bench.Librdkafka;
 /// <summary>The same loads through a client that people use.</summary>
 internal static class LibrdkafkaLoad
 {
-    /// <exception cref="BenchException">A record was not delivered.</exception>
+    /// <exception cref="BenchException">A record was not delivered, or the topic has others than those.</exception>
     public static LoadResult Produce(Cluster cluster, TopicPartitions topic, ProduceOptions options, int? brokerPid)
     {
+        long End() => cluster.EndOffsets(topic).Values.Sum();
+        var before = End();
         var window = new LoadWindow(options.WarmUp, options.Duration, options.Bytes);
-        return Run(
-            Enumerable.Range(0, options.Connections)
+        List<LibrdkafkaProducer> producers =
+        [
+            .. Enumerable.Range(0, options.Connections)
                 .Select(_ => new LibrdkafkaProducer(cluster.Bootstrap, topic.Name, options, window)),
-            window, brokerPid);
+        ];
+        var result = Run(producers, window, brokerPid);
+        ProduceLoad.VerifyEnd(topic.Name, End, before + producers.Sum(producer => producer.Produced));
+        return result;
     }
 
     /// <exception cref="BenchException">Records are missing, or out of order.</exception>

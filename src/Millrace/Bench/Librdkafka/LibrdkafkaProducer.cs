@@ -49,6 +49,9 @@ internal sealed class LibrdkafkaProducer : ILoadWorker
 
     public LoadCounters Counters { get; }
 
+    /// <summary>Also outside the window.</summary>
+    public long Produced { get; private set; }
+
     public void Run()
     {
         var random = new Random(1);
@@ -56,14 +59,15 @@ internal sealed class LibrdkafkaProducer : ILoadWorker
         for (var i = 0; i < value.Length; i++)
             value[i] = (byte)random.Next(' ', '`');
         var message = new Message<byte[]?, byte[]> { Value = value };
-        for (var i = 0L; _window.MaySend(Stopwatch.GetTimestamp(), _spec.RecordBytes) && _failure is null; i++)
+        for (; _window.MaySend(Stopwatch.GetTimestamp(), _spec.RecordBytes) && _failure is null; Produced++)
         {
             if (_spec.IsKeyed)
-                message.Key = BitConverter.GetBytes(i);
-            Produce(message, i % SampledEach == 0 ? Sampled(Stopwatch.GetTimestamp()) : _delivered);
+                message.Key = BitConverter.GetBytes(Produced);
+            Produce(message, Produced % SampledEach == 0 ? Sampled(Stopwatch.GetTimestamp()) : _delivered);
         }
 
-        _producer.Flush(Patience);
+        if (_producer.Flush(Patience) is var left and > 0)
+            throw new BenchException($"{left} records were not delivered within {Patience.TotalSeconds:0} s.");
         if (_failure is not null)
             throw new BenchException($"A record was not delivered: {_failure.Reason}");
     }

@@ -38,6 +38,21 @@ internal static class ProduceLoad
         }
     }
 
+    /// <summary>Without acks, or behind the last marker of a transaction, the end is not there at once.</summary>
+    /// <exception cref="BenchException">It is elsewhere.</exception>
+    public static void VerifyEnd(string name, Func<long> ask, long expected)
+    {
+        var began = Stopwatch.GetTimestamp();
+        long end;
+        while ((end = ask()) < expected && Stopwatch.GetElapsedTime(began) < Patience)
+            Thread.Sleep(Pause);
+        if (end != expected)
+        {
+            throw new BenchException(
+                $"{name} ends at {end}, but what was acknowledged ends at {expected}. Does somebody else write there?");
+        }
+    }
+
     private static void Verify(
         Cluster cluster, TopicPartitions topic, Dictionary<int, long> before, List<ProduceWorker> workers)
     {
@@ -46,18 +61,7 @@ internal static class ProduceLoad
             var expected = before[partition.Index]
                 + workers.Sum(worker => worker.Acknowledged.GetValueOrDefault(partition.Index))
                 + workers.Where(worker => worker.Partitions.Contains(partition.Index)).Sum(worker => worker.Commits);
-            var began = Stopwatch.GetTimestamp();
-            long end;
-
-            // Without acks, or behind the last marker of a transaction, the end is not there at once.
-            while ((end = cluster.EndOffset(topic, partition)) < expected && Stopwatch.GetElapsedTime(began) < Patience)
-                Thread.Sleep(Pause);
-            if (end != expected)
-            {
-                throw new BenchException(
-                    $"{topic.Name}-{partition.Index} ends at {end}, but what was acknowledged ends at {expected}. "
-                    + "Does somebody else write there?");
-            }
+            VerifyEnd($"{topic.Name}-{partition.Index}", () => cluster.EndOffset(topic, partition), expected);
         }
     }
 }

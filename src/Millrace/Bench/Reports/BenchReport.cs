@@ -14,6 +14,7 @@ namespace Millrace.Bench.Reports;
 internal sealed record BenchReport(string Bench)
 {
     public const string Throughput = "megabytesPerSecond";
+    public const string RecordRate = "recordsPerSecond";
 
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -66,7 +67,7 @@ internal sealed record BenchReport(string Bench)
             Figures = new Dictionary<string, double>
             {
                 [Throughput] = Math.Round(result.MegabytesPerSecond, 2),
-                ["recordsPerSecond"] = Math.Round(counters.Records / result.Seconds, 1),
+                [RecordRate] = Math.Round(counters.Records / result.Seconds, 1),
                 ["requestsPerSecond"] = Math.Round(counters.Requests / result.Seconds, 1),
                 ["seconds"] = Math.Round(result.Seconds, 3),
                 ["records"] = counters.Records,

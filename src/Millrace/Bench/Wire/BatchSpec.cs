@@ -20,7 +20,8 @@ internal sealed record BatchSpec(
     public int ValueBytes => RecordBytes - (IsKeyed ? KeyBytes : 0);
 
     /// <summary>
-    /// A batch with values of 64 different characters, which codecs make a quarter smaller; the same for each seed.
+    /// A batch with values of 64 different characters, which gzip and zstd make a quarter smaller, and the other
+    /// codecs hardly; the same for each seed.
     /// </summary>
     public byte[] Build(int seed, long timestampMs)
     {
