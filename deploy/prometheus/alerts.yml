@@ -62,6 +62,7 @@ groups:
       - alert: MillraceCoordinatorFillsUp
         expr: >-
           millrace_coordinator_groups / millrace_coordinator_groups_limit > 0.8
+          or millrace_coordinator_member_bytes / millrace_coordinator_member_limit_bytes > 0.8
           or millrace_coordinator_transactional_ids / millrace_coordinator_transactional_ids_limit > 0.8
         for: 5m
         labels: {severity: ticket}

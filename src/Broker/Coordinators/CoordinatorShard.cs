@@ -151,7 +151,7 @@ internal sealed class CoordinatorShard<TCore>
     }
 
     /// <summary>The same for a number; 0 where nothing is served.</summary>
-    public int Count(Func<TCore, int> count)
+    public long Count(Func<TCore, long> count)
     {
         lock (_lock)
             return _core is null ? 0 : count(_core);

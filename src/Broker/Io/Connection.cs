@@ -41,6 +41,12 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     private const int LargeFrameBytes = Io.Loop.ReceiveBytes;
     private const int BytesBehindLargeFrame = 16 * 1024;
 
+    /// <summary>About what an element of a request's arrays takes in memory, with its part of the answer.</summary>
+    private const int ParsedElementBytes = 256;
+
+    /// <summary>Of requests without a response, after which nothing more is read.</summary>
+    private const int MostParsedBytes = 16 << 20;
+
     private static readonly List<ErrorCode> NoErrors = [];
 
     private readonly int _descriptor;
@@ -60,6 +66,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     private bool _isInLarge;
     private Outgoing? _out;
     private long _receivedAt;
+    private int _parsedBytes;
     private int _requestBytes;
     private int _responseBytes;
     private uint _interest = Epoll.Readable;
@@ -95,8 +102,8 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
 
     private long UnsentBytes => _out?.Unsent ?? 0;
 
-    private bool IsOverLimit =>
-        _heldBack > 0 || _inFlight.Count >= _limits.InFlight || UnsentBytes >= _limits.UnsentBytes;
+    private bool IsOverLimit => _heldBack > 0 || _inFlight.Count >= _limits.InFlight
+        || _parsedBytes >= MostParsedBytes || UnsentBytes >= _limits.UnsentBytes;
 
     public bool IsBetween(IPEndPoint client, IPEndPoint server) => IsSame(client, _client) && IsSame(server, _local);
 
@@ -218,6 +225,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         while (!_isClosed && UnsentBytes < _limits.UnsentBytes && _inFlight.TryPeek(out var next) && next.IsDone)
         {
             _inFlight.Dequeue();
+            _parsedBytes -= next.ParsedBytes;
             if (next.Throttle() is > 0 and var waitMs)
                 _loop.Figures.Throttled(next.Header.ApiKey, waitMs);
             var begun = Begin(next.Quota);
@@ -304,7 +312,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
 
     /// <summary>False for who takes more memory while the others have too much.</summary>
     private bool TryHold() =>
-        _loop.Requests.TryHold(ref _requestBytes, _in?.End ?? 0)
+        _loop.Requests.TryHold(ref _requestBytes, (int)Math.Min((long)_parsedBytes + (_in?.End ?? 0), int.MaxValue))
         & _loop.Responses.TryHold(ref _responseBytes, _out?.Capacity ?? 0);
 
     private void Receive(bool isGone)
@@ -464,12 +472,13 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
             var header = RequestHeader.Read(ref reader);
             request = Recycled<PendingRequest>.Take();
             request.Begin(this, header);
-            (request.ReceivedAt, request.Bytes) = (_receivedAt, frame.Length);
+            (request.ReceivedAt, request.Bytes, request.ParsedBytes) = (_receivedAt, frame.Length, 0);
             _inFlight.Enqueue(request);
             var quota = request.Quota = _isOfThisProcess ? null : _dispatcher.Quotas?.Of(header.ClientId);
             var begun = Begin(quota);
             _dispatcher.Dispatch(request, ref reader);
             Charge(quota, begun);
+            _parsedBytes += request.ParsedBytes = reader.Elements * ParsedElementBytes;
         }
         catch (MalformedFrameException malformed)
         {

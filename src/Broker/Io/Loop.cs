@@ -64,7 +64,7 @@ internal sealed class Loop : ILoop, IDisposable
 
     public StringCache Strings { get; } = new();
 
-    /// <summary>Of requests that have not come whole.</summary>
+    /// <summary>Of requests that have not come whole, or wait for their answers.</summary>
     public MemoryBudget Requests { get; init; } = MemoryBudget.Of(-1, 1);
 
     /// <summary>Of responses that clients have not taken.</summary>

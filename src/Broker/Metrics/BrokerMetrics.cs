@@ -41,7 +41,7 @@ public static class BrokerMetrics
         { Gauge, "millrace_connections", "Clients that are connected.", it => it.Connections },
         { Gauge, "millrace_connections_limit", "Files and sockets that the process may open.", _ => OpenFiles.Limit },
         {
-            Gauge, "millrace_queued_requests_bytes", "Held for requests that have not come whole.",
+            Gauge, "millrace_queued_requests_bytes", "Held for requests that are not whole, or not answered.",
             it => it.Loops.Sum(loop => loop.Requests.Bytes)
         },
         {
@@ -72,16 +72,24 @@ public static class BrokerMetrics
         },
         {
             Gauge, "millrace_coordinator_groups", "Groups of the partition of __consumer_offsets that has most.",
-            it => it.Apis.Groups.Shards.Max(shard => (int?)shard.Count(core => core.GroupCount)) ?? 0
+            it => it.Apis.Groups.Shards.Max(shard => (long?)shard.Count(core => core.GroupCount)) ?? 0
         },
         {
             Gauge, "millrace_coordinator_groups_limit", "The most of them: group.coordinator.max.groups.",
             it => it.Apis.Settings.Int("group.coordinator.max.groups")
         },
         {
+            Gauge, "millrace_coordinator_member_bytes", "Held for members by the partition that holds most.",
+            it => it.Apis.Groups.Shards.Max(shard => (long?)shard.Count(core => core.MemberBytes)) ?? 0
+        },
+        {
+            Gauge, "millrace_coordinator_member_limit_bytes", "The most of it: group.coordinator.max.member.bytes.",
+            it => it.Apis.Settings.Long("group.coordinator.max.member.bytes")
+        },
+        {
             Gauge, "millrace_coordinator_transactional_ids",
             "Transactional ids of the partition of __transaction_state that has most.",
-            it => it.Apis.Transactions.Shards.Max(shard => (int?)shard.Count(core => core.IdCount)) ?? 0
+            it => it.Apis.Transactions.Shards.Max(shard => (long?)shard.Count(core => core.IdCount)) ?? 0
         },
         {
             Gauge, "millrace_coordinator_transactional_ids_limit", "The most of them: transaction.coordinator.max.ids.",

@@ -18,7 +18,7 @@ internal sealed class DescribeGroupsHandler(GroupCoordinators coordinators) : Re
     protected override void Handle(PendingRequest pending, DescribeGroupsRequest request)
     {
         var response = new DescribeGroupsResponse();
-        foreach (var groupId in request.Groups)
+        foreach (var groupId in request.Groups.Distinct())
         {
             var group = coordinators.Find(groupId)?.Read(core => core.Describe(groupId, pending.Version))
                 ?? new() { GroupId = groupId, ErrorCode = ErrorCode.NotCoordinator, GroupState = "" };

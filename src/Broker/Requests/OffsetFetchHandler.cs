@@ -25,7 +25,8 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators, TopicPa
         var delayed = new DelayedReply(pending, response);
         if (pending.Version >= FirstVersionWithGroups)
         {
-            foreach (var group in request.Groups)
+            var whole = new HashSet<string>(); // all of a group is told once: a few bytes would ask for gigabytes
+            foreach (var group in request.Groups.Where(group => group.Topics is not null || whole.Add(group.GroupId)))
                 response.Groups.Add(Fetch(group, pending.Version, request.RequireStable, delayed, response));
         }
         else

@@ -49,6 +49,9 @@ internal sealed class PendingRequest : IRecyclable
 
     internal int Bytes { get; set; }
 
+    /// <summary>About what it and its answer take in memory. The connection's own.</summary>
+    internal int ParsedBytes { get; set; }
+
     /// <summary>Set by the connection once the response is known.</summary>
     internal bool IsDone { get; set; }
 

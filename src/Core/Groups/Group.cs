@@ -21,6 +21,9 @@ internal enum GroupType
 /// <summary>A group, of whatever kind. Owned by the coordinator's <see cref="GroupTable"/>.</summary>
 internal abstract class Group(string groupId)
 {
+    /// <summary>What a member is counted as in memory, without metadata.</summary>
+    public const int BytesPerMember = 1024;
+
     public string GroupId { get; } = groupId;
 
     public abstract GroupType Type { get; }
@@ -38,6 +41,9 @@ internal abstract class Group(string groupId)
     public abstract bool IsEmpty { get; }
 
     public abstract int MemberCount { get; }
+
+    /// <summary>About what its members take in memory.</summary>
+    public virtual long MemberBytes => (long)MemberCount * BytesPerMember;
 
     /// <summary>The earliest deadline for which the table's queue holds this group.</summary>
     public Instant ArmedAt { get; set; } = Instant.Never;

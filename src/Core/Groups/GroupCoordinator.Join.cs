@@ -26,11 +26,15 @@ internal sealed partial class GroupCoordinator
         else if (request.SessionTimeoutMs < _settings.MinSessionTimeoutMs
             || request.SessionTimeoutMs > _settings.MaxSessionTimeoutMs)
             join.Refuse(ErrorCode.InvalidSessionTimeout);
-        else if (_table.RefusalOf(request.GroupId) is { } refusal)
+        else if (_table.RefusalOfMember(request.GroupId, Growth(request)) is { } refusal)
             join.Refuse(refusal.ErrorCode);
         else
             JoinKind(join);
     }
+
+    /// <summary>How much more memory the member takes than it has.</summary>
+    private long Growth(JoinGroupRequest request) => ClassicMember.BytesOf(request.Protocols)
+        - (_table.Find<ClassicGroup>(request.GroupId)?.Find(request.MemberId)?.Bytes ?? 0);
 
     private void JoinKind(in JoinCall join)
     {

@@ -51,7 +51,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
     {
         _settings = settings;
         _ids = ids;
-        _table = new GroupTable(settings.MaxGroups) { Image = image ?? ClusterImage.Empty };
+        _table = new GroupTable(settings.MaxGroups, settings.MaxMemberBytes) { Image = image ?? ClusterImage.Empty };
         _consumers = new ConsumerGroups(_table, settings, ids);
         _shares = new ShareGroups(_table, settings);
         _streams = new StreamsGroups(_table, settings);
@@ -61,6 +61,9 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
 
     /// <summary>Groups of this shard, those with offsets only included.</summary>
     public int GroupCount => _table.Count;
+
+    /// <summary>About what their members take in memory.</summary>
+    public long MemberBytes => _table.MemberBytes;
 
     public string? LimitReached => GroupCount < _settings.MaxGroups ? null : "group.coordinator.max.groups";
 

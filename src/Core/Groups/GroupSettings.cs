@@ -20,6 +20,7 @@ internal sealed record GroupSettings
             InitialRebalanceDelayMs = settings.Int("group.initial.rebalance.delay.ms"),
             MaxSize = settings.Int("group.max.size"),
             MaxGroups = settings.Int("group.coordinator.max.groups"),
+            MaxMemberBytes = settings.Long("group.coordinator.max.member.bytes"),
             MaxOffsetMetadataBytes = settings.Int("offset.metadata.max.bytes"),
             OffsetsRetentionMs = settings.Int("offsets.retention.minutes") * 60_000L,
             OffsetsRetentionCheckIntervalMs = settings.Long("offsets.retention.check.interval.ms"),
@@ -47,6 +48,9 @@ internal sealed record GroupSettings
 
     /// <summary>group.coordinator.max.groups, which Kafka does not have.</summary>
     public int MaxGroups { get; init; } = 10_000;
+
+    /// <summary>group.coordinator.max.member.bytes, which Kafka does not have.</summary>
+    public long MaxMemberBytes { get; init; } = 64 << 20;
 
     /// <summary>How long a join of a member that cannot send heartbeats yet may wait; Kafka fixes it.</summary>
     public int NewMemberJoinTimeoutMs { get; init; } = 300_000;

@@ -11,14 +11,15 @@ namespace Millrace.Core.Groups;
 /// <remarks>
 /// <para>1. An id is that of one group, of one kind. 2. A draft is a group whose records are being appended: what is
 /// not in the records (deadlines, requests that wait) is on it, and the replay of the records makes it the group. If
-/// the append fails, the whole table is dropped. 3. No request makes a group beyond the most; what the log has is
-/// loaded, however much it is.</para>
+/// the append fails, the whole table is dropped. 3. No request makes a group, or a member, beyond the most; what the
+/// log has is loaded, however much it is.</para>
 /// </remarks>
-internal sealed class GroupTable(int mostGroups)
+internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
 {
     private readonly Dictionary<string, Group> _groups = [];
     private readonly Dictionary<string, Group> _drafts = [];
     private readonly PriorityQueue<Group, Instant> _deadlines = new();
+    private long _room; // for members, when they were counted last, less what was asked for since
 
     /// <summary>Topics and settings as they were published last.</summary>
     public ClusterImage Image { get; set; } = ClusterImage.Empty;
@@ -28,6 +29,9 @@ internal sealed class GroupTable(int mostGroups)
     public IEnumerable<string> Ids => _groups.Keys;
 
     public IEnumerable<Group> Groups => _groups.Values;
+
+    /// <summary>About what the members of all groups take in memory.</summary>
+    public long MemberBytes => _groups.Values.Sum(group => group.MemberBytes);
 
     public Group? Find(string groupId) => _groups.GetValueOrDefault(groupId);
 
@@ -40,6 +44,24 @@ internal sealed class GroupTable(int mostGroups)
         : new Verdict(
             ErrorCode.GroupMaxSizeReached,
             "There is no room for another group: delete some, or raise group.coordinator.max.groups.");
+
+    /// <summary>Null if there is room for the group too, and for members to take so much more.</summary>
+    public Verdict? RefusalOfMember(string groupId, long bytes = Group.BytesPerMember)
+    {
+        if (RefusalOf(groupId) is { } refusal)
+            return refusal;
+        if (bytes <= 0)
+            return null;
+        if (bytes > _room && bytes > (_room = mostMemberBytes - MemberBytes))
+        {
+            return new Verdict(
+                ErrorCode.GroupMaxSizeReached,
+                "There is no room for another member: raise group.coordinator.max.member.bytes.");
+        }
+
+        _room -= bytes;
+        return null;
+    }
 
     public void Add(Group group) => _groups.Add(group.GroupId, group);
 

@@ -54,6 +54,9 @@ public ref struct WireReader
 
     public readonly int Remaining => _span.Length - Position;
 
+    /// <summary>Array elements announced so far.</summary>
+    public readonly int Elements => _elements - _elementsLeft;
+
     /// <summary>Elements that all arrays of a request of so many bytes may have together.</summary>
     public static int ElementsOfRequest(int bytes) =>
         Math.Min(MostElementsOfRequest, TinyElements + bytes / BytesPerElement);

@@ -24,7 +24,8 @@ internal sealed class DescribeShareGroupOffsetsHandler(
     {
         var response = new DescribeShareGroupOffsetsResponse();
         var answers = new Countdown();
-        foreach (var group in request.Groups)
+        var whole = new HashSet<string>();
+        foreach (var group in request.Groups.Where(group => group.Topics is not null || whole.Add(group.GroupId)))
         {
             var answer = new DescribeShareGroupOffsetsResponse.Group
             {

@@ -11,7 +11,7 @@ internal sealed class DescribeTransactionsHandler(TransactionCoordinators coordi
     protected override void Handle(PendingRequest pending, DescribeTransactionsRequest request)
     {
         var response = new DescribeTransactionsResponse();
-        foreach (var id in request.TransactionalIds)
+        foreach (var id in request.TransactionalIds.Distinct())
         {
             response.TransactionStates.Add(
                 coordinators.Find(id)?.Read(core => core.Describe(id))

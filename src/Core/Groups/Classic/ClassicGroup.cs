@@ -33,6 +33,8 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
 
     public override int MemberCount => _members.Count;
 
+    public override long MemberBytes => ((long)Pending.Count * BytesPerMember) + Members.Sum(member => member.Bytes);
+
     public int Generation { get; set; }
 
     public override string ProtocolType => _protocolType;

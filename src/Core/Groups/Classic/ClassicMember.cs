@@ -13,6 +13,8 @@ internal readonly record struct MemberProtocol(string Name, byte[] Metadata);
 /// <summary>A member of a classic group. Owned by its <see cref="ClassicGroup"/>, which counts what waits.</summary>
 internal sealed class ClassicMember(string memberId, string? instanceId)
 {
+    private const long BytesPerProtocol = 64;
+
     public string MemberId { get; } = memberId;
 
     /// <summary>Set for static members (KIP-345).</summary>
@@ -47,6 +49,13 @@ internal sealed class ClassicMember(string memberId, string? instanceId)
     /// <summary>Who waits for us cannot send heartbeats, so the session does not end; that of a new one may.</summary>
     public Instant Deadline => (Join is not null && !IsNew) || Sync is not null ? Instant.Never : SessionEnd;
 
+    /// <summary>About what it takes in memory.</summary>
+    public long Bytes => Group.BytesPerMember + Protocols.Sum(one => BytesOf(one.Name, one.Metadata.Length));
+
+    /// <summary>The same of a member with these protocols.</summary>
+    public static long BytesOf(List<JoinGroupRequest.Protocol> protocols) =>
+        Group.BytesPerMember + protocols.Sum(one => BytesOf(one.Name, one.Metadata.Length));
+
     public byte[] MetadataOf(string? protocol)
     {
         foreach (var candidate in Protocols)
@@ -74,4 +83,7 @@ internal sealed class ClassicMember(string memberId, string? instanceId)
                 return false;
         return true;
     }
+
+    private static long BytesOf(string protocol, int metadata) =>
+        BytesPerProtocol + (sizeof(char) * protocol.Length) + metadata;
 }

@@ -25,7 +25,7 @@ internal sealed partial class StreamsGroups
         var bytesBefore = effects.RecordBytes;
         var response = new StreamsGroupHeartbeatResponse();
         var refusal = HeartbeatRules.Refusal(request)
-            ?? (request.MemberEpoch == JoinEpoch ? table.RefusalOf(request.GroupId) : null)
+            ?? (request.MemberEpoch == JoinEpoch ? table.RefusalOfMember(request.GroupId) : null)
             ?? (request.MemberEpoch < 0
                 ? Leave(request, response, effects)
                 : Beat(request, context, response, now, effects));

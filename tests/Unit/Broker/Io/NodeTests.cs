@@ -267,6 +267,39 @@ public sealed class NodeTests : IDisposable
     }
 
     [Fact]
+    public void A_request_that_waits_counts_until_it_is_answered()
+    {
+        using var node = Start();
+        using var client = Connect(node);
+        using var producer = Connect(node);
+        CreateTopic(producer);
+        var waiting = FetchAll(maxBytes: 1000);
+        (waiting.MaxWaitMs, waiting.MinBytes) = (int.MaxValue, 1);
+        waiting.Topics[0].Partitions = [.. Enumerable.Repeat(waiting.Topics[0].Partitions[0], 10_000)];
+
+        Send(client, ApiKey.Fetch, 4, writer => waiting.Write(writer, 4));
+
+        AwaitUsage(node, "queued_requests", value => value > 1_000_000);
+        Assert.Equal(ErrorCode.None, Produce(producer));
+        AwaitUsage(node, "queued_requests", value => value == 0);
+    }
+
+    [Fact]
+    public void A_group_that_is_asked_for_again_and_again_is_told_once()
+    {
+        using var node = Start();
+        using var client = Connect(node);
+        var request = new DescribeGroupsRequest { Groups = ["g", "g", "h"] };
+        Assert.Equal(2, Ask<DescribeGroupsResponse>(client, ApiKey.DescribeGroups, 4, request).Groups.Count);
+
+        var all = new OffsetFetchRequest.Group { GroupId = "g", Topics = null };
+        Send(client, ApiKey.OffsetFetch, 8, writer => new OffsetFetchRequest { Groups = [all, all] }.Write(writer, 8));
+        var frame = Receive(client, BinaryPrimitives.ReadInt32BigEndian(Receive(client, 4)));
+        var reader = new WireReader(frame.AsMemory(sizeof(int) + 1));
+        Assert.Single(reader.Struct<OffsetFetchResponse>(8).Groups);
+    }
+
+    [Fact]
     public void Who_leaves_more_responses_than_there_is_memory_for_is_disconnected()
     {
         var lines = new List<string>();

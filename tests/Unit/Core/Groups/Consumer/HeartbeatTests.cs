@@ -243,6 +243,21 @@ public sealed class HeartbeatTests
     }
 
     [Fact]
+    public void ACoordinatorWithoutRoomForMembersServesItsOwnAndTakesAnotherWhenOneHasGone()
+    {
+        var shard = new Shard(new GroupSettings { MaxMemberBytes = 2500, InitialRebalanceDelayMs = 0 });
+        shard.Publish(Consumers.Image("t:2"));
+        var member = shard.Alone("first");
+        Assert.Equal(ErrorCode.MemberIdRequired, shard.Join("second").Answer.ErrorCode);
+
+        Assert.Equal(ErrorCode.GroupMaxSizeReached, shard.Join("third").Answer.ErrorCode);
+        Assert.Equal("GroupMaxSizeReached", shard.Enter("a"));
+        Assert.Equal(ErrorCode.None, shard.Join("first", member).Answer.ErrorCode);
+        shard.Leave("first", member);
+        Assert.Equal("2: t0 t1", shard.Enter("a"));
+    }
+
+    [Fact]
     public void AFullGroupTakesNoMore()
     {
         var shard = new Shard(new GroupSettings { ConsumerMaxSize = 1 });
