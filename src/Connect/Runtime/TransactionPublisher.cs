@@ -155,10 +155,11 @@ internal sealed class TransactionPublisher(
         await publisher.PublishAsync(table, change, _position, cancellation);
     }
 
-    /// <summary>A message outside of transactions is one of its own: it comes when the server gets to it.</summary>
+    /// <summary>A message outside of transactions is one of its own: it comes when the server gets to it. Its
+    /// position is where it ends, and a commit may begin there.</summary>
     private async ValueTask MessageAsync(LogicalMessage message, Lsn start, CancellationToken cancellation)
     {
-        if (!publisher.Captures(message) || (IsOpen ? _isPublished : Rows is not null && start < _published))
+        if (!publisher.Captures(message) || (IsOpen ? _isPublished : Rows is not null && start <= _published))
             return;
         if (message.IsTransactional)
         {
@@ -175,7 +176,7 @@ internal sealed class TransactionPublisher(
             CommitMicros = Offset.CommitMicros, LastCommitLsn = Offset.LastCommit.Value, Lsn = start.Value,
         }, cancellation);
         if (!IsOpen)
-            await AdvanceAsync(start < Offset.End ? Offset.End : new Lsn(start.Value + 1), cancellation);
+            await AdvanceAsync(start < Offset.End ? Offset.End : start, cancellation);
     }
 
     /// <summary>A changed key counts as two events.</summary>

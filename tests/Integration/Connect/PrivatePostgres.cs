@@ -216,6 +216,16 @@ public sealed class PrivatePostgres : IAsyncDisposable
         return (T)(await command.ExecuteScalarAsync())!;
     }
 
+    /// <summary>A session that keeps what its statements have begun or locked until it is disposed.</summary>
+    public async Task<NpgsqlConnection> HoldAsync(string database, string sql)
+    {
+        var connection = new NpgsqlConnection(ConnectionString(database));
+        await connection.OpenAsync();
+        await using var command = new NpgsqlCommand(sql, connection);
+        await command.ExecuteNonQueryAsync();
+        return connection;
+    }
+
     /// <summary>A psql session that reads the script given to it and goes on after errors.</summary>
     public Process Psql(string database)
     {

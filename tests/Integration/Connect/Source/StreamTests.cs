@@ -29,6 +29,39 @@ public sealed class StreamTests(Servers servers)
         Assert.Equal(1, TopicReader.Count(servers.Bootstrap, $"{Name}.public.t"));
     }
 
+    /// <summary>The commit stands where the message ends. The first life gets no further than the message: it waits
+    /// for the catalog.</summary>
+    [Theory]
+    [InlineData("stream_between", "")]
+    [InlineData("stream_between_kept", "public.t")]
+    public async Task ADeathBetweenAMessageAndACommitCostsNeither(string name, string kept)
+    {
+        var properties = await CreateAsync(name, "CREATE TABLE t (id int PRIMARY KEY)");
+        var rows = Directory.CreateTempSubdirectory("rows-");
+        if (kept.Length > 0)
+            (properties["row.state.include.list"], properties["row.state.directory"]) = (kept, rows.FullName);
+        var first = new ConnectorUnderTest(properties, servers.Bootstrap, flushOnStop: false);
+        await first.StreamingAsync();
+        await using (await servers.Postgres.HoldAsync(name, "BEGIN; LOCK pg_attrdef"))
+        await using (first)
+        {
+            var message = Lsn.Parse(await servers.Postgres.ScalarAsync<string>(name,
+                "WITH i AS (INSERT INTO t VALUES (1) RETURNING id) "
+                + "SELECT pg_logical_emit_message(false, 'before', '')::text FROM i"));
+            await servers.Postgres.SqlAsync(name, "SELECT pg_logical_emit_message(false, 'behind', '')");
+            await first.UntilAsync(() => Lsn.Parse(first.Status.ConfirmedLsn) >= message);
+        }
+
+        await using (var second = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await second.CaughtUpAsync(servers.Postgres, name);
+
+        rows.Delete(recursive: true);
+        Assert.Equal(1, TopicReader.Count(servers.Bootstrap, $"{name}.public.t"));
+        Assert.Collection(TopicReader.Read(servers.Bootstrap, [$"{name}.message"]),
+            message => Assert.Contains("before", message.Key, StringComparison.Ordinal),
+            message => Assert.Contains("behind", message.Key, StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task AValueThatDoesNotFitItsTypeIsTold()
     {
