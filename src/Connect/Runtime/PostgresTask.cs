@@ -151,9 +151,15 @@ internal sealed class PostgresTask : IAsyncDisposable
         await Task.Delay(_config.Int("snapshot.delay.ms"), cancellation);
         await using var source = new SnapshotSource(_endpoint, _config);
         if (slots.ExportedSnapshot is { } exported)
+        {
             await source.OpenAsync(exported, start!.End, cancellation);
+        }
         else
-            await source.OpenAsync(null, cancellation);
+        {
+            // Any transaction that runs now may have been published before this start.
+            var next = await CapturedTables.NextTransactionAsync(_sql, cancellation);
+            await source.OpenAsync(start is null ? null : new PublishedTransactions(next), _log, cancellation);
+        }
         var chosen = _config.Regexes("snapshot.include.collection.list");
         return await new InitialSnapshot(_snapshots, source)
         {

@@ -121,7 +121,7 @@ internal sealed class ReselectedColumns
         var names = string.Join(", ", columns.Select(c => PostgresEndpoint.Quoted(c.Name)));
         var name = $"{PostgresEndpoint.Quoted(table.Schema)}.{PostgresEndpoint.Quoted(table.Table)}";
         using var text = (StreamReader)await sql.BeginTextExportAsync($"""
-            COPY (SELECT pg_current_snapshot(), r.* FROM (SELECT) AS one LEFT JOIN LATERAL (
+            COPY (SELECT {TransactionSnapshot.Sql}, r.* FROM (SELECT) AS one LEFT JOIN LATERAL (
                 SELECT true, {names} FROM {_only}{name} WHERE {where} LIMIT 1) AS r ON true) TO STDOUT
             """, cancellation);
         var lines = new CopyTextReader(text.BaseStream);

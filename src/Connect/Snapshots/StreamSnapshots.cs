@@ -121,7 +121,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     private async Task<SourceOffset> BlockAsync(BlockingRequest request, CancellationToken cancellation)
     {
         await using var source = new SnapshotSource(context.Endpoint, context.Config);
-        await source.OpenAsync(request.Published, cancellation);
+        await source.OpenAsync(request.Published, log, cancellation);
         var tables = (await new Catalog(sql).TablesAsync(null, cancellation))
             .Where(t => request.Tables.Contains(t.FullName))
             .Select(t => new SnapshotTable(t, request.Signal.FilterOf(t.FullName))).ToList();

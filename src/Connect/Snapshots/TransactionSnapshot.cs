@@ -8,6 +8,11 @@ namespace Millrace.Connect.Snapshots;
 /// </summary>
 internal sealed class TransactionSnapshot(uint next, IEnumerable<uint> running)
 {
+    /// <summary>The server's xmax lies behind the last transaction that has ended, and those that run from there on are
+    /// not listed. Its age says how many they are, without taking an identity.</summary>
+    public const string Sql =
+        "concat(pg_current_snapshot(), ':', age(pg_snapshot_xmax(pg_current_snapshot())::xid))";
+
     private readonly HashSet<uint> _running = [.. running];
 
     /// <summary>The transactions that had begun to write and not ended.</summary>
@@ -16,14 +21,16 @@ internal sealed class TransactionSnapshot(uint next, IEnumerable<uint> running)
     /// <summary>The first transaction that had not begun.</summary>
     public uint Next { get; } = next;
 
-    /// <summary>Reads the server's text, <c>xmin:xmax:running,running</c>.</summary>
+    /// <summary>Reads what <see cref="Sql"/> gives, <c>xmin:xmax:running,running:age</c>.</summary>
     public static TransactionSnapshot Parse(string text)
     {
         var parts = text.Split(':');
-        if (parts.Length != 3)
+        if (parts.Length != 4)
             throw new FormatException($"'{text}' is not a pg_snapshot");
+        var (xmax, age) = (Low(parts[1]), int.Parse(parts[3], CultureInfo.InvariantCulture));
+        var listed = parts[2].Split(',', StringSplitOptions.RemoveEmptyEntries).Select(Low);
         return new TransactionSnapshot(
-            Low(parts[1]), parts[2].Split(',', StringSplitOptions.RemoveEmptyEntries).Select(Low));
+            xmax + (uint)age, listed.Concat(Enumerable.Range(0, age).Select(newer => xmax + (uint)newer)));
     }
 
     /// <summary>Whether the query saw what <paramref name="transaction"/> did, or that it was rolled back.</summary>

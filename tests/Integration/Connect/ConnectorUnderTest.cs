@@ -49,6 +49,8 @@ internal sealed class ConnectorUnderTest : IAsyncDisposable
 
     public void Send(string type, params string[] tables) => _connector.Send(SignalOf(type, tables));
 
+    public void Send(Signal signal) => _connector.Send(signal);
+
     /// <summary>The same, and waits for the answer.</summary>
     public Task<SignalRefusal?> AskAsync(string type, params string[] tables) =>
         _connector.AskAsync(SignalOf(type, tables));

@@ -81,7 +81,7 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
     /// <summary>The identity that the next transaction will have.</summary>
     public static async Task<uint> NextTransactionAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand("SELECT pg_current_snapshot()::text", sql);
+        await using var command = new NpgsqlCommand($"SELECT {TransactionSnapshot.Sql}", sql);
         var text = (string?)await command.ExecuteScalarAsync(cancellation) ?? "";
         return TransactionSnapshot.Parse(text).Next;
     }

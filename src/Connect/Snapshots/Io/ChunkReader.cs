@@ -21,8 +21,8 @@ internal sealed class ChunkReader(
 
     private const ulong LogPageHeader = 40;
 
-    private const string SnapshotSql = """
-        SELECT pg_current_snapshot()::text, pg_current_wal_insert_lsn()::text,
+    private const string SnapshotSql = $"""
+        SELECT {TransactionSnapshot.Sql}, pg_current_wal_insert_lsn()::text,
             (SELECT string_agg(concat_ws(':', attname, atttypid, atttypmod, attnotnull, attgenerated), ','
                     ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)
             || (SELECT coalesce(string_agg(concat_ws(':', indexrelid, indisprimary, indisreplident), ','), '')

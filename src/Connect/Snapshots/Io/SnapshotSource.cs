@@ -5,6 +5,7 @@ using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
 using Millrace.Connect.Rows;
 using Millrace.Connect.Rows.Io;
+using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Snapshots.Io;
@@ -15,6 +16,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
     private const string SessionSettings = "SET statement_timeout = 0; SET synchronize_seqscans = off; "
         + "SET idle_in_transaction_session_timeout = 0; ";
 
+    private const int AttemptsPerNotice = 250;
     private static readonly TimeSpan RunningPause = TimeSpan.FromMilliseconds(20);
     private readonly NpgsqlConnection _sql = new(Address(endpoint, config));
 
@@ -35,11 +37,18 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
     }
 
     /// <summary>Makes a snapshot of its own, one that shows every published transaction.</summary>
-    public async Task OpenAsync(PublishedTransactions? published, CancellationToken cancellation)
+    public async Task OpenAsync(PublishedTransactions? published, Action<Notice> log, CancellationToken cancellation)
     {
         await OpenAsync(_sql, config, cancellation);
-        while ((await BeginAsync(null, null, cancellation)).Running.Any(t => published?.MayHold(t) == true))
+        for (var attempt = 1; ; attempt++)
         {
+            var seen = await BeginAsync(null, null, cancellation);
+            var awaited = seen.Running.Where(t => published?.MayHold(t) == true).ToList();
+            if (awaited.Count == 0)
+                return;
+            if (attempt % AttemptsPerNotice == 1)
+                log($"the snapshot waits for transactions that began before: {string.Join(", ", awaited)} "
+                    + "(pg_stat_activity.backend_xid)");
             await RunAsync("ROLLBACK", cancellation);
             await Task.Delay(RunningPause, cancellation);
         }
@@ -51,8 +60,8 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
         await RunAsync("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", cancellation);
         if (exported is not null)
             await RunAsync($"SET TRANSACTION SNAPSHOT {PostgresEndpoint.Literal(exported)}", cancellation);
-        await using var command = new NpgsqlCommand("""
-            SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint, pg_current_snapshot()::text,
+        await using var command = new NpgsqlCommand($"""
+            SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint, {TransactionSnapshot.Sql},
                    pg_current_wal_lsn()::text, pg_snapshot_xmin(pg_current_snapshot())::text,
                    CASE WHEN $1 THEN '' ELSE pg_export_snapshot() END
             """, _sql);

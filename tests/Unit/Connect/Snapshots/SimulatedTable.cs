@@ -14,6 +14,7 @@ internal sealed class SimulatedTable(Random random)
     private readonly Dictionary<int, int> _seen = [];
     private readonly List<Transaction> _running = [];
     private uint _next = 4_294_967_290; // so that identities begin anew soon
+    private uint _xmax = 4_294_967_290; // behind the newest that has ended
     private ulong _end = 100;
 
     public uint Next => _next;
@@ -38,7 +39,7 @@ internal sealed class SimulatedTable(Random random)
         if (transaction.Commit is null && random.Next(3) > 0)
             Write(transaction);
         else if (transaction.Commit is null && random.Next(8) == 0)
-            _running.Remove(transaction);
+            Close(transaction);
         else if (transaction.Commit is null)
             Commit(transaction);
         else
@@ -55,12 +56,19 @@ internal sealed class SimulatedTable(Random random)
         }
     }
 
-    public TransactionSnapshot Snapshot() => new(_next, _running.Select(t => t.Id));
+    /// <summary>As the server tells it: what runs from xmax on is not listed.</summary>
+    public TransactionSnapshot Snapshot()
+    {
+        var listed = _running.Select(t => t.Id).Where(id => TransactionSnapshot.Precedes(id, _xmax));
+        return TransactionSnapshot.Parse($"0:{_xmax}:{string.Join(',', listed)}:{_next - _xmax}");
+    }
+
+    private static uint Behind(uint id) => id == uint.MaxValue ? FirstTransaction : id + 1;
 
     private Transaction Begin()
     {
         var transaction = new Transaction(_next);
-        _next = _next == uint.MaxValue ? FirstTransaction : _next + 1;
+        _next = Behind(_next);
         _running.Add(transaction);
         return transaction;
     }
@@ -88,8 +96,15 @@ internal sealed class SimulatedTable(Random random)
 
     private void Appear(Transaction transaction)
     {
-        _running.Remove(transaction);
+        Close(transaction);
         transaction.ApplyTo(_seen);
+    }
+
+    private void Close(Transaction transaction)
+    {
+        _running.Remove(transaction);
+        if (!TransactionSnapshot.Precedes(transaction.Id, _xmax))
+            _xmax = Behind(transaction.Id);
     }
 
     internal sealed class Transaction(uint id)

@@ -34,7 +34,7 @@ public sealed class SnapshotWindowTests
         for (var key = 0; key <= 500_000; key++)
             window.Changed(9, Key(key));
         Assert.True(window.IsOverrun);
-        Assert.False(window.TryAdd(new SnapshotChunk(TransactionSnapshot.Parse("10:10:"))));
+        Assert.False(window.TryAdd(new SnapshotChunk(TransactionSnapshot.Parse("10:10::0"))));
     }
 
     private static bool Run(int seed, bool remembers)

@@ -1,0 +1,61 @@
+using System.Text.Json.Nodes;
+using Millrace.Connect.Snapshots;
+
+namespace Millrace.Integration.Connect.Source;
+
+/// <summary>
+/// A commit that waits for a standby is in the stream before any query sees it. While it is the newest transaction
+/// pg_current_snapshot() does not even list it.
+/// </summary>
+public sealed class StalledCommitTests(Servers servers)
+{
+    [Theory]
+    [InlineData("incremental", false)]
+    [InlineData("incremental", true)]
+    [InlineData("blocking", false)]
+    [InlineData("always", true)]
+    public async Task NoOldRowFollowsItsChange(string snapshot, bool restarts)
+    {
+        servers.Require();
+        await using var postgres = await PrivatePostgres.StartAsync(
+            "synchronous_standby_names=absent synchronous_commit=local autovacuum=off");
+        await postgres.SqlAsync(
+            "postgres", "CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'old')");
+        var name = $"stalled_{snapshot}_{(restarts ? "again" : "once")}";
+        var properties = ConnectorUnderTest.Properties(postgres, "postgres", name);
+        properties["name"] = properties["topic.prefix"] = properties["offset.storage.topic"] = name;
+        properties["snapshot.mode"] = snapshot == "always" ? "always" : "initial";
+        properties["value.converter.schemas.enable"] = "false";
+        Task stalled;
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+        {
+            await first.StreamingAsync();
+            stalled = postgres.SqlAsync("postgres", "SET synchronous_commit = on; UPDATE t SET v = 'new'");
+            await first.UntilAsync(() => first.Status.Topics.Any(t => t is { Table: "public.t", Committed: 2 }));
+            if (!restarts)
+                await ReadAsync(first);
+        }
+        if (restarts)
+        {
+            await using var second = new ConnectorUnderTest(properties, servers.Bootstrap);
+            await ReadAsync(second);
+        }
+
+        Assert.Equal(["old", "new", "new"], TopicReader.Read(servers.Bootstrap, [$"{name}.public.t"])
+            .Select(r => $"{JsonNode.Parse(r.Value!)!["after"]!["v"]}"));
+
+        async Task ReadAsync(ConnectorUnderTest connector)
+        {
+            var before = snapshot == "always" ? 0 : connector.Status.ChangesCaptured;
+            if (snapshot != "always")
+                connector.Send(new Signal("s", "execute-snapshot",
+                    new JsonObject { ["type"] = snapshot, ["data-collections"] = new JsonArray("public.t") }));
+            await connector.UntilAsync(() => connector.Status.ChangesCaptured > before
+                || connector.Log.Any(line => line.Contains("waits for transactions", StringComparison.Ordinal)));
+            await postgres.SqlAsync(
+                "postgres", "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+            await stalled;
+            await connector.CaughtUpAsync(postgres, "postgres");
+        }
+    }
+}
