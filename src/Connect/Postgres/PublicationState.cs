@@ -19,10 +19,29 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
     /// <summary>The transaction that wrote the row.</summary>
     public uint Xmin { get; init; }
 
+    /// <summary>Tables of which it has let changes through, or may have, that the connector left out: its lists did
+    /// not choose them, by the names that they had then.</summary>
+    public IReadOnlyList<uint> Unchosen { get; init; } = [];
+
     public static byte[] Key(string connector, string server) =>
         JsonSerializer.SerializeToUtf8Bytes(new object[] { connector, new { server, publication = true } });
 
     public byte[] ToJson() => JsonSerializer.SerializeToUtf8Bytes(this);
+
+    public PublicationState WithUnchosen(uint table) =>
+        Unchosen.Contains(table) ? this : this with { Unchosen = [.. Unchosen, table] };
+
+    /// <summary>The state once tables were added that are going to be read. What somebody else has published meanwhile
+    /// stays new for the next start.</summary>
+    public PublicationState WithAdded(IReadOnlyList<TableDescription> tables, PublicationState now) => now with
+    {
+        Members = [.. now.Members.Where(m => Has(m) || tables.Any(t => t.Oid == m.Relation))],
+        Unchosen = [.. Unchosen.Except(tables.Select(t => t.Oid))],
+    };
+
+    /// <summary>Whether it has a member for the same table or schema.</summary>
+    public bool Has(PublicationMember member) =>
+        Members.Any(m => m.Relation == member.Relation && (m.Relation != 0 || m.Table == member.Table));
 
     /// <summary>Null for what cannot be read: the state is then taken anew.</summary>
     public static PublicationState? FromJson(ReadOnlySpan<byte> json)

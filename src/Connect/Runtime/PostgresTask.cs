@@ -178,10 +178,9 @@ internal sealed class PostgresTask : IAsyncDisposable
     private async Task<SourceOffset> ResyncAsync(SourceOffset start, IReadOnlyList<Gap> gaps,
         PublicationStart publication, CancellationToken cancellation)
     {
-        var before = SnapshotQueue.FromJson(start.IncrementalSnapshot);
-        var queue = before.Add(publication.Tables
+        var queue = SnapshotQueue.FromJson(start.IncrementalSnapshot).Add(publication.Tables
             .Where(t => start.Resync.Contains(t.FullName) || gaps.Any(gap => gap.Concerns(t))
-                || publication.Added.Except(before.AddedTables).Contains(t.FullName))
+                || publication.Added.Contains(t.FullName))
             .Select(t => new TableSnapshot(t.FullName, "resync") { IsResync = true }));
         start = start with
         {
@@ -247,12 +246,15 @@ internal sealed class PostgresTask : IAsyncDisposable
             () => hardStop.CancelAfter(FlushOnStop ? StopPatience : TimeSpan.Zero));
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
-        var tables = new TableCatalog(_sql, _filter, _schemas, defaults, _log);
+        var tables = new TableCatalog(_sql, _filter, _schemas, defaults, _log)
+        {
+            Unchosen = table => _sink.Publication = _sink.Publication!.WithUnchosen(table),
+        };
         var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!, _progress, _log);
         await using var snapshots = new StreamSnapshots(_snapshots, _sql, _filter, Signals, _progress, _log)
         {
             CheckPublication = token => source.CheckAsync(_sql, token),
-            PublicationChanged = state => _sink.Publication = state,
+            PublicationChanged = (added, now) => _sink.Publication = _sink.Publication!.WithAdded(added, now),
             TablesAdded = (added, token) =>
             {
                 _progress.Capture(TopicsOf(added));

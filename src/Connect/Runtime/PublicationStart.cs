@@ -16,10 +16,11 @@ internal sealed class PublicationStart(
     NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, Action<Notice> log)
 {
     private readonly Publication _publication = new(sql, config);
+    private List<TableDescription> _unchosen = [];
 
     public IReadOnlyList<TableDescription> Tables { get; private set; } = [];
 
-    /// <summary>Tables that came into the publication now: what is in them is in no topic yet.</summary>
+    /// <summary>Tables that the publication or the lists did not have all the time: their topics lack rows.</summary>
     public IReadOnlyList<string> Added { get; private set; } = [];
 
     /// <param name="before">The publication as it was while the connector last ran; null if it never did.</param>
@@ -34,6 +35,7 @@ internal sealed class PublicationStart(
             sql, all.Where(t => filter.IncludesTable(t.Schema, t.Name)), cancellation))
             all = await new Catalog(sql).TablesAsync(null, cancellation);
         Tables = filter.Captured(all);
+        _unchosen = all.FindAll(t => !filter.IncludesTable(t.Schema, t.Name));
         if (before is null)
             return [];
         return [.. Gaps.OfPublication(before, await _publication.StateAsync(cancellation), Tables,
@@ -55,17 +57,27 @@ internal sealed class PublicationStart(
             log.Info($"the publication was not what it has to be: {changed}");
         var state = await _publication.StateAsync(cancellation)
             ?? throw new ConnectorException("the publication was dropped a moment ago", "start the connector again");
-        var added = state.Members.Where(m => before is not null && before.Members.All(b => b.Relation != m.Relation));
-        if (before?.Members.Count > 0 && config.String("snapshot.mode") != "no_data")
-        {
-            // Changes of partitions come into other topics from now on, which lack what was before.
-            var renamed = changed?.Contains("publish_via_partition_root =", StringComparison.Ordinal) == true
-                ? Tables.Where(t => t.Kind == 'p' || t.IsPartition).Select(t => t.FullName) : [];
-            Added = [.. added.SelectMany(m => Tables.Where(m.Brings)).Select(t => t.FullName).Union(renamed)];
-        }
-        if (Added.Count > 0)
-            log.Info($"new in the publication: {string.Join(", ", Added)}");
-        return state;
+        if (before is not null)
+            FindAdded(before, state, changed);
+        var brought = _unchosen.Where(t => state.Members.Count == 0 || state.Members.Any(m => m.Brings(t)));
+        return state with { Unchosen = [.. brought.Select(t => t.Oid)] };
+    }
+
+    private void FindAdded(PublicationState before, PublicationState now, string? changed)
+    {
+        var members = now.Members.Where(m => before.Members.Count > 0 && !before.Has(m));
+
+        // Changes of partitions come into other topics from now on, which lack what was before.
+        var turned = changed?.Contains("publish_via_partition_root =", StringComparison.Ordinal) == true
+            ? Tables.Where(t => t.Kind == 'p' || t.IsPartition) : [];
+        var added = members.SelectMany(m => Tables.Where(m.Brings)).Concat(turned)
+            .Concat(Tables.IntersectBy(before.Unchosen, t => t.Oid)).Select(t => t.FullName).Distinct().ToList();
+        if (added.Count == 0)
+            return;
+        if (config.String("snapshot.mode") != "no_data")
+            Added = added;
+        log.Info($"captured anew{(Added.Count == 0 ? ", and not read (snapshot.mode=no_data)" : "")}: "
+            + string.Join(", ", added));
     }
 
     /// <summary>Ends the start, or this attempt of it, if something stands in its way.</summary>

@@ -15,6 +15,7 @@ namespace Millrace.Connect.Runtime;
 internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig config, TableFilter filter,
     Func<PublicationState> publication, ConnectorProgress progress, Action<Notice> log)
 {
+    private readonly HashSet<uint> _toldRenamed = [];
     private HashSet<uint> _told = [];
 
     /// <summary>Runs until cancelled, or until something is missing: <see cref="GapFoundException"/>.</summary>
@@ -27,6 +28,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         {
             await CheckAsync(sql, cancellation);
             await TellNewTablesAsync(sql, cancellation);
+            await TellRenamedTablesAsync(sql, cancellation);
         }
     }
 
@@ -36,7 +38,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         var before = publication(); // First: a table that is added meanwhile is no gap.
         var watched = new Publication(sql, config);
         var now = await watched.StateAsync(cancellation);
-        if (now is not null && now.ToJson().AsSpan().SequenceEqual(before.ToJson()))
+        if (now is not null && now.ToJson().AsSpan().SequenceEqual((before with { Unchosen = [] }).ToJson()))
             return;
         var captured = filter.Captured(await new Catalog(sql).NamesAsync(null, cancellation));
         var gaps = Gaps.OfPublication(before, now, captured, watched.Operations, config.String("publication.name"));
@@ -59,6 +61,23 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             return;
         var gap = new Gap("table_new", $"the lists choose {TableChecks.Names(names)}, not there at the start: rows may "
             + $"be missing until 'millrace cdc add {config.Name} {names[0]}'");
+        Tell(gap);
+    }
+
+    private async Task TellRenamedTablesAsync(NpgsqlConnection sql, CancellationToken cancellation)
+    {
+        if (publication().Unchosen is not { Count: > 0 } unchosen)
+            return;
+        var captured = filter.Captured(await new Catalog(sql).NamesAsync([.. unchosen], cancellation));
+        var names = captured.IntersectBy(publication().Unchosen, t => t.Oid) // Anew: one may have been added meanwhile.
+            .Where(t => _toldRenamed.Add(t.Oid)).Select(t => t.FullName).ToList();
+        if (names.Count > 0)
+            Tell(new Gap("table_renamed", $"{TableChecks.Names(names)} had a name that the lists do not choose: "
+                + "changes of that time are missing until the connector starts again and reads the table"));
+    }
+
+    private void Tell(Gap gap)
+    {
         progress.Found(gap);
         log($"{gap}");
     }

@@ -20,6 +20,9 @@ internal sealed class TableCatalog(
     private readonly Dictionary<uint, Relation> _relations = [];
     private readonly HashSet<(uint Relation, string Label)> _lookedUp = [];
 
+    /// <summary>Gets each table whose changes are left out, before they are.</summary>
+    public Action<uint> Unchosen { get; init; } = _ => { };
+
     /// <summary>The table's shape; null if it is not captured.</summary>
     public TableSchema? Find(uint relation) => _tables.TryGetValue(relation, out var table)
         ? table
@@ -58,6 +61,7 @@ internal sealed class TableCatalog(
         {
             _tables[relation.Id] = null;
             rows?.Drop(relation.Id);
+            Unchosen(relation.Id);
             return;
         }
         var catalog = new Catalog(connection);

@@ -28,8 +28,8 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     /// <summary>Called before the publication is changed: what another took out of it must not go unseen.</summary>
     public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
 
-    /// <summary>Gets what the publication lets through once tables were added.</summary>
-    public Action<PublicationState> PublicationChanged { get; init; } = _ => { };
+    /// <summary>Gets tables that were added, and what the publication lets through then.</summary>
+    public Action<IReadOnlyList<TableDescription>, PublicationState> PublicationChanged { get; init; } = (_, _) => { };
 
     /// <summary>Called when tables were added, before their changes come.</summary>
     public Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesAdded { get; init; } =

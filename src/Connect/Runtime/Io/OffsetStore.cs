@@ -21,30 +21,27 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
     private readonly byte[] _key = SourceOffset.Key(config.Name, config.String("topic.prefix"));
     private readonly byte[] _publicationKey = PublicationState.Key(config.Name, config.String("topic.prefix"));
     private PublicationState? _publication;
+    private PublicationState? _written;
     private int _untilPublication;
 
     /// <summary>What the publication lets through while the connector runs; stored beside the position.</summary>
     public PublicationState? Publication
     {
         get => Volatile.Read(ref _publication);
-        set
-        {
-            Volatile.Write(ref _publication, value);
-            Volatile.Write(ref _untilPublication, 0);
-        }
+        set => Volatile.Write(ref _publication, value);
     }
 
     /// <summary>Where positions are stored.</summary>
     public (string Topic, byte[] Key) Place => (_topic, _key);
 
-    /// <summary>The records that store a position. The publication's state is among them now and then, so that both are
-    /// found near the topic's end.</summary>
+    /// <summary>The records that store a position. The publication's state is among them when it is new, and now and
+    /// then, so that both are found near the topic's end.</summary>
     public IEnumerable<SourceRecord> RecordsOf(SourceOffset offset)
     {
         yield return new SourceRecord(_topic, _key, offset.ToJson());
-        if (Publication is not { } state || Interlocked.Decrement(ref _untilPublication) > 0)
+        if (Publication is not { } state || (ReferenceEquals(state, _written) && --_untilPublication > 0))
             yield break;
-        Volatile.Write(ref _untilPublication, PositionsPerPublication);
+        (_written, _untilPublication) = (state, PositionsPerPublication);
         yield return new SourceRecord(_topic, _publicationKey, state.ToJson());
     }
 

@@ -14,8 +14,8 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
     /// <summary>Called before the publication is changed: what another took out of it must not go unseen.</summary>
     public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
 
-    /// <summary>Gets what the publication lets through once tables were added.</summary>
-    public Action<PublicationState> PublicationChanged { get; init; } = _ => { };
+    /// <summary>Gets tables that were added, and what the publication lets through then.</summary>
+    public Action<IReadOnlyList<TableDescription>, PublicationState> PublicationChanged { get; init; } = (_, _) => { };
 
     /// <summary>Called when tables were added, before their changes come.</summary>
     public Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesAdded { get; init; } =
@@ -71,7 +71,7 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
         await CheckPublication(cancellation);
         await publication.AddAsync(tables, cancellation);
         if (await publication.StateAsync(cancellation) is { } state)
-            PublicationChanged(state);
+            PublicationChanged(tables, state);
         foreach (var table in tables)
             filter.Add(table.FullName);
         await TablesAdded(tables, cancellation);
