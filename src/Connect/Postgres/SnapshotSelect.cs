@@ -16,10 +16,13 @@ internal static class SnapshotSelect
     public static string Of(TableDescription table, string? select)
     {
         var columns = string.Join(", ", TableSchemas.FromCatalog(table).Select(c => PostgresEndpoint.Quoted(c.Name)));
-        return select is not null
-            ? $"SELECT {columns} FROM ({select.TrimEnd().TrimEnd(';')}) AS selected"
-            : $"SELECT {columns} FROM {(table.Kind == 'r' ? "ONLY " : "")}{table.QuotedName} AS source";
+        return $"SELECT {columns} FROM {Source(table, select)}";
     }
+
+    /// <summary>What stands behind FROM; its name is source.</summary>
+    public static string Source(TableDescription table, string? select) => select is not null
+        ? $"({select.TrimEnd().TrimEnd(';')}) AS source"
+        : $"{(table.Kind == 'r' ? "ONLY " : "")}{table.QuotedName} AS source";
 
     /// <summary>Each table in the list needs its statement, and each statement its table in the list.</summary>
     public static void Check(ConnectorConfig config)

@@ -24,29 +24,36 @@ internal sealed class ChunkQuery(TableDescription table, TableSnapshot progress)
 
     public bool IsLastPage => NextPage >= Page(progress.Maximum);
 
-    /// <summary>The highest key, as text.</summary>
+    /// <summary>The highest key, as text. The pages of all partitions are read side by side.</summary>
     public string Maximum => IsByPages
-        ? $"SELECT (pg_relation_size({table.Oid}) / current_setting('block_size')::bigint)::text"
+        ? "SELECT (max(pg_relation_size(relid)) / current_setting('block_size')::bigint)::text "
+            + $"FROM (SELECT {table.Oid}::regclass UNION SELECT relid FROM pg_partition_tree({table.Oid})) p (relid)"
         : $"SELECT {string.Join(", ", _key.Select(k => k + "::text"))} FROM {Source}{Where([])}"
             + $" ORDER BY {string.Join(", ", _key.Select(k => k + " DESC"))} LIMIT 1";
 
-    private string Source => $"{(table.Kind == 'r' ? "ONLY " : "")}{table.QuotedName} AS source";
+    private string Source => SnapshotSelect.Source(table, progress.Select);
+
+    /// <summary>The rows of a SELECT lie on no pages: a hash deals them out to as many as the table has.</summary>
+    private string OnPages => progress.Select is null ? new PageRange(Page(progress.Last), NextPage).Condition
+        : $"abs(hashtext(ROW(source.*)::text)::bigint) % {Math.Max(Page(progress.Maximum), 1)} "
+            + $"BETWEEN {Page(progress.Last)} AND {NextPage - 1}";
 
     /// <summary>The columns that order the rows of a table.</summary>
     public static IReadOnlyList<string> KeyOf(TableDescription table, string? surrogate) =>
         surrogate is not null ? [surrogate] : table.PrimaryKey.Count > 0 ? table.PrimaryKey : Pages;
 
-    /// <summary>The rows behind the last key, up to the highest. Rows with the same surrogate key stay together.
-    /// </summary>
+    /// <summary>The rows behind the last key, up to the highest. Rows with the same key stay together: a surrogate
+    /// may have such, and a SELECT.</summary>
     public string Rows(int size)
     {
-        var select = SnapshotSelect.Of(table, null);
+        var select = SnapshotSelect.Of(table, progress.Select);
         if (IsByPages)
-            return select + Where([new PageRange(Page(progress.Last), NextPage).Condition]);
+            return select + Where([OnPages]);
         var conditions = new List<string> { $"{Tuple(_key)} <= {Literals(progress.Maximum!)}" };
         if (progress.Last is { } last)
             conditions.Add($"{Tuple(_key)} > {Literals(last)}");
-        var limit = progress.SurrogateKey is null ? $"LIMIT {size}" : $"FETCH FIRST {size} ROWS WITH TIES";
+        var limit = progress is { SurrogateKey: null, Select: null } ? $"LIMIT {size}"
+            : $"FETCH FIRST {size} ROWS WITH TIES";
         return $"{select}{Where(conditions)} ORDER BY {string.Join(", ", _key)} {limit}";
     }
 

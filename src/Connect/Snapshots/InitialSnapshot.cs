@@ -10,7 +10,8 @@ namespace Millrace.Connect.Snapshots;
 /// <summary>
 /// Reads tables as of one snapshot, with several readers, and publishes their rows in order. One use; owned by one
 /// task. Invariant: each Kafka transaction holds whole ranges and says what is then left to read beside the stream: a
-/// death costs at most the ranges that were under way, and only rows that change meanwhile come twice.
+/// death costs at most the ranges that were under way, and only rows that change meanwhile come twice. A table that
+/// can't be read in ranges is committed in parts all the same, and begins anew.
 /// </summary>
 internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource source)
 {
@@ -193,7 +194,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         {
             _report.Skipped(e.Message);
             if (_skipped.All(t => t.Table != range.Table.FullName))
-                _skipped.Add(new TableSnapshot(range.Table.FullName, "initial"));
+                _skipped.Add(new TableSnapshot(range.Table.FullName, "initial") { Select = range.Select });
         }
     }
 

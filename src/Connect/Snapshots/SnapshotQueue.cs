@@ -57,6 +57,9 @@ internal sealed record TableSnapshot(string Table, string Signal)
     /// <summary>A condition in SQL that chooses rows.</summary>
     public string? Filter { get; init; }
 
+    /// <summary>A SELECT that gives the rows instead of the table itself.</summary>
+    public string? Select { get; init; }
+
     /// <summary>The column that orders the rows instead of the primary key.</summary>
     public string? SurrogateKey { get; init; }
 

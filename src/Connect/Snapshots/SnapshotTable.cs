@@ -18,7 +18,7 @@ internal sealed record SnapshotTable(TableDescription Table, string? Select = nu
     /// <param name="oldest">No older transaction was running at the snapshot.</param>
     public TableSnapshot RestAfter(long pages, uint file, uint oldest)
     {
-        var rest = new TableSnapshot(Table.FullName, "initial");
+        var rest = new TableSnapshot(Table.FullName, "initial") { Select = Select };
         return pages == 0 ? rest : rest with
         {
             Filter = string.Create(CultureInfo.InvariantCulture,

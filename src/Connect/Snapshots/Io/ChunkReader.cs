@@ -111,7 +111,7 @@ internal sealed class ChunkReader(
         progress = await StartAsync(last.Table, progress, cancellation);
         var chunk = new SnapshotChunk(seen) { High = high };
         var query = new ChunkQuery(last.Table, progress);
-        var kept = filter.KeepsRows(last.Table.Schema, last.Table.Name)
+        var kept = progress.Select is null && filter.KeepsRows(last.Table.Schema, last.Table.Name)
             ? await ShapeQuery.RunAsync(_sql, oid, high, cancellation) : null;
         if (progress.Maximum is not null)
             await ReadRowsAsync(last.Table, last.Schema, progress, chunk, cancellation);
