@@ -90,18 +90,19 @@ internal sealed class ChangePublisher
     {
         _output.Clear();
         table = table.For(change, position.CommitLsn);
-        if (change.Operation == Operation.Update && change.BeforeKind != BeforeKind.None
-            && table.Keys.Count > 0 && table.KeyDiffers(change.Before, change.After))
-            return PublishKeyChangeAsync(table, change, position, cancellation);
         try
         {
+            if (change.Operation == Operation.Update && change.BeforeKind != BeforeKind.None
+                && table.Keys.Count > 0 && table.KeyDiffers(change.Before, change.After))
+                return PublishKeyChangeAsync(table, change, position, cancellation);
             var key = change.Operation switch
             {
                 Operation.Truncate => default,
                 Operation.Delete => KeyOf(table, change.Before, change.BeforeKind, null),
                 _ => KeyOf(table, change.After, BeforeKind.None, change.Before),
             };
-            var written = EventAsync(table, change, change.Operation, position, key, _context, cancellation);
+            var value = EventOf(table, change, change.Operation, position);
+            var written = SendAsync(table.Topic, key, value, _context, cancellation);
             return change.Operation == Operation.Delete && _tombstones
                 ? TombstoneAsync(written, table.Topic, key, cancellation) : written;
         }
@@ -156,32 +157,40 @@ internal sealed class ChangePublisher
         await SendAsync(topic, key, default, _context, cancellation);
     }
 
-    private async ValueTask PublishKeyChangeAsync(
+    /// <summary>Both events are made before one is sent: a value that does not fit is thrown at once, and leaves no
+    /// half of the change.</summary>
+    private ValueTask PublishKeyChangeAsync(
         TableSchema table, RowChange change, SourcePosition position, CancellationToken cancellation)
     {
         var oldKey = KeyOf(table, change.Before, change.BeforeKind, null);
         var newKey = KeyOf(table, change.After, BeforeKind.None, change.Before);
         var toNew = WithContext("__debezium.newkey", table, change.After, BeforeKind.None, change.Before);
         var toOld = WithContext("__debezium.oldkey", table, change.Before, change.BeforeKind, null);
-        await EventAsync(table, change, Operation.Delete, position, oldKey, toNew, cancellation);
-        if (_tombstones)
-            await SendAsync(table.Topic, oldKey, default, toNew, cancellation);
+        var delete = EventOf(table, change, Operation.Delete, position);
         if (position.TotalOrder > 0)
         {
             position.TotalOrder++;
             position.CollectionOrder++;
         }
-        await EventAsync(table, change, Operation.Create, position, newKey, toOld, cancellation);
+        var create = EventOf(table, change, Operation.Create, position);
+        return SendBothAsync();
+
+        async ValueTask SendBothAsync()
+        {
+            await SendAsync(table.Topic, oldKey, delete, toNew, cancellation);
+            if (_tombstones)
+                await SendAsync(table.Topic, oldKey, default, toNew, cancellation);
+            await SendAsync(table.Topic, newKey, create, toOld, cancellation);
+        }
     }
 
-    private ValueTask EventAsync(TableSchema table, RowChange change, Operation operation, in SourcePosition position,
-        in Payload key, IReadOnlyList<RecordHeader> headers, CancellationToken cancellation)
+    private Payload EventOf(TableSchema table, RowChange change, Operation operation, in SourcePosition position)
     {
         var start = _output.Length;
         _envelope.Write(table, change, operation, position, _output);
         if (_output.Loss is { } loss && _toldLosses.Add((table.Topic, loss)))
             _log($"events of {table.Schema}.{table.Table} have null in the place of {loss}");
-        return SendAsync(table.Topic, key, new Payload(table.ValueSchema, _output.Since(start)), headers, cancellation);
+        return new Payload(table.ValueSchema, _output.Since(start));
     }
 
     private ValueTask SendAsync(string topic, in Payload key, in Payload value, IReadOnlyList<RecordHeader> headers,

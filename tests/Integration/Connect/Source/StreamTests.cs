@@ -63,6 +63,27 @@ public sealed class StreamTests(Servers servers)
     }
 
     [Fact]
+    public async Task AValueThatDoesNotFitIsToldWhereTheKeyChangesToo()
+    {
+        const string Name = "stream_unfit_key";
+        var properties = await CreateAsync(
+            Name, "CREATE TABLE t (id int PRIMARY KEY, i interval); INSERT INTO t VALUES (1)");
+        await using (var failing = new ConnectorUnderTest(properties, servers.Bootstrap))
+        {
+            await failing.StreamingAsync();
+            await servers.Postgres.SqlAsync(Name, "UPDATE t SET id = 2, i = '300000 years'");
+            var failure = await Assert.ThrowsAsync<ConnectorException>(() => failing.Run);
+            Assert.Contains("public.t", failure.Problem, StringComparison.Ordinal);
+        }
+
+        properties["event.processing.failure.handling.mode"] = "warn";
+        await using var warning = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await warning.LoggedAsync("is left out");
+        await warning.CaughtUpAsync(servers.Postgres, Name);
+        Assert.Equal(1, TopicReader.Count(servers.Bootstrap, $"{Name}.public.t")); // Not half of the change.
+    }
+
+    [Fact]
     public async Task AValueThatDoesNotFitItsTypeIsTold()
     {
         const string Name = "stream_unfit";
