@@ -23,9 +23,9 @@ internal sealed class Committer : IFlushQueue, IDisposable
     private const int Flushing = 2;
     private const int FlushingAndWanted = 3;
 
-    private readonly object _gate = new(); // guards the queue; a monitor, for the threads wait on it
+    private readonly Lock _lock = new();
     private readonly Queue<Partition> _queue = new();
-    private bool _isEnding;
+    private readonly PosixSemaphore _turns = new(); // one for each partition in the queue; at the end, for each thread
     private readonly Thread[] _threads;
     private readonly Histogram[] _durations; // one for each thread
     private readonly Action<Notice> _log;
@@ -78,12 +78,8 @@ internal sealed class Committer : IFlushQueue, IDisposable
     /// <summary>Flushes what is queued, then ends.</summary>
     public void Dispose()
     {
-        lock (_gate)
-        {
-            _isEnding = true;
-            Monitor.PulseAll(_gate);
-        }
-
+        foreach (var _ in _threads)
+            _turns.Release();
         foreach (var thread in _threads)
             thread.Join();
     }
@@ -106,27 +102,17 @@ internal sealed class Committer : IFlushQueue, IDisposable
 
     private void Add(Partition partition)
     {
-        lock (_gate)
-        {
+        lock (_lock)
             _queue.Enqueue(partition);
-            Monitor.Pulse(_gate);
-        }
+        _turns.Release();
     }
 
     /// <summary>Null when all is flushed and no more is to come.</summary>
     private Partition? Take()
     {
-        lock (_gate)
-        {
-            while (_queue.Count == 0)
-            {
-                if (_isEnding)
-                    return null;
-                Monitor.Wait(_gate);
-            }
-
-            return _queue.Dequeue();
-        }
+        _turns.Wait();
+        lock (_lock)
+            return _queue.TryDequeue(out var partition) ? partition : null;
     }
 
     private static bool IsWantedAgain(Partition partition) =>
@@ -135,15 +121,15 @@ internal sealed class Committer : IFlushQueue, IDisposable
     /// <summary>False if nobody waits: then it is flushed again at once.</summary>
     private bool TryQueueBehind(Partition partition)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_queue.Count == 0)
                 return false;
-            Volatile.Write(ref partition.FlushState, Queued);
-            _queue.Enqueue(partition);
-            Monitor.Pulse(_gate);
-            return true;
         }
+
+        Volatile.Write(ref partition.FlushState, Queued);
+        Add(partition);
+        return true;
     }
 
     private void Flush(Partition partition, Histogram durations)

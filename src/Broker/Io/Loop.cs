@@ -46,6 +46,7 @@ internal sealed class Loop : ILoop, IDisposable
     private List<Action> _posted = [];
     private List<Action> _running = [];
     private Loop? _reader;
+    private int _wakers; // who may still write to the descriptor: once it is closed, its number may be a file's
     private bool _isSleeping;
     private bool _stopping;
 
@@ -114,13 +115,11 @@ internal sealed class Loop : ILoop, IDisposable
     public void Post(Action work)
     {
         lock (_lock)
-        {
             _posted.Add(work);
-            if (s_unwoken is null)
-                Wake();
-            else
-                s_unwoken.Add(this);
-        }
+        if (s_unwoken is null)
+            Wake();
+        else
+            s_unwoken.Add(this);
     }
 
     /// <summary>
@@ -133,11 +132,7 @@ internal sealed class Loop : ILoop, IDisposable
     public static void WakeAll()
     {
         foreach (var loop in s_unwoken!)
-        {
-            lock (loop._lock)
-                loop.Wake();
-        }
-
+            loop.Wake();
         s_unwoken.Clear();
     }
 
@@ -173,6 +168,7 @@ internal sealed class Loop : ILoop, IDisposable
         _reader?.Dispose();
         foreach (var connection in _watched.Where(it => it.Value is Connection))
             ListeningSocket.Close(connection.Key);
+        SpinWait.SpinUntil(() => Volatile.Read(ref _wakers) == 0);
         _epoll.Dispose();
         ReceiveBuffers.Dispose();
     }
@@ -196,12 +192,13 @@ internal sealed class Loop : ILoop, IDisposable
         }
     }
 
-    /// <summary>Under the lock: behind it the descriptor may be closed, and its number a file's.</summary>
+    /// <summary>Without the lock: the loop may take this thread's processor, and wants the lock first of all.</summary>
     private void Wake()
     {
-        if (_isSleeping)
+        Interlocked.Increment(ref _wakers);
+        if (Interlocked.Exchange(ref _isSleeping, false))
             _epoll.Wake();
-        _isSleeping = false;
+        Interlocked.Decrement(ref _wakers);
     }
 
     /// <summary>False if there is work. Else who posts some must wake the loop.</summary>

@@ -1,0 +1,34 @@
+using System.Runtime.InteropServices;
+
+namespace Millrace.Broker.Io.Linux;
+
+/// <summary>
+/// A semaphore that wakes a thread with one call and no lock held. With .NET's own a thread that is woken on the
+/// waker's processor finds the waker's locks taken, and the two change places three times.
+/// </summary>
+internal sealed partial class PosixSemaphore
+{
+    /// <summary>A <c>sem_t</c>, which holds nothing that would have to be given back.</summary>
+    private readonly long[] _state = GC.AllocateArray<long>(16, pinned: true);
+
+    public PosixSemaphore() => _ = sem_init(_state, 0, 0);
+
+    public void Release() => _ = sem_post(_state);
+
+    public void Wait()
+    {
+        while (sem_wait(_state) != 0)
+        {
+            // A signal has come.
+        }
+    }
+
+    [LibraryImport("libc")]
+    private static partial int sem_init(Span<long> semaphore, int isShared, uint count);
+
+    [LibraryImport("libc")]
+    private static partial int sem_post(Span<long> semaphore);
+
+    [LibraryImport("libc")]
+    private static partial int sem_wait(Span<long> semaphore);
+}
