@@ -28,9 +28,6 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
 
     public byte[] ToJson() => JsonSerializer.SerializeToUtf8Bytes(this);
 
-    public PublicationState WithUnchosen(uint table) =>
-        Unchosen.Contains(table) ? this : this with { Unchosen = [.. Unchosen, table] };
-
     /// <summary>The state once tables were added that are going to be read. What somebody else has published meanwhile
     /// stays new for the next start.</summary>
     public PublicationState WithAdded(IReadOnlyList<TableDescription> tables, PublicationState now) => now with

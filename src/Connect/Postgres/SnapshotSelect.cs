@@ -13,11 +13,11 @@ internal static class SnapshotSelect
 
     /// <summary>The table's columns, in the order in which they are captured, from the table or from a
     /// SELECT.</summary>
-    public static string Of(TableDescription table, string? select)
-    {
-        var columns = string.Join(", ", TableSchemas.FromCatalog(table).Select(c => PostgresEndpoint.Quoted(c.Name)));
-        return $"SELECT {columns} FROM {Source(table, select)}";
-    }
+    public static string Of(TableDescription table, string? select) =>
+        $"SELECT {Columns(table)} FROM {Source(table, select)}";
+
+    public static string Columns(TableDescription table) =>
+        string.Join(", ", TableSchemas.FromCatalog(table).Select(c => PostgresEndpoint.Quoted(c.Name)));
 
     /// <summary>What stands behind FROM; its name is source.</summary>
     public static string Source(TableDescription table, string? select) => select is not null

@@ -246,10 +246,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             () => hardStop.CancelAfter(FlushOnStop ? StopPatience : TimeSpan.Zero));
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
-        var tables = new TableCatalog(_sql, _filter, _schemas, defaults, _log)
-        {
-            Unchosen = table => _sink.Publication = _sink.Publication!.WithUnchosen(table),
-        };
+        var tables = new TableCatalog(_sql, _filter, _schemas, defaults, _log) { Unchosen = NoteUnchosenAsync };
         var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!, _progress, _log);
         await using var snapshots = new StreamSnapshots(_snapshots, _sql, _filter, Signals, _progress, _log)
         {
@@ -294,6 +291,22 @@ internal sealed class PostgresTask : IAsyncDisposable
             if (FlushOnStop && !transactions.IsOpen && _failure is null && cancellation.IsCancellationRequested)
                 await FlushAsync(stream, transactions.Offset, hardStop.Token);
         }
+    }
+
+    /// <summary>Now and then those are forgotten that were dropped: tables may come and go without end.</summary>
+    private async Task NoteUnchosenAsync(uint table, CancellationToken cancellation)
+    {
+        const int TablesPerLook = 256;
+        var state = _sink.Publication!;
+        if (state.Unchosen.Contains(table))
+            return;
+        uint[] unchosen = [.. state.Unchosen, table];
+        if (unchosen.Length % TablesPerLook == 0)
+        {
+            var left = await new Catalog(_sql).NamesAsync(unchosen, cancellation);
+            unchosen = [.. left.Select(t => t.Oid).Union([table])];
+        }
+        _sink.Publication = state with { Unchosen = unchosen };
     }
 
     private StreamRequest RequestOf(SourceOffset start) => new(

@@ -21,7 +21,7 @@ internal sealed class TableCatalog(
     private readonly HashSet<(uint Relation, string Label)> _lookedUp = [];
 
     /// <summary>Gets each table whose changes are left out, before they are.</summary>
-    public Action<uint> Unchosen { get; init; } = _ => { };
+    public Func<uint, CancellationToken, Task> Unchosen { get; init; } = (_, _) => Task.CompletedTask;
 
     /// <summary>The table's shape; null if it is not captured.</summary>
     public TableSchema? Find(uint relation) => _tables.TryGetValue(relation, out var table)
@@ -61,7 +61,7 @@ internal sealed class TableCatalog(
         {
             _tables[relation.Id] = null;
             rows?.Drop(relation.Id);
-            Unchosen(relation.Id);
+            await Unchosen(relation.Id, cancellation);
             return;
         }
         var catalog = new Catalog(connection);

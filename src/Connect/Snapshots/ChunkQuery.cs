@@ -35,8 +35,8 @@ internal sealed class ChunkQuery(TableDescription table, TableSnapshot progress)
 
     /// <summary>The rows of a SELECT lie on no pages: a hash deals them out to as many as the table has.</summary>
     private string OnPages => progress.Select is null ? new PageRange(Page(progress.Last), NextPage).Condition
-        : $"abs(hashtext(ROW(source.*)::text)::bigint) % {Math.Max(Page(progress.Maximum), 1)} "
-            + $"BETWEEN {Page(progress.Last)} AND {NextPage - 1}";
+        : $"abs(hashtext(ROW({SnapshotSelect.Columns(table)})::text)::bigint) "
+            + $"% {Math.Max(Page(progress.Maximum), 1)} BETWEEN {Page(progress.Last)} AND {NextPage - 1}";
 
     /// <summary>The columns that order the rows of a table.</summary>
     public static IReadOnlyList<string> KeyOf(TableDescription table, string? surrogate) =>

@@ -38,6 +38,23 @@ public sealed class ChosenTablesTests(Servers servers)
     }
 
     [Fact]
+    public async Task TablesThatCameAndWentAreForgotten()
+    {
+        const string Name = "chosen_scratch";
+        var properties = await CreateAsync(Name, $"{Tables}CREATE PUBLICATION p FOR ALL TABLES");
+        properties["offset.storage.topic"] = $"{Name}-offsets";
+        await LiveAsync(properties, "public.a", """
+            DO $$ BEGIN FOR i IN 1..300 LOOP
+                CREATE TABLE scratch (id int); INSERT INTO scratch VALUES (1); DROP TABLE scratch; COMMIT;
+            END LOOP; INSERT INTO a VALUES (1); END $$
+            """);
+
+        var stored = TopicReader.Read(servers.Bootstrap, [$"{Name}-offsets"])
+            .Select(r => JsonNode.Parse(r.Value!)!["Unchosen"]).Last(tables => tables is not null);
+        Assert.InRange(stored!.AsArray().Count, 1, 100);
+    }
+
+    [Fact]
     public async Task ASecondSchemaIsRead()
     {
         const string Name = "chosen_schema";

@@ -22,7 +22,7 @@ public sealed class SelectedRowsTests(Servers servers)
             """);
         properties[Overrides] = "public.c,public.d";
         properties[$"{Overrides}.public.c"] = "SELECT c.* FROM c, pg_advisory_xact_lock_shared(1) WHERE id <= 5;";
-        properties[$"{Overrides}.public.d"] = "SELECT id / 100 AS id FROM d WHERE id % 100 = 0";
+        properties[$"{Overrides}.public.d"] = "SELECT id / 100 AS id, random() FROM d WHERE id % 100 = 0";
         properties["incremental.snapshot.chunk.size"] = "2";
         await using (await servers.Postgres.HoldAsync(Name, "SELECT pg_advisory_lock(1)"))
         await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap, flushOnStop: false))
