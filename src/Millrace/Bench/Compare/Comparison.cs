@@ -106,6 +106,11 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
             WarmUp = TimeSpan.Zero, Duration = FirstWarmUp / 3,
         };
         FetchLoad.Run(cluster, topic.Topic, fetch, brokerPid: null);
+        var waiting = new EndToEndLoad(RecordBytes: 100, PerSecond: 4000, Acks: 1)
+        {
+            WarmUp = TimeSpan.Zero, Duration = FirstWarmUp / 2,
+        };
+        waiting.Run(cluster, topic.Topic, brokerPid: null);
         return [];
     }
 

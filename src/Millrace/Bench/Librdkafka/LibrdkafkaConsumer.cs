@@ -28,9 +28,9 @@ internal sealed class LibrdkafkaConsumer : ILoadWorker
         _ranges = ranges;
         _window = window;
         Counters = new LoadCounters(window);
-        _consumer = new ConsumerBuilder<byte[]?, byte[]?>(LibrdkafkaReceiver.Config(bootstrap, options.FetchBytes))
-            .SetLogHandler((_, _) => { })
-            .Build();
+        var config = LibrdkafkaReceiver.Config(bootstrap, options.FetchBytes);
+        config.FetchWaitMaxMs = 1; // it begins anew only when the fetch at the end is answered
+        _consumer = new ConsumerBuilder<byte[]?, byte[]?>(config).SetLogHandler((_, _) => { }).Build();
     }
 
     public LoadCounters Counters { get; }
