@@ -47,7 +47,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
     public static readonly TopicPartition Partition = new(TopicName.ClusterMetadata, 0);
 
     private static readonly Uuid TopicId = new(0, 1);
-    private static readonly LogSettings Settings = new() { FileDeleteDelayMs = 0 };
+    private static readonly LogSettings Settings = new() { FileDeleteDelayMs = 0, WritesZerosAhead = false };
 
     private readonly IDisk _disk;
     private readonly MetadataLogOptions _options;

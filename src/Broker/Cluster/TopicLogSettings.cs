@@ -52,6 +52,7 @@ internal static class TopicLogSettings
             WriteBehindBytes = isBounded ? WriteBehindBytes : long.MaxValue,
             MaxPendingBytes = isBounded ? settings.Long("log.flush.max.pending.bytes") : long.MaxValue,
             Preallocate = bool.Parse(Text("preallocate")),
+            WritesZerosAhead = !bool.Parse(Text("preallocate")),
             MinCleanableDirtyRatio = double.Parse(Text("min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture),
             MinCompactionLagMs = long.Parse(Text("min.compaction.lag.ms")),
             MaxCompactionLagMs = long.Parse(Text("max.compaction.lag.ms")),

@@ -310,10 +310,16 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
             _loop.Change(_descriptor, _interest = interest);
     }
 
-    /// <summary>False for who takes more memory while the others have too much.</summary>
-    private bool TryHold() =>
-        _loop.Requests.TryHold(ref _requestBytes, (int)Math.Min((long)_parsedBytes + (_in?.End ?? 0), int.MaxValue))
-        & _loop.Responses.TryHold(ref _responseBytes, _out?.Capacity ?? 0);
+    /// <summary>
+    /// False for who takes more memory while the others have too much. Who is held back takes no more, and is not to
+    /// blame for what waits.
+    /// </summary>
+    private bool TryHold()
+    {
+        var requestBytes = (int)Math.Min((long)_parsedBytes + (_in?.End ?? 0), int.MaxValue);
+        return (_loop.Requests.TryHold(ref _requestBytes, requestBytes) || _heldBack > 0)
+            & _loop.Responses.TryHold(ref _responseBytes, _out?.Capacity ?? 0);
+    }
 
     private void Receive(bool isGone)
     {

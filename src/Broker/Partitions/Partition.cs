@@ -69,7 +69,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     /// <summary>Bytes of records that clients were given since the start.</summary>
     public long FetchedBytes => Interlocked.Read(ref _fetchedBytes);
 
-    /// <summary>Serialises what changes the log; never held while waiting for the disk.</summary>
+    /// <summary>Serialises what changes the log; never held while waiting for a flush.</summary>
     internal Lock Gate => _lock;
 
     /// <summary>Held by <see cref="UnsettledPartitions"/> while the partition stands in it.</summary>

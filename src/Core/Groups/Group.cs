@@ -48,6 +48,9 @@ internal abstract class Group(string groupId)
     /// <summary>The earliest deadline for which the table's queue holds this group.</summary>
     public Instant ArmedAt { get; set; } = Instant.Never;
 
+    /// <summary>Of <see cref="MemberBytes"/> what is that of one member, known by either id; 0 if it is none.</summary>
+    public abstract long BytesOf(string memberId, string? instanceId);
+
     /// <summary>When something of the group ends by time.</summary>
     public virtual Instant NextDeadline() => Instant.Never;
 

@@ -1,3 +1,4 @@
+using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Classic;
 using Millrace.Core.Groups.Consumer;
@@ -26,15 +27,14 @@ internal sealed partial class GroupCoordinator
         else if (request.SessionTimeoutMs < _settings.MinSessionTimeoutMs
             || request.SessionTimeoutMs > _settings.MaxSessionTimeoutMs)
             join.Refuse(ErrorCode.InvalidSessionTimeout);
-        else if (_table.RefusalOfMember(request.GroupId, Growth(request)) is { } refusal)
+        else if (RefusalOfMember(request) is { } refusal)
             join.Refuse(refusal.ErrorCode);
         else
             JoinKind(join);
     }
 
-    /// <summary>How much more memory the member takes than it has.</summary>
-    private long Growth(JoinGroupRequest request) => ClassicMember.BytesOf(request.Protocols)
-        - (_table.Find<ClassicGroup>(request.GroupId)?.Find(request.MemberId)?.Bytes ?? 0);
+    private Verdict? RefusalOfMember(JoinGroupRequest request) => _table.RefusalOfMember(
+        request.GroupId, request.MemberId, request.GroupInstanceId, ClassicMember.BytesOf(request.Protocols));
 
     private void JoinKind(in JoinCall join)
     {

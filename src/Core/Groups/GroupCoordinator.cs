@@ -65,7 +65,9 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
     /// <summary>About what their members take in memory.</summary>
     public long MemberBytes => _table.MemberBytes;
 
-    public string? LimitReached => GroupCount < _settings.MaxGroups ? null : "group.coordinator.max.groups";
+    public string? LimitReached => GroupCount >= _settings.MaxGroups ? "group.coordinator.max.groups"
+        : _table.IsFullOfMembers ? "group.coordinator.max.member.bytes"
+        : null;
 
     /// <summary>
     /// Applies one record, with the producer whose transaction it is part of, if any. Types of records that nobody

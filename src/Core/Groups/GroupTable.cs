@@ -33,6 +33,9 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
     /// <summary>About what the members of all groups take in memory.</summary>
     public long MemberBytes => _groups.Values.Sum(group => group.MemberBytes);
 
+    /// <summary>The last member that wanted room was refused.</summary>
+    public bool IsFullOfMembers { get; private set; }
+
     public Group? Find(string groupId) => _groups.GetValueOrDefault(groupId);
 
     /// <summary>The group, if it is one of this kind.</summary>
@@ -45,14 +48,19 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
             ErrorCode.GroupMaxSizeReached,
             "There is no room for another group: delete some, or raise group.coordinator.max.groups.");
 
-    /// <summary>Null if there is room for the group too, and for members to take so much more.</summary>
-    public Verdict? RefusalOfMember(string groupId, long bytes = Group.BytesPerMember)
+    /// <summary>Null if there is room for the group too, and for a member to take so much from now on.</summary>
+    public Verdict? RefusalOfMember(
+        string groupId, string memberId, string? instanceId, long bytes = Group.BytesPerMember)
     {
         if (RefusalOf(groupId) is { } refusal)
             return refusal;
+        bytes -= Find(groupId)?.BytesOf(memberId, instanceId) ?? 0;
         if (bytes <= 0)
             return null;
-        if (bytes > _room && bytes > (_room = mostMemberBytes - MemberBytes))
+        if (bytes > _room)
+            _room = mostMemberBytes - MemberBytes;
+        IsFullOfMembers = bytes > _room;
+        if (IsFullOfMembers)
         {
             return new Verdict(
                 ErrorCode.GroupMaxSizeReached,

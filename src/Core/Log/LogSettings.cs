@@ -87,6 +87,9 @@ internal sealed record LogSettings
     /// <summary>preallocate</summary>
     public bool Preallocate { get; init; }
 
+    /// <summary>Not where space is reserved: cutting the zeros off would give that back too.</summary>
+    public bool WritesZerosAhead { get; init; } = true;
+
     /// <summary>producer.id.expiration.ms</summary>
     public long ProducerIdExpirationMs { get; init; } = 24L * 60 * 60 * 1000;
 

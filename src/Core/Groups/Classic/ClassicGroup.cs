@@ -91,6 +91,10 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
 
     public ClassicMember? Find(string memberId) => _members.GetValueOrDefault(memberId);
 
+    public override long BytesOf(string memberId, string? instanceId) =>
+        (Find(memberId) ?? (instanceId is null ? null : FindStatic(instanceId)))?.Bytes
+        ?? (Pending.ContainsKey(memberId) ? BytesPerMember : 0);
+
     public ClassicMember? FindStatic(string instanceId) =>
         _instances.TryGetValue(instanceId, out var memberId) ? _members[memberId] : null;
 

@@ -25,7 +25,9 @@ internal sealed partial class ConsumerGroups
         var bytesBefore = effects.RecordBytes;
         var response = new ConsumerGroupHeartbeatResponse();
         var refusal = Refusal(request, context.ApiVersion)
-            ?? (request.MemberEpoch == JoinEpoch ? table.RefusalOfMember(request.GroupId) : null)
+            ?? (request.MemberEpoch == JoinEpoch
+                ? table.RefusalOfMember(request.GroupId, request.MemberId, request.InstanceId)
+                : null)
             ?? (request.MemberEpoch < 0
                 ? Leave(request, response, now, effects)
                 : Beat(request, context, response, now, effects));

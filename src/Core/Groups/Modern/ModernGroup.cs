@@ -63,6 +63,9 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
     public TMember? FindStatic(string instanceId) =>
         _instances.TryGetValue(instanceId, out var memberId) ? _members[memberId] : null;
 
+    public override long BytesOf(string memberId, string? instanceId) =>
+        (Find(memberId) ?? (instanceId is null ? null : FindStatic(instanceId))) is null ? 0 : BytesPerMember;
+
     /// <summary>What the member is to have; null if nothing was computed for it.</summary>
     public TTarget? FindTarget(string memberId) => _targets.GetValueOrDefault(memberId);
 

@@ -26,7 +26,9 @@ internal sealed partial class ShareGroups
         var bytesBefore = effects.RecordBytes;
         var response = new ShareGroupHeartbeatResponse();
         var refusal = Refusal(request)
-            ?? (request.MemberEpoch == JoinEpoch ? table.RefusalOfMember(request.GroupId) : null)
+            ?? (request.MemberEpoch == JoinEpoch
+                ? table.RefusalOfMember(request.GroupId, request.MemberId, null)
+                : null)
             ?? (request.MemberEpoch == LeaveEpoch
                 ? Leave(request, response, effects)
                 : Beat(request, context, response, now, effects));

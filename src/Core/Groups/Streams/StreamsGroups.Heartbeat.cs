@@ -25,7 +25,9 @@ internal sealed partial class StreamsGroups
         var bytesBefore = effects.RecordBytes;
         var response = new StreamsGroupHeartbeatResponse();
         var refusal = HeartbeatRules.Refusal(request)
-            ?? (request.MemberEpoch == JoinEpoch ? table.RefusalOfMember(request.GroupId) : null)
+            ?? (request.MemberEpoch == JoinEpoch
+                ? table.RefusalOfMember(request.GroupId, request.MemberId, request.InstanceId)
+                : null)
             ?? (request.MemberEpoch < 0
                 ? Leave(request, response, effects)
                 : Beat(request, context, response, now, effects));

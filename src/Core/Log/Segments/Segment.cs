@@ -144,7 +144,8 @@ internal sealed class Segment : IRecordSource
     public void Append(scoped in RecordBatch batch, LogSettings settings, long pendingBytes)
     {
         _isSealed = false; // where the disk was too full for the next segment, this one goes on
-        _zeros.Write(_file, _size, batch.SizeInBytes, pendingBytes, settings.SegmentBytes);
+        if (settings.WritesZerosAhead)
+            _zeros.Write(_file, _size, batch.SizeInBytes, pendingBytes, settings.SegmentBytes);
         _file.Write(_size, batch.Bytes);
         Note(batch, settings.IndexIntervalBytes);
     }

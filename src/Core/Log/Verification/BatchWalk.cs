@@ -38,6 +38,7 @@ internal sealed class BatchWalk : IDisposable
     private const int AttributesAt = 21;
     private const int LastOffsetDeltaAt = 23;
     private const int CountAt = 57;
+    private const int MostZerosOfBatch = 8; // at its end, as a rule
     private const int CrcChunk = 256 * 1024;
 
     private readonly ReadAhead _window;
@@ -93,7 +94,7 @@ internal sealed class BatchWalk : IDisposable
         long size = SizeAt(Position, out bool isFormat2);
         if (size > 0 && isFormat2 && IsCrcValid(Position, size))
             return Found(BatchState.Good, Position + size);
-        if (size > 0 && (Position + size == End || IsBatch(Position + size)))
+        if (size > 0 && (IsEnd(Position + size) || IsBatch(Position + size)))
             return Found(isFormat2 ? BatchState.BadCrc : BatchState.BadMagic, Position + size);
         long next = Search(Position + 1);
         IsTorn = next < 0 && LooksTorn();
@@ -108,6 +109,9 @@ internal sealed class BatchWalk : IDisposable
     }
 
     public void Dispose() => _window.Dispose();
+
+    /// <summary>Of the batches. Far into zeros that were written ahead goes only one that is torn.</summary>
+    private bool IsEnd(long position) => position - _zerosFrom is >= 0 and <= MostZerosOfBatch;
 
     private bool Found(BatchState state, long next)
     {

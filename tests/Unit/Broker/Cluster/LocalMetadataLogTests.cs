@@ -176,6 +176,19 @@ public sealed class LocalMetadataLogTests
         Assert.Contains("Restore __cluster_metadata-0 from a copy", refusal.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>Cutting them off would give its reserve back.</summary>
+    [Fact]
+    public void NoZerosAreWrittenAhead()
+    {
+        using var log = Open(_disk);
+        Fill(log, 2000);
+        var length = _disk.LengthOf(LogFile);
+
+        log.Dispose();
+
+        Assert.InRange(length, 100_000, _disk.LengthOf(LogFile));
+    }
+
     [Fact]
     public void AFullDiskHasRoomForUrgentRecordsAlone()
     {

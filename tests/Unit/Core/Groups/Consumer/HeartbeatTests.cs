@@ -253,7 +253,9 @@ public sealed class HeartbeatTests
         Assert.Equal(ErrorCode.GroupMaxSizeReached, shard.Join("third").Answer.ErrorCode);
         Assert.Equal("GroupMaxSizeReached", shard.Enter("a"));
         Assert.Equal(ErrorCode.None, shard.Join("first", member).Answer.ErrorCode);
+        Assert.Equal("group.coordinator.max.member.bytes", shard.Coordinator.LimitReached);
         shard.Leave("first", member);
+        Assert.Equal("2: t0 t1", shard.Enter("a"));
         Assert.Equal("2: t0 t1", shard.Enter("a"));
     }
 

@@ -349,6 +349,15 @@ public sealed class VerificationTests
     }
 
     [Fact]
+    public void A_damaged_batch_before_space_taken_ahead_is_named()
+    {
+        var directory = new SealedDirectory();
+        directory.Disk.Flip(Path(21, ".log"), directory.Disk.LengthOf(Path(21, ".log")) - 3, 1);
+        directory.Edit(Path(21, ".log"), content => [.. content, .. new byte[(64 * 1024) - content.Length]]);
+        Assert.Contains(directory.Verify(), finding => finding is { Severity: Severity.Error, Check: "batch-crc" });
+    }
+
+    [Fact]
     public void Many_findings_of_a_kind_are_counted_not_told()
     {
         var directory = new SealedDirectory();
