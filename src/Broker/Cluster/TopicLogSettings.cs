@@ -61,9 +61,12 @@ internal static class TopicLogSettings
         };
     }
 
-    /// <summary>How far a good batch may expand; it grows with the size that the topic allows.</summary>
+    /// <summary>
+    /// How far a good batch may expand; it grows with the size that the topic allows. In whole MiB: a few bytes above
+    /// 16, as Kafka's default would give, take a buffer of 32.
+    /// </summary>
     private static int DecompressedBytes(int messageBytes) =>
-        (int)Math.Clamp((long)Expansion * messageBytes, LeastDecompressedBytes, MostDecompressedBytes);
+        (int)Math.Clamp((long)Expansion * messageBytes >> 20 << 20, LeastDecompressedBytes, MostDecompressedBytes);
 
     private static CompressionType? Codec(string name) => name switch
     {
