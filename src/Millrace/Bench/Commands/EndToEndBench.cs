@@ -46,7 +46,9 @@ internal static class EndToEndBench
                     ? LibrdkafkaLoad.EndToEnd(cluster, topic.Topic, load, target.Pid(result))
                     : load.Run(cluster, topic.Topic, target.Pid(result)));
             var limits = target.Measure(result, machine => machine.Measure(load.RecordBytes, load.PerSecond));
-            return target.Print(result, Report(load, measured, limits));
+            var report = Report(load, measured, limits);
+            report.Settings["client"] = result.GetValue(client)!;
+            return target.Print(result, report);
         }));
         return command;
     }

@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Millrace.Bench.Commands;
 using Millrace.Bench.Limits;
 using Millrace.Bench.Load;
 using Millrace.Commands;
@@ -79,6 +80,13 @@ internal sealed record BenchReport(string Bench)
             Client = result.Client,
             Limits = limits,
         };
+        if (settings.GetValueOrDefault("client") is BenchOption.Librdkafka)
+        {
+            // It tells of records, not of the requests that it makes of them.
+            report.Figures.Remove("requestsPerSecond");
+            report.Figures.Remove("clientAllocatedBytesPerRequest");
+        }
+
         if (LatencyReport.Of(counters.Latency) is { } latency)
             report.LatencyMicros[latencyOf] = latency;
         return report;
