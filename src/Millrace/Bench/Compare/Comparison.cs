@@ -85,7 +85,7 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
             Tool = options.Tool,
             Metrics = metrics is null ? null : new Uri(metrics),
         };
-        if (rows.Count > 0)
+        if (rows.Count > 0 && options.WarmUp > TimeSpan.Zero)
             Try(isA, "warm-up", () => WarmUp(cluster));
         foreach (var row in rows)
             Try(isA, row.Name, () => row.Run(visit));
