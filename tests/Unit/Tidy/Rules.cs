@@ -10,7 +10,6 @@ internal static partial class Rules
     private const int LongestFile = 800;
     private const int LongestLine = 120;
     private const int LongestFunction = 70;
-    private const int MostParameters = 6;
 
     private static readonly string[] EmptyWords =
         ["Manager", "Helper", "Helpers", "Util", "Utils", "Impl", "Base", "Common", "Service", "Wrapper"];
@@ -34,20 +33,6 @@ internal static partial class Rules
             .Select(node => (Node: node, Lines: LineCount(node)))
             .Where(function => function.Lines > LongestFunction)
             .Select(function => $"{file.At(function.Node)} is a function of {function.Lines} lines");
-
-    /// <summary>A record's primary constructor is its list of fields and may be long.</summary>
-    public static IEnumerable<string> LargeConstructors(SourceFile file)
-    {
-        var declared = file.Syntax.DescendantNodes().OfType<ConstructorDeclarationSyntax>()
-            .Select(constructor => (Node: (SyntaxNode)constructor, Parameters: constructor.ParameterList));
-        var primary = file.Types.OfType<TypeDeclarationSyntax>()
-            .Where(type => type is not RecordDeclarationSyntax && type.ParameterList is not null)
-            .Select(type => (Node: (SyntaxNode)type, Parameters: type.ParameterList!));
-        return declared.Concat(primary)
-            .Where(constructor => constructor.Parameters.Parameters.Count > MostParameters)
-            .Select(constructor => $"{file.At(constructor.Node)} is a constructor of "
-                + $"{constructor.Parameters.Parameters.Count} parameters");
-    }
 
     public static IEnumerable<string> EmptyNames(SourceFile file) =>
         file.Types

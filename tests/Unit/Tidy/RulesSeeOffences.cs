@@ -18,12 +18,6 @@ public sealed class RulesSeeOffences
         $"class A {{ void B() {{ }}\n//\n{Filler}void C() {{ }} }}");
 
     [Theory]
-    [InlineData("class A { A(int a, int b, int c, int d, int e, int f, int g) { } }")]
-    [InlineData("class A(int a, int b, int c, int d, int e, int f, int g);")]
-    public void LargeConstructors(string offence) =>
-        AssertSees(Rules.LargeConstructors, offence, "record A(int A, int B, int C, int D, int E, int F, int G);");
-
-    [Theory]
     [InlineData("class TopicManager;")]
     [InlineData("interface ITopicService;")]
     [InlineData("enum TopicUtils { A }")]

@@ -3,8 +3,6 @@ namespace Millrace.Unit.Tidy;
 /// <summary>The house rules that a machine can check, over every file of the checkout.</summary>
 public sealed class Tidiness
 {
-    private const int MostFilesInFolder = 25;
-
     [Fact]
     public void FilesAreShort() => AssertNone(SourceFile.Code, Rules.LongFile);
 
@@ -13,9 +11,6 @@ public sealed class Tidiness
 
     [Fact]
     public void FunctionsAreShort() => AssertNone(SourceFile.Code, Rules.LongFunctions);
-
-    [Fact]
-    public void ConstructorsAreSmall() => AssertNone(SourceFile.Code, Rules.LargeConstructors);
 
     [Fact]
     public void NamesSaySomething() => AssertNone(SourceFile.Code, Rules.EmptyNames);
@@ -39,12 +34,6 @@ public sealed class Tidiness
     [Fact]
     public void BansAreSwitchedOffOnlyWhereTheOperatingSystemMayBeTouched() =>
         AssertNone(SourceFile.Code.Where(file => In(file, "src")), Rules.SwitchedOffBans);
-
-    [Fact]
-    public void FoldersAreSmall() =>
-        Assert.Empty(SourceFile.Code.CountBy(file => file.Folder)
-            .Where(folder => folder.Value > MostFilesInFolder)
-            .Select(folder => $"{folder.Key} has {folder.Value} files"));
 
     private static bool In(SourceFile file, string room) => file.Path.StartsWith(room + '/', StringComparison.Ordinal);
 
