@@ -174,7 +174,8 @@ public sealed class Node : IDisposable
         }
         catch (IOException failure)
         {
-            _log($"The shutdown could not be noted, so the next start reads the logs again: {failure.Message}");
+            _log($"The shutdown could not be noted, so the next start reads the logs again: "
+                + $"{failure.Message.As("failure_message")}");
         }
     }
 

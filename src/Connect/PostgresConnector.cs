@@ -172,14 +172,14 @@ public sealed class PostgresConnector : IAsyncDisposable
     private void Fail(Exception error)
     {
         _progress.Enter(ConnectorState.Failed, error.Message);
-        _log.Error($"failed: {error.Message}");
+        _log.Error($"failed: {error.Message.As("error_message")}");
     }
 
     private void Retry(Exception error, TimeSpan delay)
     {
         var message = PostgresErrors.Describe(error, PostgresEndpoint.Of(_config));
         _progress.Enter(ConnectorState.Retrying, message);
-        _log($"{message}; trying again in {delay.TotalMilliseconds:0} ms");
+        _log($"{message.As("message")}; trying again in {delay.TotalMilliseconds.As("delay_total_milliseconds"):0} ms");
     }
 
     private async Task StopAsync()

@@ -85,7 +85,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
             await before.StopAsync();
         _all = _all.SetItem(connector, after);
         after.Start();
-        Log.Line(Notice.Audit($"connector {connector} was {(before is null ? "created" : "changed")}"));
+        Log.Line(Notice.Audit($"connector {connector.As("connector")} was {(before is null ? "created" : "changed")}"));
         return null;
     });
 
@@ -114,7 +114,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
 
         await Stored.DeleteAsync(connector);
         _all = _all.Remove(connector);
-        Log.Line(Notice.Audit($"connector {connector} was deleted"));
+        Log.Line(Notice.Audit($"connector {connector.As("connector")} was deleted"));
         return null;
     });
 
@@ -134,7 +134,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         }
 
         var done = target switch { TargetState.Started => "resumed", TargetState.Stopped => "stopped", _ => "paused" };
-        Log.Line(Notice.Audit($"connector {connector} was {done}"));
+        Log.Line(Notice.Audit($"connector {connector.As("connector")} was {done.As("done")}"));
         return null;
     });
 
@@ -204,7 +204,8 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         try
         {
             if (await ChangeAsync(StartStoredInTurnAsync) is { } problem)
-                Log.Line($"the connectors in {IConnectors.Topic} can't be read: {problem.Message}");
+                Log.Line($"the connectors in {IConnectors.Topic.As("i_connectors_topic")} can't be read: "
+                    + $"{problem.Message.As("problem_message")}");
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -212,8 +213,9 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            Log.Line($"the connectors in {IConnectors.Topic} are not started, for a record there is none of Kafka "
-                + $"Connect's: {e.Message}");
+            Log.Line($"the connectors in {IConnectors.Topic.As("i_connectors_topic")} are not started, for a record "
+                + $"there is none of Kafka "
+                + $"Connect's: {e.Message.As("e_message")}");
         }
     }
 
@@ -223,7 +225,8 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         {
             if (_all.ContainsKey(name))
             {
-                Log.Line($"connector {name} is in a file of the command line and in {IConnectors.Topic}: the file "
+                Log.Line($"connector {name.As("name")} is in a file of the command line and in "
+                    + $"{IConnectors.Topic.As("i_connectors_topic")}: the file "
                     + $"counts");
                 continue;
             }

@@ -40,7 +40,7 @@ internal sealed class NoticeLimit(Action<Notice> log, TimeProvider clock)
         }
 
         foreach (var (kind, count) in before)
-            log($"{count - MostOfAKind} more lines were left out that say: {kind}");
+            log($"{count - MostOfAKind} more lines were left out that say: {kind.As("kind")}");
         if (!isLeftOut)
             log(notice);
     }

@@ -1,37 +1,33 @@
-using System.Buffers;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Millrace.Protocol;
 
-/// <summary>How much an operator has to do with it.</summary>
+/// <summary>The severity of a log message.</summary>
 public enum NoticeLevel
 {
     /// <summary>Something is broken.</summary>
     Error,
 
-    /// <summary>Something may have to be done.</summary>
+    /// <summary>An operator may have to act.</summary>
     Warning,
 
-    /// <summary>Good to know.</summary>
+    /// <summary>No action is needed.</summary>
     Info,
 }
 
 /// <summary>
-/// What an operator is told: a sentence, and the values in it by their names. It is written as an interpolated string
-/// where an <c>Action&lt;Notice&gt;</c> is called: <c>log($"{Id} is offline: {reason}")</c>.
+/// A log message: its text, and its values by key for the JSON log. Write it as an interpolated string in the call of
+/// an <c>Action&lt;Notice&gt;</c>: <c>log($"Partition {Id.As("id")} is offline")</c>.
 /// </summary>
-/// <remarks>Here, because every room sees this one.</remarks>
+/// <remarks>It is in Protocol because every project references Protocol.</remarks>
 [InterpolatedStringHandler]
 public sealed class Notice
 {
-    private static readonly SearchValues<char> NameCharacters =
-        SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.?");
-
     private readonly StringBuilder _text;
     private readonly StringBuilder _kind = new();
-    private readonly List<(string Expression, object? Value)> _values = [];
+    private readonly List<KeyValuePair<string, object?>> _values = [];
 
     public Notice(int literalLength, int formattedCount) => _text = new StringBuilder(literalLength + formattedCount);
 
@@ -39,18 +35,16 @@ public sealed class Notice
 
     public NoticeLevel Level { get; private set; } = NoticeLevel.Warning;
 
-    /// <summary>It says who changed what: it is told at every level, and however many there are of its kind.</summary>
+    /// <summary>Audit messages record who changed what. They ignore the log level and the rate limit.</summary>
     public bool IsAudit { get; private set; }
 
     public string Text => _text.ToString();
 
-    /// <summary>The sentence without its values: the same for all notices from one place of the code.</summary>
+    /// <summary>The text without its values. The rate limit counts messages by it.</summary>
     public string Kind => _kind.Length == 0 ? Text : _kind.ToString();
 
-    /// <summary>The values that have a name: a variable's or property's, in snake case.</summary>
-    public IEnumerable<KeyValuePair<string, object?>> Values =>
-        _values.Select(value => KeyValuePair.Create(NameOf(value.Expression), value.Value))
-            .Where(value => value.Key.Length > 0);
+    /// <summary>The values that were given a key with <see cref="Notices.As"/>.</summary>
+    public IEnumerable<KeyValuePair<string, object?>> Values => _values;
 
     public static implicit operator Notice(string text) => new(text);
 
@@ -60,73 +54,61 @@ public sealed class Notice
         _kind.Append(text);
     }
 
-    public void AppendFormatted<T>(
-        T value, string? format = null, [CallerArgumentExpression(nameof(value))] string expression = "")
+    public void AppendFormatted<T>(T value, string? format = null)
     {
         _text.Append(value is IFormattable formattable
             ? formattable.ToString(format, CultureInfo.InvariantCulture)
             : value?.ToString());
         _kind.Append("{}");
-        _values.Add((expression, value));
+        if (value is LogValue named)
+            _values.Add(new(named.Key, named.Value));
     }
 
-    public static Notice Error(Notice notice) => notice.As(NoticeLevel.Error);
+    public static Notice Error(Notice notice) => notice.At(NoticeLevel.Error);
 
-    public static Notice Info(Notice notice) => notice.As(NoticeLevel.Info);
+    public static Notice Info(Notice notice) => notice.At(NoticeLevel.Info);
 
-    /// <summary>For whoever asks later who changed what: none may be left out.</summary>
+    /// <summary>Marks the message as an audit message, which is never dropped.</summary>
     public static Notice Audit(Notice notice)
     {
         notice.IsAudit = true;
-        return notice.As(NoticeLevel.Info);
+        return notice.At(NoticeLevel.Info);
     }
 
-    /// <summary>The same from one of several sources, whose name goes before the sentence.</summary>
+    /// <summary>Prefixes the message with the name of its source, such as a connector.</summary>
     public Notice From(string kind, string name)
     {
         _text.Insert(0, $"[{name}] ");
-        _values.Insert(0, (kind, name));
+        _values.Insert(0, new(kind, name));
         return this;
     }
 
     public override string ToString() => Text;
 
-    private Notice As(NoticeLevel level)
+    private Notice At(NoticeLevel level)
     {
         Level = level;
         return this;
     }
-
-    /// <summary>partition.Id -> partition_id, reason.TrimEnd('.') -> reason; empty for what is no name.</summary>
-    private static string NameOf(string expression)
-    {
-        var end = expression.AsSpan().IndexOfAnyExcept(NameCharacters);
-        if (end < 0)
-            return SnakeCase(expression);
-        var called = expression[..end].LastIndexOf('.');
-        return expression[end] != '(' || called < 0 || expression.StartsWith("string.", StringComparison.Ordinal)
-            ? ""
-            : SnakeCase(expression[..called]);
-    }
-
-    private static string SnakeCase(string path)
-    {
-        var name = new StringBuilder();
-        foreach (var letter in path.Replace("?", "", StringComparison.Ordinal).TrimStart('_'))
-        {
-            if (char.IsUpper(letter) && name.Length > 0 && name[^1] != '_')
-                name.Append('_');
-            name.Append(letter == '.' ? '_' : char.ToLowerInvariant(letter));
-        }
-
-        return name.ToString();
-    }
 }
 
-/// <summary>Who calls an <c>Action&lt;Notice&gt;</c> itself warns.</summary>
+/// <summary>A value in a log message, with the key that it has in the JSON log. Keys are public output.</summary>
+public readonly record struct LogValue(string Key, object? Value) : IFormattable
+{
+    public string ToString(string? format, IFormatProvider? formatProvider) => Value is IFormattable formattable
+        ? formattable.ToString(format, formatProvider)
+        : ToString();
+
+    public override string ToString() => Value?.ToString() ?? "";
+}
+
+/// <summary>Calling an <c>Action&lt;Notice&gt;</c> directly logs a warning; these log at the other levels.</summary>
 public static class Notices
 {
     public static void Error(this Action<Notice> log, Notice notice) => log(Notice.Error(notice));
 
     public static void Info(this Action<Notice> log, Notice notice) => log(Notice.Info(notice));
+
+    /// <summary>Gives a value in a log message its key in the JSON log.</summary>
+    public static LogValue As<T>(this T value, string key) => new(key, value);
 }

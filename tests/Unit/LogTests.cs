@@ -19,7 +19,7 @@ public sealed class LogTests
             """
             {"time":"1970-01-01T00:00:00.000Z","level":"error","message":"3 times: said \u0022so\u0022","count":3}
             """,
-            Log.Json(Notice.Error($"{count} times: {message}"), Time));
+            Log.Json(Notice.Error($"{count.As("count")} times: {message.As("message")}"), Time));
     }
 
     [Fact]

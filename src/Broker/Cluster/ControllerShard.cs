@@ -64,7 +64,7 @@ internal sealed class ControllerShard
         Image = _controller.Image;
         folders.PutInOrder(Image, deleted);
         foreach (var file in _publisher.Checkpoints.Damaged)
-            _log($"{file} was damaged, and is made again: what it said is not known. Look after the disk.");
+            _log($"{file.As("file")} was damaged, and is made again: what it said is not known. Look after the disk.");
         _publisher.Checkpoints.Forget([.. _publisher.Checkpoints.Partitions.Where(
             it => it.Topic != TopicName.ClusterMetadata && !PartitionFolders.IsKnown(it, Image))]);
         _publisher.Folders = folders;
@@ -85,7 +85,7 @@ internal sealed class ControllerShard
         }
         catch (IOException failure)
         {
-            _log.Error($"The metadata log can't be written: {failure.Message}");
+            _log.Error($"The metadata log can't be written: {failure.Message.As("failure_message")}");
             return false;
         }
     }
@@ -136,7 +136,8 @@ internal sealed class ControllerShard
                 }
                 catch (Exception failure) when (failure is not InvariantBrokenException)
                 {
-                    _log.Error($"API {pending.Header.ApiKey} version {pending.Version} failed: {failure}");
+                    _log.Error($"API {pending.Header.ApiKey.As("pending_header_api_key")} version "
+                        + $"{pending.Version.As("pending_version")} failed: {failure.As("failure")}");
                     records.Clear();
                     return null;
                 }
@@ -296,7 +297,8 @@ internal sealed class ControllerShard
         }
         catch (IOException failure)
         {
-            _log($"The checkpoint files can't be written, and no topic created until they are: {failure.Message}");
+            _log($"The checkpoint files can't be written, and no topic created until they are: "
+                + $"{failure.Message.As("failure_message")}");
             return false;
         }
     }
@@ -322,7 +324,8 @@ internal sealed class ControllerShard
         }
         catch (IOException failure)
         {
-            _log($"The metadata is stored but not all of it could be put into effect: {failure.Message}");
+            _log($"The metadata is stored but not all of it could be put into effect: "
+                + $"{failure.Message.As("failure_message")}");
         }
 
         PublishAgainSoon();

@@ -142,7 +142,8 @@ internal sealed class LocalMetadataLog : IMetadataLog
         }
         catch (IOException failure) when (!_log.IsOffline)
         {
-            _options.Log($"No snapshot of the metadata could be written, the log goes on growing: {failure.Message}");
+            _options.Log($"No snapshot of the metadata could be written, the log goes on growing: "
+                + $"{failure.Message.As("failure_message")}");
         }
     }
 
@@ -176,7 +177,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
                 return loaded;
             }
 
-            log($"The metadata snapshot {id.Path} is damaged: the one before it is used.");
+            log($"The metadata snapshot {id.Path.As("id_path")} is damaged: the one before it is used.");
         }
 
         found = null;

@@ -89,7 +89,8 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         {
             if (!_isAdopting && HasRecords(folder))
             {
-                log($"{folder.Name}/partition.metadata was damaged or missing, and is made again with the topic's id: "
+                log($"{folder.Name.As("folder_name")}/partition.metadata was damaged or missing, and is made again "
+                    + $"with the topic's id: "
                     + $"look after the disk.");
             }
 
@@ -121,8 +122,9 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
     private void Mend(PartitionFolder folder, Uuid topicId)
     {
         PartitionMetadata.Write(disk, folder.Name, topicId);
-        log($"{folder.Name}/partition.metadata was damaged and is mended: it said {Named(folder.TopicId)}, which is "
-            + $"{topicId} but for a few bits.");
+        log($"{folder.Name.As("folder_name")}/partition.metadata was damaged and is mended: it said "
+            + $"{Named(folder.TopicId)}, which is "
+            + $"{topicId.As("topic_id")} but for a few bits.");
     }
 
     private void PutAside(PartitionFolder folder)
@@ -131,7 +133,8 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         while (disk.Exists(aside))
             aside = "_" + aside;
         disk.Rename(folder.Name, aside);
-        log($"The metadata does not know {folder.Name} ({Named(folder.TopicId)}): it is now {aside}. Delete it if "
+        log($"The metadata does not know {folder.Name.As("folder_name")} ({Named(folder.TopicId)}): it is now "
+            + $"{aside.As("aside")}. Delete it if "
             + $"nobody misses its records.");
     }
 
@@ -146,7 +149,7 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         if (folders.Count < count)
         {
             var present = folders.Select(folder => folder.Partition.Partition);
-            log($"{topic} has no folder of the partitions "
+            log($"{topic.As("topic")} has no folder of the partitions "
                 + $"{string.Join(", ", Enumerable.Range(0, count).Except(present))}: they begin empty.");
         }
 

@@ -107,7 +107,8 @@ internal sealed class CoordinatorShard<TCore>
     private void TellIfFull(TCore core)
     {
         if (core.LimitReached is { } setting && !_isFull)
-            _log($"{_partition.Id} has all the {TCore.Kept} that {setting} allows: new ones are refused.");
+            _log($"{_partition.Id.As("partition_id")} has all the {TCore.Kept.As("t_core_kept")} that "
+                + $"{setting.As("setting")} allows: new ones are refused.");
         _isFull = core.LimitReached is not null;
     }
 
@@ -286,7 +287,8 @@ internal sealed class CoordinatorShard<TCore>
         catch (IOException failure)
         {
             _log.Error(
-                $"The {TCore.Kept} of {_partition.Id} are not served, for they can't be told: {failure.Message}");
+                $"The {TCore.Kept.As("t_core_kept")} of {_partition.Id.As("partition_id")} are not served, for they "
+                    + $"can't be told: {failure.Message.As("failure_message")}");
             return;
         }
 

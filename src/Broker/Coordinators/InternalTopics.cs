@@ -26,7 +26,8 @@ internal sealed class InternalTopics(ControllerShard controller, Action<Notice> 
     {
         foreach (var topic in response.Topics)
             if (topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
-                log($"The topic {topic.Name} of the streams group {create.GroupId} can't be created: "
-                    + $"{topic.ErrorCode} {topic.ErrorMessage}");
+                log($"The topic {topic.Name.As("topic_name")} of the streams group "
+                    + $"{create.GroupId.As("create_group_id")} can't be created: "
+                    + $"{topic.ErrorCode.As("topic_error_code")} {topic.ErrorMessage.As("topic_error_message")}");
     }
 }

@@ -153,7 +153,7 @@ internal sealed class Committer : IFlushQueue, IDisposable
         }
         catch (Exception failure) when (failure is not Core.Model.InvariantBrokenException)
         {
-            _log.Error($"Flushing {partition.Id} failed: {failure}");
+            _log.Error($"Flushing {partition.Id.As("partition_id")} failed: {failure.As("failure")}");
         }
     }
 }

@@ -119,7 +119,8 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         }
         catch (Win32Exception refused)
         {
-            log($"The connection of {connection.ClientHost} can't be served: {refused.Message}");
+            log($"The connection of {connection.ClientHost.As("connection_client_host")} can't be served: "
+                + $"{refused.Message.As("refused_message")}");
             ListeningSocket.Close(accepted.Descriptor);
         }
     }
@@ -255,7 +256,9 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         }
         catch (Exception failure) when (failure is not InvariantBrokenException)
         {
-            _log($"A response to {ClientHost}, API {request.Header.ApiKey}, can't be written: {failure.Message}");
+            _log($"A response to {ClientHost.As("client_host")}, API "
+                + $"{request.Header.ApiKey.As("request_header_api_key")}, can't be written: "
+                + $"{failure.Message.As("failure_message")}");
             Close();
             return false;
         }
@@ -292,7 +295,8 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         if (!_isClosed && !TryHold())
         {
             var setting = _out is null ? "queued.max.request.bytes" : "queued.max.response.bytes";
-            _log($"The connection of {ClientHost} is closed: clients leave more in memory than {setting} allows, and "
+            _log($"The connection of {ClientHost.As("client_host")} is closed: clients leave more in memory than "
+                + $"{setting.As("setting")} allows, and "
                 + $"it wants more.");
             Close();
         }
@@ -495,7 +499,8 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         }
         catch (Exception failure) when (failure is not InvariantBrokenException)
         {
-            _log.Error($"API {request?.Header.ApiKey} version {request?.Version} failed: {failure}");
+            _log.Error($"API {(request?.Header.ApiKey).As("request_header_api_key")} version "
+                + $"{(request?.Version).As("request_version")} failed: {failure.As("failure")}");
             if (request is { IsDone: false } && !_isClosed)
                 CloseAfter(request, "an internal failure");
         }
@@ -529,7 +534,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     public void Audit(PendingRequest request, string change)
     {
         var client = JsonEncodedText.Encode(request.Header.ClientId);
-        _log(Notice.Audit($"{ClientHost} \"{client}\" {change}"));
+        _log(Notice.Audit($"{ClientHost.As("client_host")} \"{client.As("client")}\" {change.As("change")}"));
     }
 
     /// <summary>Reads no more; closes once the responses that are due have gone.</summary>
@@ -540,7 +545,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         _isEnding = true;
         if (!_isHandling)
             DropReceived(); // else when the handler has done with the frame
-        _log($"The connection of {ClientHost} is closed: {reason.TrimEnd('.')}.");
+        _log($"The connection of {ClientHost.As("client_host")} is closed: {reason.TrimEnd('.').As("reason")}.");
     }
 
     private void Close()

@@ -95,7 +95,7 @@ internal sealed class Listener : IWatched, IDisposable
     /// </summary>
     private void Pause(string reason)
     {
-        _log($"A connection could not be accepted: {reason}. Raise the limit of open files (ulimit -n).");
+        _log($"A connection could not be accepted: {reason.As("reason")}. Raise the limit of open files (ulimit -n).");
         _loops[0].Change(Descriptor, 0);
         _loops[0].Schedule(
             _loops[0].Steady + PauseMs, () => _loops[0].Change(Descriptor, Epoll.Readable));

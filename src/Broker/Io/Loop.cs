@@ -238,7 +238,7 @@ internal sealed class Loop : ILoop, IDisposable
         }
         catch (Exception exception) when (exception is not InvariantBrokenException)
         {
-            _log.Error($"A connection failed: {exception}");
+            _log.Error($"A connection failed: {exception.As("exception")}");
         }
     }
 
@@ -250,7 +250,7 @@ internal sealed class Loop : ILoop, IDisposable
         }
         catch (Exception exception) when (exception is not InvariantBrokenException)
         {
-            _log.Error($"A piece of work failed: {exception}");
+            _log.Error($"A piece of work failed: {exception.As("exception")}");
         }
     }
 }

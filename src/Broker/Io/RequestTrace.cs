@@ -29,7 +29,9 @@ internal sealed class RequestTrace(Action<Notice> log)
         var ms = latency.TotalMilliseconds;
         var errors = codes.Count == 0 ? nameof(ErrorCode.None) : string.Join(',', codes.CountBy(error => error)
             .Select(code => code.Value == 1 ? $"{code.Key}" : $"{code.Key}*{code.Value}"));
-        log.Info($"request {host}:{port} client=\"{client}\" software={software} api={api} version={version} "
-            + $"correlation={correlation} in={received} out={sent} ms={ms:F3} errors={errors}");
+        log.Info($"request {host.As("host")}:{port.As("port")} client=\"{client.As("client")}\" "
+            + $"software={software.As("software")} api={api.As("api")} version={version.As("version")} "
+            + $"correlation={correlation.As("correlation")} in={received.As("received")} out={sent.As("sent")} "
+            + $"ms={ms.As("ms"):F3} errors={errors.As("errors")}");
     }
 }

@@ -54,7 +54,7 @@ internal sealed class CleanerTask(
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            log($"The cleaner can't look for a log to clean: {failure.Message}");
+            log($"The cleaner can't look for a log to clean: {failure.Message.As("failure_message")}");
         }
 
         _map.Release();
@@ -138,7 +138,8 @@ internal sealed class CleanerTask(
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            log($"{OffsetCheckpoint.Cleaner} can't be written: {failure.Message}");
+            log($"{OffsetCheckpoint.Cleaner.As("offset_checkpoint_cleaner")} can't be written: "
+                + $"{failure.Message.As("failure_message")}");
         }
     }
 
@@ -159,7 +160,8 @@ internal sealed class CleanerTask(
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             if (!partition.Log.IsOffline)
-                log($"{partition.Id} can't be compacted and stays as it is: {failure.Message.TrimEnd('.')}.");
+                log($"{partition.Id.As("partition_id")} can't be compacted and stays as it is: "
+                    + $"{failure.Message.TrimEnd('.').As("failure_message")}.");
             _failed[partition.Id] = loop.Steady + RetryMs;
         }
 

@@ -48,7 +48,8 @@ internal sealed class OpeningTask(TopicPartitions topics, ILoop loop, Action<Not
         }
 
         if (AreToBeChecked && _opened > 0)
-            log.Info($"After an unclean stop {_opened} {(_opened == 1 ? "log was" : "logs were")} checked.");
+            log.Info($"After an unclean stop {_opened.As("opened")} {(_opened == 1 ? "log was" : "logs were")} "
+                + $"checked.");
         then();
         OpenRefused();
     }

@@ -326,12 +326,13 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     public Notice? TakeFailure()
     {
         if (Log.Failure is { } failure && Interlocked.Exchange(ref _isFailureTold, 1) == 0)
-            return Notice.Error($"{Id} is offline: {failure.Message.TrimEnd('.')}. Mend the disk, then restart.");
+            return Notice.Error($"{Id.As("id")} is offline: {failure.Message.TrimEnd('.').As("failure_message")}. Mend "
+                + $"the disk, then restart.");
         if (Log.IsDiskFull && Interlocked.Exchange(ref _isFullTold, 1) == 0)
-            return $"{Id} takes no records: the disk is full. Writing goes on when there is room; "
+            return $"{Id.As("id")} takes no records: the disk is full. Writing goes on when there is room; "
                 + $"deleting topics helps.";
         if (!Log.IsDiskFull && Interlocked.Exchange(ref _isFullTold, 0) == 1)
-            return Notice.Info($"{Id} takes records again.");
+            return Notice.Info($"{Id.As("id")} takes records again.");
         return null;
     }
 

@@ -26,7 +26,7 @@ internal sealed class RepeatedWork(Action<Notice> log)
             lock (_failing)
                 isNew = _failing.Add(what);
             if (isNew)
-                log($"{what} {problem}: {failure.Message}");
+                log($"{what.As("what")} {problem.As("problem")}: {failure.Message.As("failure_message")}");
             return false;
         }
 
@@ -34,7 +34,7 @@ internal sealed class RepeatedWork(Action<Notice> log)
         lock (_failing)
             isOver = _failing.Remove(what);
         if (isOver)
-            log.Info($"{what} {success}.");
+            log.Info($"{what.As("what")} {success.As("success")}.");
         return true;
     }
 }

@@ -30,7 +30,7 @@ internal sealed class RetentionTask(TopicPartitions topics, ILoop loop, BrokerSe
             {
                 var deleted = Of(topic, partition => partition.ApplyRetention(loop.Now));
                 if (deleted.Segments > 0)
-                    log.Info($"Retention deleted {deleted} of {topic.Name}.");
+                    log.Info($"Retention deleted {deleted.As("deleted")} of {topic.Name.As("topic_name")}.");
             }
         }
         finally
@@ -65,7 +65,8 @@ internal sealed class RetentionTask(TopicPartitions topics, ILoop loop, BrokerSe
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                log($"Old records of {partition.Id} can't be deleted: {failure.Message}");
+                log($"Old records of {partition.Id.As("partition_id")} can't be deleted: "
+                    + $"{failure.Message.As("failure_message")}");
             }
         }
 

@@ -114,7 +114,7 @@ internal sealed class ChangePublisher
                     "choose text for it (interval.handling.mode=string, time.precision.mode=isostring), or leave such "
                     + "changes out with event.processing.failure.handling.mode=warn", e);
             if (_failure == "warn")
-                _log($"{which} is left out: {e.Message}");
+                _log($"{which.As("which")} is left out: {e.Message.As("e_message")}");
             return ValueTask.CompletedTask;
         }
     }
@@ -189,7 +189,8 @@ internal sealed class ChangePublisher
         var start = _output.Length;
         _envelope.Write(table, change, operation, position, _output);
         if (_output.Loss is { } loss && _toldLosses.Add((table.Topic, loss)))
-            _log($"events of {table.Schema}.{table.Table} have null in the place of {loss}");
+            _log($"events of {table.Schema.As("table_schema")}.{table.Table.As("table_table")} have null in the place "
+                + $"of {loss.As("loss")}");
         return new Payload(table.ValueSchema, _output.Since(start));
     }
 

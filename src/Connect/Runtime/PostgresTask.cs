@@ -228,8 +228,10 @@ internal sealed class PostgresTask : IAsyncDisposable
             _rows.Reset(start.End);
         foreach (var table in tables.Where(t => t is { Kind: 'r', ReplicaIdentity: not 'f' }
             && _filter.KeepsRows(t.Schema, t.Name) && !_rows.Knows(t.Oid)))
-            _log($"no rows of {table.FullName} are kept yet: until they are, events of old rows lack what the server "
-                + $"does not send; to read them: millrace cdc snapshot {_config.Name} {table.FullName}");
+            _log($"no rows of {table.FullName.As("table_full_name")} are kept yet: until they are, events of old rows "
+                + $"lack what the server "
+                + $"does not send; to read them: millrace cdc snapshot {_config.Name.As("config_name")} "
+                + $"{table.FullName.As("table_full_name")}");
     }
 
     private async Task StreamAsync(
@@ -240,7 +242,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         Volatile.Write(ref _stream, stream);
         _rows?.Stored = stream.Confirm;
         _progress.Enter(ConnectorState.Streaming);
-        _log.Info($"streaming from {start.End}");
+        _log.Info($"streaming from {start.End.As("start_end")}");
         using var hardStop = CancellationTokenSource.CreateLinkedTokenSource(_failed.Token);
         await using var grace = cancellation.Register(
             () => hardStop.CancelAfter(FlushOnStop ? StopPatience : TimeSpan.Zero));

@@ -147,7 +147,7 @@ internal sealed class SlotStart(
         var isResync = config.String("gap.policy") == "resync";
         if (!isResync && _mode != "when_needed")
             throw new ConnectorException(missing, GapCure);
-        log($"{missing}: reading {(isResync ? "what is concerned" : "the tables")} again");
+        log($"{missing.As("missing")}: reading {(isResync ? "what is concerned" : "the tables")} again");
         if (isResync && !gaps.Any(gap => gap.NeedsSlot))
             return new StartPlan(stored.On(server), null)
             {
@@ -161,7 +161,7 @@ internal sealed class SlotStart(
     {
         if (!config.Bool("slot.failover") || sql.PostgreSqlVersion.Major >= FirstWithFailover)
             return config.Bool("slot.failover");
-        log($"slot.failover has no effect before PostgreSQL {FirstWithFailover}");
+        log($"slot.failover has no effect before PostgreSQL {FirstWithFailover.As("first_with_failover")}");
         return false;
     }
 
@@ -179,7 +179,7 @@ internal sealed class SlotStart(
             FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid()
             """, sql);
         if (await command.ExecuteScalarAsync(cancellation) is string blockers)
-            log($"creating the slot waits for running transactions to end: {blockers}");
+            log($"creating the slot waits for running transactions to end: {blockers.As("blockers")}");
     }
 }
 

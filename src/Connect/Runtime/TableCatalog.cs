@@ -69,11 +69,14 @@ internal sealed class TableCatalog(
         var table = found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : Gone(relation);
         await catalog.LoadTypesAsync(relation.Columns.Select(c => c.TypeOid), cancellation);
         if (!table.HasUsableIdentity)
-            log($"{table.FullName} has no usable replica identity: PostgreSQL refuses UPDATE and DELETE on it"
-                + $" while it is published; run: ALTER TABLE {table.QuotedName} REPLICA IDENTITY FULL;");
+            log($"{table.FullName.As("table_full_name")} has no usable replica identity: PostgreSQL refuses UPDATE and "
+                + $"DELETE on it"
+                + $" while it is published; run: ALTER TABLE {table.QuotedName.As("table_quoted_name")} REPLICA "
+                + $"IDENTITY FULL;");
         var schema = _tables[relation.Id] = schemas.Build(table, relation, catalog.Types);
         if (schema.Keys.Count == 0 && table.KeyIsYoungerThan(relation))
-            log($"changes of {table.FullName} lack a column of its present key ({string.Join(", ", table.KeyColumns)}),"
+            log($"changes of {table.FullName.As("table_full_name")} lack a column of its present key "
+                + $"({string.Join(", ", table.KeyColumns)}),"
                 + $" and the server does not say which key they had: their records have no key");
         rows?.Describe(relation.Id, schema, !filter.KeepsRows(relation.Schema, relation.Name) ? null
             : await ShapeQuery.RunAsync(connection, relation.Id, null, cancellation));

@@ -38,7 +38,7 @@ internal sealed class Signals(
         if (Signal.ParseData(data) is { } parsed)
             arrived.Add(new Signal(id, type, parsed));
         else
-            log($"signal {id}: its data is no JSON object: {data}");
+            log($"signal {id.As("id")}: its data is no JSON object: {data.As("data")}");
     }
 
     public async ValueTask<SnapshotQueue> ApplyAsync(
@@ -83,7 +83,8 @@ internal sealed class Signals(
             case "pause-snapshot" or "resume-snapshot" or "snapshot-window-open" or "snapshot-window-close":
                 return queue;
             default:
-                log($"signal {signal.Id}: '{signal.Type}' is not known; use execute-snapshot, stop-snapshot, "
+                log($"signal {signal.Id.As("signal_id")}: '{signal.Type.As("signal_type")}' is not known; use "
+                    + $"execute-snapshot, stop-snapshot, "
                     + $"pause-snapshot, resume-snapshot, add-table or log");
                 return queue;
         }
@@ -95,7 +96,8 @@ internal sealed class Signals(
         var names = await tables.MatchAsync(signal.DataCollections, cancellation);
         if (names.Count == 0)
         {
-            log($"signal {signal.Id}: execute-snapshot needs data-collections, such as [\"public.orders\"]");
+            log($"signal {signal.Id.As("signal_id")}: execute-snapshot needs data-collections, such as "
+                + $"[\"public.orders\"]");
             return queue;
         }
         await notices.StartedAsync(signal.Id, names, cancellation);
@@ -127,7 +129,7 @@ internal sealed class Signals(
 
     private void Refuse(Signal signal, Exception why)
     {
-        log($"signal {signal.Id}: {why.Message}");
+        log($"signal {signal.Id.As("signal_id")}: {why.Message.As("why_message")}");
         signal.Answer?.TrySetResult(new SignalRefusal(why.Message, why is UnreadableTableException));
     }
 

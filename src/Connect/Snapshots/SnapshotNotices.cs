@@ -40,7 +40,8 @@ internal sealed class SnapshotNotices(
     public async ValueTask TableCompletedAsync(SnapshotQueue queue, string status, CancellationToken cancellation)
     {
         var table = queue.Tables[0];
-        log.Info($"incremental snapshot of {table.Table}: {status}, {table.Rows} rows");
+        log.Info($"incremental snapshot of {table.Table.As("table_table")}: {status.As("status")}, "
+            + $"{table.Rows.As("table_rows")} rows");
         await SendAsync(table.Signal, "TABLE_SCAN_COMPLETED",
         [
             ("scanned_collection", table.Table), ("total_rows_scanned", $"{table.Rows}"),
@@ -63,7 +64,7 @@ internal sealed class SnapshotNotices(
         var gap = new Gap("deletes_missed",
             $"rows of {table} that were deleted while its changes did not come may still be in the topics: {why}");
         progress.Found(gap);
-        log($"{gap}");
+        log($"{gap.As("gap")}");
     }
 
     public void Failed(string why) => log(why);

@@ -48,7 +48,7 @@ internal sealed class SnapshotReport(Notifications notifications, ConnectorProgr
         _counted = now;
         if (now - _told < Pause)
             return;
-        log.Info($"snapshot: {state}");
+        log.Info($"snapshot: {state.As("state")}");
         _told = now;
     }
 
@@ -66,7 +66,7 @@ internal sealed class SnapshotReport(Notifications notifications, ConnectorProgr
 
     public ValueTask CompletedAsync(CancellationToken cancellation)
     {
-        log.Info($"snapshot of {_names.Split(',').Length} tables: {_allRows} rows");
+        log.Info($"snapshot of {_names.Split(',').Length.As("names")} tables: {_allRows.As("all_rows")} rows");
         progress.Snapshot(null);
         return SendAsync("COMPLETED", [], cancellation);
     }

@@ -49,7 +49,7 @@ internal sealed class EventRouter : ITransform
         var what = $"the outbox row {record.Key.Text} was updated";
         if (_onUpdate == "fatal")
             throw new ConnectorException(what, "insert a new row instead, or set table.op.invalid.behavior=warn");
-        _log($"{_onUpdate}: {what}: ignored, because rows of an outbox are only inserted");
+        _log($"{_onUpdate.As("on_update")}: {what.As("what")}: ignored, because rows of an outbox are only inserted");
         return null;
     }
 

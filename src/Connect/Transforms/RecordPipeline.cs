@@ -82,7 +82,8 @@ internal sealed class RecordPipeline
         }
         catch (Exception e) when (_tolerates)
         {
-            _log($"a record for {record.Topic} is left out (errors.tolerance=all): {e.Message}");
+            _log($"a record for {record.Topic.As("record_topic")} is left out (errors.tolerance=all): "
+                + $"{e.Message.As("e_message")}");
             return null;
         }
     }

@@ -97,7 +97,8 @@ internal static class ServerCommand
         using (Environment.GetEnvironmentVariable(OtlpExport.Endpoint) is null ? null : Export(node, connectors))
         {
             connectors.Start(hasStored: Directory.Exists(Path.Combine(data, $"{IConnectors.Topic}-0")));
-            Log.Line(Notice.Info($"serving {data}; connectors from files: {settings.Connectors.Count}"));
+            Log.Line(Notice.Info($"serving {data.As("data")}; connectors from files: "
+                + $"{settings.Connectors.Count.As("settings_connectors_count")}"));
             Console.WriteLine($"ready kafka={node.Address} http={web.Address}");
             var systemd = new SystemdNotifier(); // silent where another started the process
             systemd.Notify(ServiceState.Ready);

@@ -21,7 +21,7 @@ internal sealed class ConsoleLog(Action<Notice> log) : ILoggerProvider, ILogger
         Func<TState, Exception?, string> formatter)
     {
         if (IsEnabled(logLevel))
-            log($"console: {formatter(state, exception)} {exception}");
+            log($"console: {formatter(state, exception)} {exception.As("exception")}");
     }
 
     public void Dispose()

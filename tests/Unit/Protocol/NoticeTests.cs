@@ -12,13 +12,17 @@ public sealed class NoticeTests
         Action<Notice> log = _told.Add;
         var (partition, reason) = (new { Id = "orders-0" }, "it is gone.");
 
-        log($"{partition.Id} is offline since {5 - 2:D2} s: {reason.TrimEnd('.')}, {string.Join(',', _told)}.");
+        log($"{partition.Id.As("partition_id")} is offline since {3.As("seconds"):D2} s: "
+            + $"{reason.TrimEnd('.').As("reason")}, {reason.Length}.");
 
         var notice = Assert.Single(_told);
-        Assert.Equal("orders-0 is offline since 03 s: it is gone, .", notice.Text);
+        Assert.Equal("orders-0 is offline since 03 s: it is gone, 11.", notice.Text);
         Assert.Equal("{} is offline since {} s: {}, {}.", notice.Kind);
         Assert.Equal(NoticeLevel.Warning, notice.Level);
-        var values = new Dictionary<string, object?> { ["partition_id"] = "orders-0", ["reason"] = "it is gone" };
+        var values = new Dictionary<string, object?>
+        {
+            ["partition_id"] = "orders-0", ["seconds"] = 3, ["reason"] = "it is gone",
+        };
         Assert.Equal(values, notice.Values);
     }
 

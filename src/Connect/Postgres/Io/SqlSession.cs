@@ -53,7 +53,7 @@ internal static class SqlSession
         }
         catch (PostgresException e)
         {
-            log($"{property} was refused: {e.MessageText}");
+            log($"{property.As("property")} was refused: {e.MessageText.As("e_message_text")}");
         }
     }
 }

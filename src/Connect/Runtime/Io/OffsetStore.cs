@@ -136,7 +136,7 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
                 if (result.Offset >= ends[result.TopicPartition].High)
                     unfinished.Remove(result.TopicPartition);
                 else
-                    log.Info($"waiting for the end of another connector's transaction in {_topic}");
+                    log.Info($"waiting for the end of another connector's transaction in {_topic.As("topic")}");
             }
             else if (result.Message.Key.AsSpan().SequenceEqual(_key))
                 found = found with { Offset = result.Message.Value is { } value ? SourceOffset.FromJson(value) : null };

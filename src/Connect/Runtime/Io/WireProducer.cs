@@ -55,8 +55,10 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
             {
                 _brokers.Forget();
                 if (!isTold)
-                    log($"no Kafka broker answers at {kafka.BootstrapServers} as security.protocol="
-                        + $"{config.String("security.protocol")} has it; trying again: {e.Error.Reason}");
+                    log($"no Kafka broker answers at {kafka.BootstrapServers.As("kafka_bootstrap_servers")} as "
+                        + $"security.protocol="
+                        + $"{config.String("security.protocol").As("config")} has it; trying again: "
+                        + $"{e.Error.Reason.As("e_error_reason")}");
                 isTold = true;
             }
         }

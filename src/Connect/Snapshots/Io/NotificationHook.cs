@@ -23,7 +23,7 @@ internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> lo
     {
         if (Volatile.Read(ref _waiting) >= MostWaiting)
         {
-            log($"a notification is left out: {MostWaiting} wait for {_url.Host}");
+            log($"a notification is left out: {MostWaiting.As("most_waiting")} wait for {_url.Host.As("url_host")}");
             return;
         }
         Interlocked.Increment(ref _waiting);
@@ -37,7 +37,8 @@ internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> lo
         {
             if (tries > _retries)
             {
-                log($"a notification is left out: {_url.Host} has not taken it: {refusal}");
+                log($"a notification is left out: {_url.Host.As("url_host")} has not taken it: "
+                    + $"{refusal.As("refusal")}");
                 break;
             }
             await Task.Delay(Pause);

@@ -54,13 +54,13 @@ internal sealed class SignalFile : IDisposable
                 if (Signal.Parse(line) is { } signal)
                     signals.Add(signal);
                 else
-                    log($"{file} has a line that is no signal: {line}");
+                    log($"{file.As("file")} has a line that is no signal: {line.As("line")}");
             }
             File.Delete(taken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log($"signal.file can't be read: {e.Message}");
+            log($"signal.file can't be read: {e.Message.As("e_message")}");
         }
     }
 }

@@ -68,7 +68,8 @@ internal sealed class SignalTopic : IDisposable
                 if (Signal.Parse(Encoding.UTF8.GetString(record.Message.Value ?? [])) is { } signal)
                     signals.Add(signal with { Offset = record.Offset.Value });
                 else
-                    log($"{topic.Topic}@{record.Offset} is no signal; one looks like {{\"type\":\"execute-snapshot\","
+                    log($"{topic.Topic.As("topic_topic")}@{record.Offset.As("record_offset")} is no signal; one looks "
+                        + $"like {{\"type\":\"execute-snapshot\","
                         + $"\"data\":{{\"data-collections\":[\"public.orders\"]}}}}");
             }
             catch (OperationCanceledException)
