@@ -276,6 +276,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
             Changes = status.ChangesCaptured,
             Transactions = status.Transactions,
             Gaps = status.Gaps,
+            Findings = status.Findings,
         };
     }
 }

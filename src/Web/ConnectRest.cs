@@ -184,6 +184,7 @@ internal static class ConnectRest
         source = connector.Source,
         topics = connector.Topics,
         gaps = connector.Gaps,
+        findings = connector.Findings.Select(f => new { name = f.Name, problem = f.Problem, cure = f.Cure }),
     };
 
     private static object Validate(Dictionary<string, string?> properties)

@@ -1,3 +1,5 @@
+using Millrace.Connect.Checks;
+
 namespace Millrace.Web;
 
 /// <summary>
@@ -85,6 +87,9 @@ public sealed record ConnectorState(string Name, string State, string? Trace)
 
     /// <summary>How often changes were found missing since the start, by their cause.</summary>
     public IReadOnlyDictionary<string, long> Gaps { get; init; } = new Dictionary<string, long>();
+
+    /// <summary>What does not stop the connector but needs attention, such as a rule that matches no column.</summary>
+    public IReadOnlyList<Finding> Findings { get; init; } = [];
 }
 
 /// <summary>A connector's database, as it was seen a second ago.</summary>

@@ -24,6 +24,8 @@ internal sealed class ConnectorProgress
     private Dictionary<string, string> _tables = [];
     private readonly Dictionary<string, long> _gaps = new(StringComparer.Ordinal);
 
+    public ConnectorFindings Findings { get; } = new();
+
     public ConnectorStatus Status
     {
         get
@@ -45,6 +47,7 @@ internal sealed class ConnectorProgress
                     SnapshotRows = _snapshotRows,
                     SnapshotEstimate = _estimate.Table == _snapshotTable ? _estimate.Rows : null,
                     Gaps = new Dictionary<string, long>(_gaps),
+                    Findings = Findings.Current,
                     Slot = _seen?.Name,
                     RetainedWalBytes = slot?.RetainedBytes,
                     SafeWalBytes = slot?.SafeWalSize,

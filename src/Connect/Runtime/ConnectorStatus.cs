@@ -1,3 +1,5 @@
+using Millrace.Connect.Checks;
+
 namespace Millrace.Connect.Runtime;
 
 public enum ConnectorState
@@ -35,6 +37,9 @@ public sealed record ConnectorStatus(
 
     /// <summary>How often changes were found missing since the start, by what had happened: slot_dropped ...</summary>
     public IReadOnlyDictionary<string, long> Gaps { get; init; } = new Dictionary<string, long>();
+
+    /// <summary>What does not stop the connector but needs attention, such as a rule that matches no column.</summary>
+    public IReadOnlyList<Finding> Findings { get; init; } = [];
 
     /// <summary>Its replication slot; null before the first look, or if there is none.</summary>
     public string? Slot { get; init; }

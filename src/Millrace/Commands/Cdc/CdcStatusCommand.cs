@@ -70,6 +70,8 @@ internal static class CdcStatusCommand
             Line("why", state["tasks"]![0]!["trace"]);
             if (state["gaps"] is JsonObject { Count: > 0 } gaps)
                 Line("gaps found", string.Join(", ", gaps.Select(gap => gap.Key)));
+            foreach (var finding in state["findings"] as JsonArray ?? [])
+                Line("warning", $"{finding!["name"]}: {finding["problem"]}\nTo fix it: {finding["cure"]}");
             Line("snapshot", state["snapshot"]);
             if (state["source"] is { } source)
             {

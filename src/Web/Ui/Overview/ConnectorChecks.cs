@@ -14,8 +14,9 @@ internal static class ConnectorChecks
     private const int CommitSeconds = 10;
 
     public static IEnumerable<Finding> Run(IEnumerable<ConnectorState> connectors) =>
-        connectors.SelectMany(connector => new[] { Failure(connector), Behind(connector), Slot(connector) })
-            .OfType<Finding>();
+        connectors.SelectMany(connector => new[] { Failure(connector), Behind(connector), Slot(connector) }
+            .OfType<Finding>().Concat(connector.Findings.Select(
+                finding => finding with { Problem = $"Connector {connector.Name}: {finding.Problem}" })));
 
     private static Finding? Failure(ConnectorState connector)
     {
