@@ -14,7 +14,24 @@ internal sealed record TableDescription(
 
     public bool IsPartition => Ancestors.Count > 0;
 
+    /// <summary>schema.table of its partitioned ancestors or INHERITS parents at all levels, nearest first. Like the
+    /// columns, it is empty in a description that has names only.</summary>
+    public IReadOnlyList<string> Parents { get; init; } = [];
+
+    /// <summary>The partitions at all levels of a partitioned table, with their keys but without columns.</summary>
+    public IReadOnlyList<TableDescription> Partitions { get; init; } = [];
+
+    /// <summary>The names by which a rule can select the table: its own, then those of its parents.</summary>
+    public IEnumerable<string> RuleNames => Parents.Prepend(FullName);
+
     public bool HasPrimaryKey { get; init; }
+
+    /// <summary>The primary key is DEFERRABLE. Two rows may share it for a moment, so it does not count as a key.
+    /// </summary>
+    public bool HasDeferrableKey { get; init; }
+
+    /// <summary>The indexes that REPLICA IDENTITY USING INDEX accepts.</summary>
+    public IReadOnlyList<(string Name, string[] Columns)> IdentityCandidates { get; init; } = [];
 
     /// <summary>Columns of the index of REPLICA IDENTITY USING INDEX.</summary>
     public IReadOnlyList<string> IdentityIndex { get; init; } = [];
@@ -60,4 +77,11 @@ internal sealed record ColumnDescription(string Name, uint TypeOid, int TypMod)
 
     /// <summary>Generated when it is read. No publication can have it, so the server has no whole old row.</summary>
     public bool IsVirtual { get; init; }
+
+    /// <summary>The server can send the column. Of generated columns that holds for stored ones from PostgreSQL 18 on.
+    /// </summary>
+    public bool IsStreamable { get; init; } = true;
+
+    /// <summary>A parent of the table has the column too.</summary>
+    public bool IsInherited { get; init; }
 }

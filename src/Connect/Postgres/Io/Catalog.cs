@@ -19,7 +19,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
 
     private const string ColumnsSql = """
         SELECT a.attrelid, a.attname, a.atttypid, a.atttypmod, a.attnotnull, pg_get_expr(d.adbin, d.adrelid),
-               a.attndims::int, a.attgenerated::text
+               a.attndims::int, a.attgenerated::text, a.attinhcount > 0
         FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
         WHERE a.attrelid = ANY ($1) AND a.attnum > 0 AND NOT a.attisdropped
         ORDER BY a.attrelid, a.attnum
@@ -27,12 +27,13 @@ internal sealed class Catalog(NpgsqlConnection connection)
 
     private const string IndexesSql = """
         SELECT i.indrelid, i.indisprimary, i.indisreplident,
-               array_agg(a.attname::text ORDER BY k.n), bool_and(a.attnotnull)
+               array_agg(a.attname::text ORDER BY k.n), bool_and(a.attnotnull), i.indimmediate,
+               (SELECT relname::text FROM pg_class WHERE oid = i.indexrelid)
         FROM pg_index i CROSS JOIN LATERAL unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, n)
              JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
-        WHERE i.indrelid = ANY ($1) AND i.indisunique AND i.indisvalid AND i.indimmediate AND i.indpred IS NULL
+        WHERE i.indrelid = ANY ($1) AND i.indisunique AND i.indisvalid AND i.indpred IS NULL
           AND i.indexprs IS NULL AND k.n <= i.indnkeyatts
-        GROUP BY i.indrelid, i.indexrelid, i.indisprimary, i.indisreplident
+        GROUP BY i.indrelid, i.indexrelid, i.indisprimary, i.indisreplident, i.indimmediate
         ORDER BY i.indrelid, i.indisprimary DESC, i.indexrelid
         """;
 
@@ -60,8 +61,22 @@ internal sealed class Catalog(NpgsqlConnection connection)
         var tables = await NamesAsync(oids, cancellation);
         var ids = tables.Select(t => t.Oid).ToArray();
         var columns = await ColumnsAsync(ids, cancellation);
-        var indexes = await IndexesAsync(ids, cancellation);
-        return [.. tables.Select(t => WithIndexes(t with { Columns = [.. columns[t.Oid]] }, [.. indexes[t.Oid]]))];
+        var parents = await Inheritance.ParentsAsync(connection, ids, cancellation);
+        var roots = tables.Where(t => t.Kind == 'p').Select(t => t.Oid).ToArray();
+        var below = roots.Length == 0 ? []
+            : await NamesAsync(await Inheritance.DescendantsAsync(connection, roots, cancellation), cancellation);
+        var indexes = await IndexesAsync([.. ids.Union(below.Select(t => t.Oid))], cancellation);
+        var partitions = below.Select(t => WithIndexes(t, [.. indexes[t.Oid]]))
+            .SelectMany(t => t.Ancestors, (t, root) => (Root: root, Table: t)).ToLookup(p => p.Root, p => p.Table);
+        return
+        [
+            .. tables.Select(t => WithIndexes(t, [.. indexes[t.Oid]]) with
+            {
+                Columns = [.. columns[t.Oid]],
+                Parents = [.. parents[t.Oid].Distinct()],
+                Partitions = [.. partitions[t.Oid]],
+            }),
+        ];
     }
 
     /// <summary>The same without columns and keys.</summary>
@@ -130,6 +145,8 @@ internal sealed class Catalog(NpgsqlConnection connection)
                     Dimensions = reader.GetInt32(6),
                     Generated = generated.Length > 0,
                     IsVirtual = generated == "v",
+                    IsStreamable = generated == "" || (generated == "s" && connection.PostgreSqlVersion.Major >= 18),
+                    IsInherited = reader.GetBoolean(8),
                 }));
         }
         return columns.ToLookup(c => c.Table, c => c.Column);
@@ -143,18 +160,21 @@ internal sealed class Catalog(NpgsqlConnection connection)
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         while (await reader.ReadAsync(cancellation))
             indexes.Add((reader.GetFieldValue<uint>(0), new UniqueIndex(reader.GetBoolean(1), reader.GetBoolean(2),
-                reader.GetFieldValue<string[]>(3), reader.GetBoolean(4))));
+                reader.GetFieldValue<string[]>(3), reader.GetBoolean(4), reader.GetBoolean(5), reader.GetString(6))));
         return indexes.ToLookup(i => i.Table, i => i.Index);
     }
 
-    private static TableDescription WithIndexes(TableDescription table, IReadOnlyList<UniqueIndex> indexes)
+    private static TableDescription WithIndexes(TableDescription table, IReadOnlyList<UniqueIndex> all)
     {
+        var indexes = all.Where(i => i.IsImmediate).ToList();
         var primary = indexes.FirstOrDefault(i => i.IsPrimary);
         var key = primary ?? indexes.FirstOrDefault(i => i.AllNotNull);
         return table with
         {
             PrimaryKey = key?.Columns ?? [],
             HasPrimaryKey = primary is not null,
+            HasDeferrableKey = all.Any(i => i is { IsPrimary: true, IsImmediate: false }),
+            IdentityCandidates = [.. indexes.Where(i => i.AllNotNull).Select(i => (i.Name, i.Columns))],
             IdentityIndex = indexes.FirstOrDefault(i => i.IsReplicaIdentity)?.Columns ?? [],
         };
     }
@@ -165,5 +185,6 @@ internal sealed class Catalog(NpgsqlConnection connection)
         Value = oids is null ? DBNull.Value : oids,
     };
 
-    private sealed record UniqueIndex(bool IsPrimary, bool IsReplicaIdentity, string[] Columns, bool AllNotNull);
+    private sealed record UniqueIndex(
+        bool IsPrimary, bool IsReplicaIdentity, string[] Columns, bool AllNotNull, bool IsImmediate, string Name);
 }
