@@ -34,8 +34,9 @@ internal static class TopicChecks
         var replicas = topic.Partitions.Min(partition => partition.Replicas.Count);
         var wanted = settings.Number("min.insync.replicas");
         if (wanted > replicas)
-            yield return new Finding("min_insync_unreachable",
-                $"{topic.Name} wants {wanted} replicas in sync and has {replicas}: acks=all is refused.",
+            yield return Hint("min_insync_unreachable",
+                $"{topic.Name} has min.insync.replicas={wanted} but a replication factor of {replicas}. Millrace and "
+                    + $"Kafka 4 apply the lower number, so an acks=all write has only {replicas} of {wanted} copies.",
                 $"millrace config set topic/{topic.Name} min.insync.replicas={replicas}");
         else if (wanted == replicas && replicas > 1)
             yield return Hint("min_insync_without_slack",

@@ -19,6 +19,8 @@ public sealed class DoctorTests
         Assert.Equal(["offsets_expire_early"], (await Examine(cli, 0)).Keys);
 
         await cli.Run("topic create insync -c min.insync.replicas=2");
+        await cli.Feed("1\n", "produce insync"); // acks=all is accepted, so the finding is only a hint
+        Assert.Contains("min_insync_unreachable", (await Examine(cli, 0)).Keys);
         await cli.Run("topic create forever -c retention.ms=-1");
         await cli.Run("topic create private -c retention.ms=3600000");
         await cli.Run("topic create files -c segment.ms=1000");
