@@ -283,7 +283,7 @@ internal sealed class ControllerShard
             return false;
         Image = _controller.Image;
         _metadataLog.SnapshotIfDue(Image, _loop.Now);
-        Publish();
+        Publish([.. Image.Topics.ChangedBy(records)]);
         return true;
     }
 
@@ -315,11 +315,11 @@ internal sealed class ControllerShard
     }
 
     /// <summary>What can't be put into effect yet, as on a full disk, is not known to clients until it is.</summary>
-    private void Publish()
+    private void Publish(IReadOnlyList<Uuid>? changed = null)
     {
         try
         {
-            if (_publisher.Publish(Image))
+            if (_publisher.Publish(Image, changed))
                 return;
         }
         catch (IOException failure)

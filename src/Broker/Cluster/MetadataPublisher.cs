@@ -35,6 +35,7 @@ internal sealed class MetadataPublisher(
 
     private ClusterImage _published = ClusterImage.Empty;
     private ClusterImage? _first;
+    private bool _isCaughtUp; // the last call applied its whole image
     private LogOpener? _open; // one for all
 
     /// <summary>Whether the logs that exist were closed in order.</summary>
@@ -75,20 +76,26 @@ internal sealed class MetadataPublisher(
     }
 
     /// <summary>
-    /// False if not all topics could be opened: it is to be called again, without another change too.
+    /// Applies the image. Returns false if a topic could not be opened; the caller then retries.
     /// </summary>
-    public bool Publish(ClusterImage image)
+    /// <param name="image">The cluster's metadata.</param>
+    /// <param name="changed">The topics that differ from the last call's image; null compares all topics.</param>
+    public bool Publish(ClusterImage image, IReadOnlyList<Uuid>? changed = null)
     {
         _first ??= image;
+        if (!_isCaughtUp || image.Configs != _published.Configs)
+            changed = null;
+        _isCaughtUp = false;
         var isWhole = true;
-        foreach (var hosted in topics.Topics)
+        foreach (var hosted in changed?.Select(topics.Find).OfType<HostedTopic>() ?? topics.Topics)
         {
             if (image.Find(hosted.Id) is null)
                 Drop(hosted);
         }
 
         // In the order of the names, so that a run can be repeated.
-        foreach (var topic in image.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal))
+        var current = changed?.Select(image.Find).OfType<TopicImage>() ?? image.Topics.Values;
+        foreach (var topic in current.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             var present = topics.Find(topic.Id)?.Partitions ?? [];
             if (present.Length < topic.Partitions.Length)
@@ -102,7 +109,7 @@ internal sealed class MetadataPublisher(
         if (image.ClientQuotas != _published.ClientQuotas)
             Quotas?.Set(image.ClientQuotas);
         _published = image;
-        HasFailed = !isWhole;
+        (HasFailed, _isCaughtUp) = (!isWhole, isWhole);
         if (isWhole)
             Checkpoints.KnowGaps();
         return isWhole;

@@ -25,7 +25,6 @@ internal static class TopicName
             : $"'{name}' contains characters other than ASCII letters, digits, '.', '_' and '-'";
     }
 
-    /// <summary>Names that differ in '.' and '_' alone collide: metrics can't tell them apart.</summary>
-    public static bool Collide(string left, string right) =>
-        left != right && left.Replace('.', '_') == right.Replace('.', '_');
+    /// <summary>The name as Kafka's metrics spell it. Two topics with the same one collide.</summary>
+    public static string MetricName(string name) => name.Replace('.', '_');
 }

@@ -22,7 +22,7 @@ internal sealed class TopicValidation(BrokerSettings settings)
             return new Verdict(ErrorCode.InvalidTopic, $"The topic name is invalid: {problem}.");
         if (image.Find(topic.Name) is not null)
             return new Verdict(ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' already exists.");
-        if (image.Topics.Names.FirstOrDefault(name => TopicName.Collide(name, topic.Name)) is { } other)
+        if (image.Topics.FindCollision(topic.Name) is { } other)
         {
             return new Verdict(ErrorCode.InvalidTopic,
                 $"'{topic.Name}' collides with '{other}': '.' and '_' can't be told apart in metrics.");

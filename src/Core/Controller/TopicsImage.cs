@@ -96,6 +96,10 @@ internal sealed record TopicsImage(
     /// <summary>How far the records of a topic's partitions may be from their order.</summary>
     private const int MostOutOfOrder = 100_000;
 
+    /// <summary>Names by <see cref="TopicName.MetricName"/>. One request can create topics that collide.</summary>
+    private ImmutableDictionary<string, ImmutableArray<string>> NamesByMetricName { get; init; } =
+        ImmutableDictionary<string, ImmutableArray<string>>.Empty;
+
     public IEnumerable<TopicImage> Values => ByName.Values;
 
     public IEnumerable<string> Names => ByName.Keys;
@@ -106,10 +110,31 @@ internal sealed record TopicsImage(
 
     public TopicImage? Find(Uuid id) => NamesById.TryGetValue(id, out var name) ? ByName[name] : null;
 
-    public TopicsImage With(TopicImage topic) =>
-        new(ByName.SetItem(topic.Name, topic), NamesById.SetItem(topic.Id, topic.Name));
+    /// <summary>Another topic whose name differs only in '.' and '_'; null if there is none.</summary>
+    public string? FindCollision(string name) =>
+        NamesByMetricName.GetValueOrDefault(TopicName.MetricName(name), []).FirstOrDefault(other => other != name);
 
-    public TopicsImage Without(TopicImage topic) => new(ByName.Remove(topic.Name), NamesById.Remove(topic.Id));
+    public TopicsImage With(TopicImage topic) =>
+        new(ByName.SetItem(topic.Name, topic), NamesById.SetItem(topic.Id, topic.Name))
+        {
+            NamesByMetricName = ByName.ContainsKey(topic.Name) ? NamesByMetricName : Index(topic.Name, exists: true),
+        };
+
+    public TopicsImage Without(TopicImage topic) => new(ByName.Remove(topic.Name), NamesById.Remove(topic.Id))
+    {
+        NamesByMetricName = Index(topic.Name, exists: false),
+    };
+
+    /// <summary>The topics that the records, already replayed into this image, create, change or delete.</summary>
+    public IEnumerable<Uuid> ChangedBy(IEnumerable<IMessage> records) => records.Select(record => record switch
+    {
+        TopicRecord topic => topic.TopicId,
+        RemoveTopicRecord removed => removed.TopicId,
+        PartitionRecord partition => partition.TopicId,
+        PartitionChangeRecord change => change.TopicId,
+        ConfigRecord { ResourceType: (sbyte)ConfigResource.Topic } config => Find(config.ResourceName)?.Id,
+        _ => null,
+    }).OfType<Uuid>().Distinct();
 
     public TopicsImage Replay(IMessage record) => record switch
     {
@@ -151,6 +176,14 @@ internal sealed record TopicsImage(
                 partitions[change.PartitionId] = partitions[change.PartitionId].After(change);
                 break;
         }
+    }
+
+    private ImmutableDictionary<string, ImmutableArray<string>> Index(string name, bool exists)
+    {
+        var key = TopicName.MetricName(name);
+        var names = NamesByMetricName.GetValueOrDefault(key, []);
+        names = exists ? names.Add(name) : names.Remove(name);
+        return names.IsEmpty ? NamesByMetricName.Remove(key) : NamesByMetricName.SetItem(key, names);
     }
 
     private TopicsImage Replay(Uuid topicId, IMessage record)

@@ -47,6 +47,33 @@ public sealed class ControllerShardTests
         _controller.Start(new NodeState(new Uuid(1, 1), new Uuid(2, 2)), new PartitionFolders(_fixture.Disk, _ => { }));
     }
 
+    /// <summary>Any pass over all topics allocates for each, so the allocated bytes show one without a clock.</summary>
+    [Fact]
+    public void CreatingATopicCostsTheSameBesideManyAsBesideFew()
+    {
+        var count = 0;
+
+        Assert.InRange((double)CostBeside(100) / CostBeside(3000), 0.7, 1.4);
+        Assert.Equal(ErrorCode.InvalidTopic, Create("shop.table.7").ErrorCode);
+        Assert.Equal(ErrorCode.None, Delete("shop.table_7"));
+        Assert.Null(_fixture.Topics.Find("shop.table_7"));
+        Assert.Equal(ErrorCode.None, Create("shop.table.7").ErrorCode);
+
+        long CostBeside(int topics)
+        {
+            var request = new CreateTopicsRequest { TimeoutMs = 1000 };
+            while (count < topics)
+                request.Topics.Add(new() { Name = $"shop.table_{count++}", NumPartitions = 1, ReplicationFactor = 1 });
+            Ask<CreateTopicsResponse>(ApiKey.CreateTopics, 7, (core, records) => core.CreateTopics(request, records));
+            return Enumerable.Range(0, 5).Min(_ =>
+            {
+                var before = GC.GetAllocatedBytesForCurrentThread();
+                Assert.Equal(ErrorCode.None, Create($"shop.table_{count++}").ErrorCode);
+                return GC.GetAllocatedBytesForCurrentThread() - before;
+            });
+        }
+    }
+
     [Fact]
     public void ASettingIsInForceWhenItsChangeIsAnswered()
     {
