@@ -123,16 +123,19 @@ internal sealed class Fetch : IRecyclable
         session.Resolve(Topics);
         var reader = new FetchReader(_request, _mostBytes);
         _found.Clear();
-        var hasFailed = false;
+        var (hasFailed, isBehind) = (false, false);
         foreach (var partition in session.Partitions)
         {
             var fetched = reader.Look(partition);
             hasFailed |= fetched.IsFailure;
+            isBehind |= fetched.Slice.IsCutShort;
             if (_isFull || partition.IsNews(fetched))
                 _found.Add((partition, fetched));
         }
 
-        var isEnough = hasFailed || reader.Read >= Math.Min(_request.MinBytes, _mostBytes) || session.Count == 0;
+        // Waiting for fetch.min.bytes would only slow down a consumer that has more to read already.
+        var minBytes = Math.Min(_request.MinBytes, isBehind ? 1 : _mostBytes);
+        var isEnough = hasFailed || reader.Read >= minBytes || session.Count == 0;
         return isLast || isEnough ? Tell(session, reader.Read) : null;
     }
 

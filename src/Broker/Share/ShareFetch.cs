@@ -64,16 +64,23 @@ internal sealed class ShareFetch(
 
     private bool HasEnough()
     {
-        var bytes = 0L;
+        var (bytes, records) = (0L, 0L);
         foreach (var wanted in open.Partitions)
         {
             if (Find(wanted, out var error) is { } partition)
-                bytes += partition.AvailableBytes(MaxBytes());
+            {
+                var available = partition.Available(MaxBytes());
+                if (available.IsFull)
+                    return true;
+                (bytes, records) = (bytes + available.Bytes, records + available.Records);
+            }
             else if (error != ErrorCode.None)
+            {
                 return true;
+            }
         }
 
-        return bytes >= request.MinBytes;
+        return bytes >= request.MinBytes || records >= request.MaxRecords;
     }
 
     /// <summary>Each partition gets its share of the bytes; which one is first changes from request to request.

@@ -90,11 +90,23 @@ internal sealed class SharedPartition
         return records;
     }
 
-    /// <summary>How many bytes, up to so many, could be acquired from.</summary>
-    public int AvailableBytes(int maxBytes) =>
-        NextFetchOffset() is { } from
-            ? Partition.Log.Read(new Offset(from), maxBytes, Visible(), atLeastOneBatch: true).Length
-            : 0;
+    /// <summary>
+    /// What a fetch could acquire now. It is full if waiting can't add to it: the read failed, or a limit of bytes or
+    /// of record locks ends it before the log does.
+    /// </summary>
+    public (int Bytes, long Records, bool IsFull) Available(int maxBytes)
+    {
+        if (NextFetchOffset() is not { } from)
+            return default;
+        var slice = Partition.Log.Read(new Offset(from), maxBytes, Visible(), atLeastOneBatch: true);
+        var records = slice.Length == 0 ? 0 : slice.EndOffset.Value - from;
+        lock (_lock)
+        {
+            var isOutOfLocks = records > 0
+                && _core.InFlight + slice.EndOffset.Value - _core.EndOffset >= _core.Settings.MaxRecordLocks;
+            return (slice.Length, records, slice.IsCutShort || isOutOfLocks || slice.Error != ErrorCode.None);
+        }
+    }
 
     /// <summary>
     /// What a member says of records that it has. With None the answer of the storage comes to

@@ -1,11 +1,11 @@
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// A disk on which nothing is flushed any more once a flush has failed: the system may have thrown away what it could
-/// not write and call the next flush a success. Reads and writes go on. Owned by the node; any thread may use it.
-/// 1. <see cref="Failure"/> is the first failed flush and never changes. That a file is closed or gone is none, nor is
-/// that there was no room to open it.
-/// 2. No flush that begins after it was set reaches the disk below; none that was under way succeeds.
+/// A disk that accepts no write or flush after one has failed, because the kernel may drop the pages that it could not
+/// write and report the next flush as a success. Logs on it go offline. Owned by the node; thread-safe.
+/// 1. <see cref="Failure"/> is the first failure and never changes.
+/// 2. A full disk, a closed file and a deleted file are not failures.
+/// 3. No write or flush that starts after the failure reaches the disk, and no flush in progress succeeds.
 /// </summary>
 /// <param name="disk">The disk below.</param>
 /// <param name="name">The data directory, as the operator knows it.</param>
@@ -13,7 +13,7 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 {
     private IOException? _failure;
 
-    /// <summary>The first failed flush; null while there was none.</summary>
+    /// <summary>The first failed write or flush; null if there was none.</summary>
     public IOException? Failure => Volatile.Read(ref _failure);
 
     public IDiskFile Open(string path) => new FailStopFile(this, disk.Open(path));
@@ -39,8 +39,7 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
         {
             flush();
         }
-        catch (IOException failure) when (failure is not (DiskFullException or FileNotFoundException
-            or FileClosedException))
+        catch (IOException failure) when (IsFatal(failure))
         {
             Interlocked.CompareExchange(ref _failure, failure, null);
         }
@@ -48,12 +47,29 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
         ThrowIfFailed();
     }
 
+    private void Write(IDiskFile file, long position, ReadOnlySpan<byte> source)
+    {
+        ThrowIfFailed();
+        try
+        {
+            file.Write(position, source);
+        }
+        catch (IOException failure) when (IsFatal(failure))
+        {
+            Interlocked.CompareExchange(ref _failure, failure, null);
+            ThrowIfFailed();
+        }
+    }
+
+    private static bool IsFatal(IOException failure) =>
+        failure is not (DiskFullException or FileNotFoundException or FileClosedException);
+
     private void ThrowIfFailed()
     {
         if (Failure is { } first)
         {
             throw new IOException(
-                $"The data directory {name} takes no more writes, for it failed to store some: {first.Message}", first);
+                $"The data directory {name} is offline after a failed write or flush: {first.Message}", first);
         }
     }
 
@@ -69,7 +85,7 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 
         public void Prefetch(long position, int length) => file.Prefetch(position, length);
 
-        public void Write(long position, ReadOnlySpan<byte> source) => file.Write(position, source);
+        public void Write(long position, ReadOnlySpan<byte> source) => disk.Write(file, position, source);
 
         public void Flush() => disk.Guarded(_flush);
 

@@ -6,6 +6,9 @@ namespace Millrace.Core.Log;
 /// </summary>
 internal interface IDisk
 {
+    /// <summary>The failure that took the whole directory offline; null while it is online.</summary>
+    IOException? Failure => null;
+
     /// <summary>Opens for reading and writing; makes the file where it is missing.</summary>
     IDiskFile Open(string path);
 

@@ -21,6 +21,9 @@ internal readonly record struct LogSlice
     /// <summary>All records of the slice lie below.</summary>
     public Offset EndOffset { get; private init; }
 
+    /// <summary>A size limit, a segment's end or corruption ends the slice, not the end of the visible log.</summary>
+    public bool IsCutShort { get; init; }
+
     public static LogSlice Empty => default;
 
     public static LogSlice Failed(ErrorCode error) => new() { Error = error };

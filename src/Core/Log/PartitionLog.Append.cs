@@ -34,7 +34,7 @@ internal sealed partial class PartitionLog
         Span<byte> data, in BatchVerdict verdict, LeaderEpoch epoch, Instant now, AppendOrigin origin)
     {
         using RecordBatchBuilder? recompressed = verdict.Recompressed;
-        if (_offline)
+        if (IsOffline)
             return AppendResult.Refused(ErrorCode.KafkaStorageError, Offset.None);
         if (verdict.Error != ErrorCode.None)
         {

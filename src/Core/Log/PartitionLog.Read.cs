@@ -19,7 +19,7 @@ internal sealed partial class PartitionLog
     /// </summary>
     public LogSlice Read(Offset from, int maxBytes, Offset upperBound, bool atLeastOneBatch)
     {
-        if (_offline)
+        if (IsOffline)
             return LogSlice.Failed(ErrorCode.KafkaStorageError);
         Offset end = LogEndOffset;
         if (from < LogStartOffset || from > end)
@@ -36,7 +36,13 @@ internal sealed partial class PartitionLog
                 if (SegmentReader.TryRead(
                     segments[i], from, maxBytes, upperBound, atLeastOneBatch, out LogSlice slice,
                     out DamagedRange? damage))
-                    return damage is null ? slice : Corrupt(damage);
+                {
+                    bool hasMoreSegments = i < segments.Length - 1 && segments[i + 1].BaseOffset < upperBound;
+                    return damage is not null ? Corrupt(damage)
+                        : hasMoreSegments ? slice with { IsCutShort = true }
+                        : slice;
+                }
+
                 if (i < segments.Length - 1 && from < segments[i + 1].BaseOffset
                     && segments[i + 1].BaseOffset > GapsBelow)
                     return Corrupt(MissingBetween(segments[i], segments[i + 1]));

@@ -155,7 +155,7 @@ internal sealed partial class PartitionLog
 
     public LeaderEpoch LatestEpoch => _epochs.Latest;
 
-    public bool IsOffline => _offline;
+    public bool IsOffline => _offline || _disk.Failure is not null;
 
     /// <summary>Its directory goes or is gone: another log may be made under the name.</summary>
     public bool IsDeleted { get; private set; }

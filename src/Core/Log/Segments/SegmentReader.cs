@@ -32,6 +32,7 @@ internal static class SegmentReader
         {
             if (atLeastOneBatch)
                 slice = LogSlice.Of(segment, start, (int)(scanner.Next - start), new Offset(scanner.Expected));
+            slice = slice with { IsCutShort = true };
             return true;
         }
 
@@ -48,10 +49,14 @@ internal static class SegmentReader
             scanner = new CheckedScanner(segment, near, -1, window);
         }
 
-        while (scanner.MoveNext() && scanner.Next <= limit && scanner.Header.LastOffset < upperBound.Value)
+        bool hasNext;
+        while ((hasNext = scanner.MoveNext() && scanner.Header.LastOffset < upperBound.Value) && scanner.Next <= limit)
             (end, endOffset) = (scanner.Next, new Offset(scanner.Expected));
         scanner.Remember();
-        slice = LogSlice.Of(segment, start, (int)(end - start), endOffset);
+        slice = LogSlice.Of(segment, start, (int)(end - start), endOffset) with
+        {
+            IsCutShort = hasNext || scanner.IsDamaged || end - start == maxBytes,
+        };
         return true;
     }
 

@@ -1,4 +1,6 @@
 using Millrace.Core.Log;
+using Millrace.Core.Model;
+using Millrace.Protocol;
 using Millrace.Shared.Simulated;
 
 namespace Millrace.Unit.Core.Log;
@@ -41,13 +43,35 @@ public sealed class FailStopDiskTests
         Assert.Throws<IOException>(_disk.Open("a").Flush);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_failed_write_or_flush_takes_every_log_offline(bool isWrite)
+    {
+        var log = PartitionLog.Open(_disk, LogFixture.Topic, LogSettings.Default, LogFixture.Now,
+            new LogOpening(true, Offset.Zero, Offset.Zero));
+        Assert.Equal(ErrorCode.None, Append());
+        IDiskFile other = _disk.Open("other");
+
+        (_below.FailWrites, _below.FailFlushes) = (isWrite, !isWrite);
+        Assert.Throws<IOException>(isWrite ? () => other.Write(0, [1]) : (Action)other.Flush);
+        (_below.FailWrites, _below.FailFlushes) = (false, false);
+
+        Assert.Equal(ErrorCode.KafkaStorageError, log.Read(Offset.Zero, 1000, log.LogEndOffset, true).Error);
+        Assert.Equal(ErrorCode.KafkaStorageError, Append());
+        Assert.Throws<IOException>(() => other.Write(0, [1]));
+
+        ErrorCode Append() =>
+            log.Append(LogFixture.Batch(["v"]), LeaderEpoch.Zero, LogFixture.Now, AppendOrigin.Client).Error;
+    }
+
     [Fact]
-    public void Reads_and_writes_go_on()
+    public void Files_can_still_be_cleaned_up()
     {
         using IDiskFile file = _disk.Open("a");
+        file.Write(0, [1, 2, 3]);
         _below.FailFlushes = true;
         Assert.Throws<IOException>(file.Flush);
-        file.Write(0, [1, 2, 3]);
         file.Truncate(2);
         file.Reserve(10);
         file.MoveTo("b");
