@@ -40,7 +40,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
     private ConnectorConfigs Stored => new(_cluster.Value);
 
     public IReadOnlyDictionary<string, string>? Properties(string connector) =>
-        _all.GetValueOrDefault(connector) is { } found ? ConnectorConfig.WithoutSecrets(found.Properties) : null;
+        _all.GetValueOrDefault(connector) is { } found ? Secrets.Hide(found.Properties) : null;
 
     public async Task<(int Code, string Message)?> SendAsync(string connector, string signal)
     {
@@ -70,7 +70,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         var before = _all.GetValueOrDefault(connector);
         if (before is { IsStored: false })
             return IsInFile(connector);
-        var given = ConnectorConfig.WithSecretsOf(before?.Properties, properties).ToDictionary();
+        var given = Secrets.Restore(before?.Properties, properties);
         if (given.TryGetValue("name", out var name) && name != connector)
             return (400, $"name: is {name}, but the connector is called {connector}; leave it out or make it the same");
         given["name"] = connector;

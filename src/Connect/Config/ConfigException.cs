@@ -1,12 +1,33 @@
 namespace Millrace.Connect.Config;
 
-/// <summary>A connector property that cannot be used as it is: which, its value, and what to do about it.</summary>
-public sealed class ConfigException(string key, string? value, string remedy)
-    : Exception($"{key}{(value is null ? "" : $" = '{value}'")}: {remedy}")
+/// <summary>
+/// A connector property that cannot be used: its name, its value, and what to do about it. The message hides secrets.
+/// </summary>
+public class ConfigException : Exception
 {
-    public string Key { get; } = key;
+    private const int MaxQuotedLength = 500;
 
-    public string? Value { get; } = value;
+    public ConfigException(string key, string? value, string remedy)
+        : base($"{Cut(Secrets.ShownKey(key))}{(value is null ? "" : $" = '{Cut(Secrets.Shown(key, value))}'")}: "
+            + remedy) => (Key, Value, Remedy, Problems) = (key, value, remedy, [this]);
 
-    public string Remedy { get; } = remedy;
+    /// <summary>Several problems, one a line. Key, value and remedy are those of the first.</summary>
+    private ConfigException(IReadOnlyList<ConfigException> problems)
+        : base(string.Join('\n', problems.Select(problem => problem.Message))) =>
+        (Key, Value, Remedy, Problems) = (problems[0].Key, problems[0].Value, problems[0].Remedy, problems);
+
+    public string Key { get; }
+
+    public string? Value { get; }
+
+    public string Remedy { get; }
+
+    /// <summary>Each single problem; the exception itself if there is only one.</summary>
+    public IReadOnlyList<ConfigException> Problems { get; }
+
+    /// <summary>One exception for one or more problems.</summary>
+    public static ConfigException Of(IEnumerable<ConfigException> problems) =>
+        problems.SelectMany(problem => problem.Problems).ToList() is var all && all is [var only] ? only : new(all);
+
+    private static string Cut(string text) => text.Length <= MaxQuotedLength ? text : text[..MaxQuotedLength] + "...";
 }

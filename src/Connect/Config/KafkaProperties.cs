@@ -33,7 +33,10 @@ internal static class KafkaProperties
     public static bool IsAboutSecurity(string key) =>
         (key.StartsWith("ssl.", StringComparison.Ordinal) || key.StartsWith("sasl.", StringComparison.Ordinal)
             || key.StartsWith("security.", StringComparison.Ordinal))
-        && !Needless.Any(name => key.StartsWith(name, StringComparison.Ordinal));
+        && !IsNeedless(key);
+
+    /// <summary>Whether the property is a security setting of the Java client that is not needed here.</summary>
+    public static bool IsNeedless(string key) => Needless.Any(name => key.StartsWith(name, StringComparison.Ordinal));
 
     private static IEnumerable<Property> Log() =>
     [
@@ -61,7 +64,10 @@ internal static class KafkaProperties
         new("topic.creation.enable", Flag, "true", "Create missing topics"),
         new("topic.creation.groups", List, "", "Groups of new topics; see topic.creation.GROUP.include, .exclude, "
             + ".partitions, .replication.factor, and any setting of a topic"),
-        new("topic.creation.default.partitions", Int, "1", "Partitions of new topics") { Min = 1 },
+        new("topic.creation.default.partitions", Int, "1", "Partitions of new topics; -1: the broker's default")
+        {
+            Min = -1,
+        },
         new("topic.creation.default.replication.factor", Int, "-1", "Replicas of new topics; -1: the broker's default")
         {
             Min = -1,

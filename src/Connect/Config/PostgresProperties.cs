@@ -13,7 +13,7 @@ internal static class PostgresProperties
     ];
 
     private static readonly string[] HeaderConverters =
-        ["org.apache.kafka.connect.storage.SimpleHeaderConverter", Converters[0], "simple", "json"];
+        ["org.apache.kafka.connect.storage.SimpleHeaderConverter", Converters[0], "simple", "json", Converters[2]];
 
     private const string NoConverter = "is no converter that is here: events are JSON, with or without their schemas";
 
@@ -199,6 +199,11 @@ internal static class PostgresProperties
         new("field.name.adjustment.mode", Choice, "none", "Field names that Avro takes") { Choices = Adjustments },
         new("header.converter", Choice, HeaderConverters[0], "Form of header values") { Choices = HeaderConverters },
         new("header.converter.schemas.enable", Flag, "true", "The schema in each header, with the JsonConverter"),
+        new("header.converter.replace.null.with.default", Flag, "true", "NULL in headers becomes the default"),
+        .. new[] { "key", "value", "header" }.Select(part => new Property($"{part}.converter.decimal.format", Choice,
+            "BASE64", "Decimals as Base64 bytes or as JSON numbers") { Choices = ["BASE64", "NUMERIC"] }),
+        .. new[] { "key", "value", "header" }.Select(part => new Property($"{part}.converter.encoding", Choice,
+            "UTF-8", "Encoding of the StringConverter") { Choices = ["UTF-8", "UTF8"] }),
         new("transforms", List, "", "Names of transforms, in their order; see transforms.NAME.type"),
         new("post.processors", List, "", "Names of post-processors; see NAME.type"),
         new("predicates", List, "", "Names of predicates for transforms; see predicates.NAME.type"),

@@ -24,11 +24,12 @@ internal static class SnapshotProperties
         new("snapshot.include.collection.list", RegexList, "", "Tables that the first snapshot reads; all if empty"),
         new("snapshot.locking.mode", Choice, "none", "Without effect: snapshots lock nothing but against DDL")
         {
-            Choices = ["none", "shared"],
+            Choices = ["none", "shared", "minimal", "minimal_percona", "extended", "exclusive"],
         },
         new("snapshot.isolation.mode", Choice, "serializable", "Without effect: a snapshot is one state")
         {
-            Choices = ["serializable", "repeatable_read", "read_committed", "read_uncommitted"],
+            Choices =
+                ["serializable", "repeatable_read", "read_committed", "read_uncommitted", "snapshot", "exclusive"],
         },
         new("snapshot.delay.ms", Int, "0", "Pause before the first snapshot") { Min = 0 },
         new("read.only", Flag, "true", "Without effect: snapshots beside the stream write nothing to the database"),

@@ -13,9 +13,9 @@ namespace Millrace.Connect.Postgres;
 internal sealed partial class ColumnRules
 {
     private const int MostChars = 1_000_000;
-    private readonly List<(IReadOnlyList<Regex> Columns, Func<TableColumn, TableColumn> Apply)> _rules = [];
-    private readonly IReadOnlyList<Regex> _sourceTypeColumns;
-    private readonly IReadOnlyList<Regex> _sourceTypes;
+    private readonly List<(IReadOnlyList<UserPattern> Columns, Func<TableColumn, TableColumn> Apply)> _rules = [];
+    private readonly IReadOnlyList<UserPattern> _sourceTypeColumns;
+    private readonly IReadOnlyList<UserPattern> _sourceTypes;
 
     /// <exception cref="ConfigException">A number, an algorithm or an expression is wrong.</exception>
     public ColumnRules(ConnectorConfig config)

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres;
@@ -6,8 +5,8 @@ namespace Millrace.Connect.Postgres;
 /// <summary>Which logical messages are captured, by their prefixes.</summary>
 internal sealed class MessageFilter(ConnectorConfig config)
 {
-    private readonly IReadOnlyList<Regex> _include = config.Regexes("message.prefix.include.list");
-    private readonly IReadOnlyList<Regex> _exclude = config.Regexes("message.prefix.exclude.list");
+    private readonly IReadOnlyList<UserPattern> _include = config.Regexes("message.prefix.include.list");
+    private readonly IReadOnlyList<UserPattern> _exclude = config.Regexes("message.prefix.exclude.list");
 
     public bool Includes(string prefix) => (_include.Count == 0 || _include.Any(e => e.IsMatch(prefix)))
         && !_exclude.Any(e => e.IsMatch(prefix));

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres;
@@ -7,14 +6,14 @@ namespace Millrace.Connect.Postgres;
 /// <summary>Which schemas, tables and columns are captured, and which columns make the record key.</summary>
 internal sealed class TableFilter
 {
-    private readonly IReadOnlyList<Regex> _schemaInclude;
-    private readonly IReadOnlyList<Regex> _schemaExclude;
-    private readonly IReadOnlyList<Regex> _tableInclude;
-    private readonly IReadOnlyList<Regex> _tableExclude;
-    private readonly IReadOnlyList<Regex> _columnInclude;
-    private readonly IReadOnlyList<Regex> _columnExclude;
-    private readonly IReadOnlyList<Regex> _rowState;
-    private readonly IReadOnlyList<(Regex Table, string[] Columns)> _keys;
+    private readonly IReadOnlyList<UserPattern> _schemaInclude;
+    private readonly IReadOnlyList<UserPattern> _schemaExclude;
+    private readonly IReadOnlyList<UserPattern> _tableInclude;
+    private readonly IReadOnlyList<UserPattern> _tableExclude;
+    private readonly IReadOnlyList<UserPattern> _columnInclude;
+    private readonly IReadOnlyList<UserPattern> _columnExclude;
+    private readonly IReadOnlyList<UserPattern> _rowState;
+    private readonly IReadOnlyList<(UserPattern Table, string[] Columns)> _keys;
     private readonly bool _viaRoot;
     private volatile ImmutableHashSet<string> _added = []; // one task adds, any reads
 
@@ -69,12 +68,12 @@ internal sealed class TableFilter
         return null;
     }
 
-    private static bool Passes(string name, IReadOnlyList<Regex> include, IReadOnlyList<Regex> exclude) =>
+    private static bool Passes(string name, IReadOnlyList<UserPattern> include, IReadOnlyList<UserPattern> exclude) =>
         (include.Count == 0 || include.Any(e => e.IsMatch(name))) && !exclude.Any(e => e.IsMatch(name));
 
-    private static List<(Regex, string[])> ParseKeys(string text)
+    private static List<(UserPattern, string[])> ParseKeys(string text)
     {
-        var keys = new List<(Regex, string[])>();
+        var keys = new List<(UserPattern, string[])>();
         foreach (var part in text.Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             var colon = part.LastIndexOf(':');
@@ -82,7 +81,7 @@ internal sealed class TableFilter
             if (colon < 1 || columns.Any(c => c.Length == 0))
                 throw new ConfigException("message.key.columns", text,
                     "must look like schema.table:col,col;schema.t2:col");
-            keys.Add((ConnectorConfig.Anchored(part[..colon]), columns));
+            keys.Add((new UserPattern("message.key.columns", part[..colon], ignoreCase: true), columns));
         }
         return keys;
     }

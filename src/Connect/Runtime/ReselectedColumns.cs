@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.RegularExpressions;
 using Millrace.Connect.Changes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
@@ -21,8 +20,8 @@ internal sealed class ReselectedColumns
 {
     private const string Processor = "ReselectColumnsPostProcessor";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
-    private readonly IReadOnlyList<Regex> _include;
-    private readonly IReadOnlyList<Regex> _exclude;
+    private readonly IReadOnlyList<UserPattern> _include;
+    private readonly IReadOnlyList<UserPattern> _exclude;
     private readonly bool _byEventKey;
     private readonly bool _fails;
     private readonly string _only;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
@@ -15,6 +16,9 @@ public sealed record SignalRefusal(string Reason, bool IsUnknownTable);
 /// <param name="Data">What belongs to it.</param>
 public sealed record Signal(string Id, string Type, JsonObject Data)
 {
+    /// <summary>An expression is parsed once and then tried on every table.</summary>
+    private static readonly ConditionalWeakTable<string, UserPattern?> Patterns = [];
+
     /// <summary>Tells only from where on the signal topic counts.</summary>
     internal const string TopicFound = "signal-topic-found";
 
@@ -72,15 +76,19 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
             .Select(c => Text(c, "filter")).FirstOrDefault(filter => !string.IsNullOrEmpty(filter));
 
     /// <summary>Whether a name or regular expression is for a table.</summary>
-    internal static bool Matches(string expression, string table)
+    /// <exception cref="PatternTimeoutException">The expression takes too long.</exception>
+    internal static bool Matches(string expression, string table) =>
+        expression == table || Patterns.GetValue(expression, PatternOf)?.IsMatch(table) == true;
+
+    private static UserPattern? PatternOf(string expression)
     {
         try
         {
-            return expression == table || ConnectorConfig.Anchored(expression).IsMatch(table);
+            return new UserPattern("data-collections", expression, ignoreCase: true);
         }
-        catch (ArgumentException)
+        catch (ConfigException)
         {
-            return false; // A name that is no expression.
+            return null; // A table's name need not be a regular expression.
         }
     }
 

@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
 using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Transforms;
@@ -10,10 +10,10 @@ namespace Millrace.Connect.Transforms;
 internal sealed class ByLogicalTableRouter : ITransform
 {
     private readonly SchemaCache _schemas = new();
-    private readonly Regex _topic;
+    private readonly UserPattern _topic;
     private readonly string _replacement;
     private readonly string? _keyField;
-    private readonly Regex? _keyRegex;
+    private readonly UserPattern? _keyRegex;
     private readonly string _keyReplacement;
 
     public ByLogicalTableRouter(TransformOptions options)

@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
 using Millrace.Connect.Converters;
 using Millrace.Connect.Data;
 using Millrace.Connect.Runtime;
@@ -14,7 +14,7 @@ internal sealed class EventRouter : ITransform
 {
     private readonly SchemaCache _schemas = new();
     private readonly OutboxColumns _columns;
-    private readonly Regex _regex;
+    private readonly UserPattern _regex;
     private readonly string _replacement;
     private readonly bool _expands;
     private readonly bool _tombstones;

@@ -10,6 +10,7 @@ namespace Millrace.Connect.Transforms;
 internal sealed class ExtractNewRecordState : ITransform
 {
     private const string Deleted = "__deleted";
+    private const string DeleteMode = "delete.tombstone.handling.mode";
     private static readonly Schema DeletedSchema = Schema.String.AsOptional();
 
     private readonly SchemaCache _schemas = new();
@@ -25,8 +26,10 @@ internal sealed class ExtractNewRecordState : ITransform
 
     public ExtractNewRecordState(TransformOptions options)
     {
-        _deletes = options.Choice("delete.tombstone.handling.mode", "tombstone", "drop", "tombstone", "rewrite",
+        _deletes = options.Choice(DeleteMode, LegacyDeleteMode(options), "drop", "tombstone", "rewrite",
             "rewrite-with-tombstone", "delete-to-tombstone");
+        if (options.Flag("operation.header", false))
+            options.Refuse("operation.header", "was removed from Debezium; its successor is add.headers=op");
         _rewrites = _deletes.StartsWith("rewrite", StringComparison.Ordinal);
         _topicField = options.Optional("route.by.field");
         _replaceNull = options.Flag("replace.null.with.default", true);
@@ -40,7 +43,14 @@ internal sealed class ExtractNewRecordState : ITransform
     public ConnectRecord? Apply(ConnectRecord record)
     {
         if (record.Value.IsNull)
-            return _deletes == "rewrite-with-tombstone" ? record : null;
+        {
+            // A tombstone has no envelope, so its operation is all that add.headers can take from it.
+            return _deletes != "rewrite-with-tombstone" ? null : record with
+            {
+                Headers = [.. record.Headers,
+                    .. _headers.Where(h => h.IsOperation).Select(h => RecordHeader.Text(h.Name, "d"))],
+            };
+        }
         if (record.Envelope is not { } envelope)
             return record;
         if (_headers.Length > 0)
@@ -56,6 +66,27 @@ internal sealed class ExtractNewRecordState : ITransform
 
     public ConnectRecord? Locate(ConnectRecord row) =>
         _deletes is "drop" or "rewrite" || _topicField is not null || _dropFromKey ? null : row;
+
+    /// <summary>The mode that the two settings of Debezium before 2.5 stand for; the default if neither is set.
+    /// </summary>
+    private static string LegacyDeleteMode(TransformOptions options)
+    {
+        var given = new[] { "delete.handling.mode", "drop.tombstones" }.Where(n => options.Optional(n) is not null)
+            .ToList();
+        var mode = (options.Choice("delete.handling.mode", "drop", "drop", "rewrite", "none"),
+            options.Flag("drop.tombstones", true)) switch
+        {
+            ("drop", true) when given.Count > 0 => "drop",
+            ("rewrite", true) => "rewrite",
+            ("rewrite", false) => "rewrite-with-tombstone",
+            ("none", true) => "delete-to-tombstone",
+            _ => "tombstone",
+        };
+        var remark = options.Optional(DeleteMode) is null ? $"it is read as {DeleteMode}={mode}"
+            : $"{DeleteMode} replaces it";
+        given.ForEach(name => options.Warn(name, remark));
+        return mode;
+    }
 
     private ConnectRecord Unwrapped(ConnectRecord record, Struct envelope, Struct row, bool deleted)
     {

@@ -28,6 +28,8 @@ internal sealed class FieldReference
     /// <summary>What it is called in the record.</summary>
     public string Name { get; }
 
+    public bool IsOperation => _field == "op";
+
     public static FieldReference[] Of(TransformOptions options, string name)
     {
         var prefix = options.Text($"{name}.prefix", "__");

@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
 using Millrace.Connect.Transforms.Expressions;
 
 namespace Millrace.Connect.Transforms;
@@ -53,7 +53,7 @@ internal enum Scope
 /// <summary>Which records the transforms with an expression look at.</summary>
 internal sealed class ScriptScope
 {
-    private readonly Regex _topics;
+    private readonly UserPattern _topics;
     private readonly Scope _tombstones;
 
     public ScriptScope(TransformOptions options)

@@ -9,6 +9,8 @@ internal sealed class TransformChain
     /// <summary>Debezium has another transform of this name.</summary>
     private const string KafkaFilter = "org.apache.kafka.connect.transforms.Filter";
 
+    private const int MaxSteps = 1000;
+
     private static readonly string[] Packages =
     [
         "io.debezium.transforms.outbox.", "io.debezium.transforms.partitions.",
@@ -32,6 +34,8 @@ internal sealed class TransformChain
         ["RegexRouter"] = options => new RegexRouter(options),
         ["ReplaceField"] = options => new ReplaceField(options),
         ["TimezoneConverter"] = options => new TimezoneConverter(options),
+        ["ToLogicalTopicRouter"] = options => new ByLogicalTableRouter(options),
+        ["UnwrapFromEnvelope"] = options => new ExtractNewRecordState(options),
     };
 
     private readonly List<Step> _steps = [];
@@ -42,29 +46,64 @@ internal sealed class TransformChain
     }
 
     /// <summary>Builds what <c>transforms</c> and <c>predicates</c> name; null if no transform is configured.</summary>
-    /// <exception cref="ConfigException">A name, type or property is wrong.</exception>
+    /// <exception cref="ConfigException">It names every wrong name, type and property.</exception>
     public static TransformChain? Of(IReadOnlyDictionary<string, string> properties, Action<Notice> log)
     {
-        var predicates = Names(properties, "predicates").ToDictionary(name => name,
-            name => Predicates.Of(Options(properties, $"predicates.{name}.", log, out var type), type));
+        var report = new ConfigReport();
+        var chain = Of(properties, log, report);
+        report.ThrowIfWrong();
+        return chain;
+    }
+
+    /// <summary>The same, but what is wrong goes to the report; the chain must not be used then.</summary>
+    public static TransformChain? Of(
+        IReadOnlyDictionary<string, string> properties, Action<Notice> log, ConfigReport report)
+    {
+        var predicates = new Dictionary<string, Func<ConnectRecord, bool>>(StringComparer.Ordinal);
+        foreach (var name in Names(properties, "predicates", report))
+        {
+            predicates[name] = _ => false;
+            report.Check(() => predicates[name] = Predicates.Of(Options($"predicates.{name}.", out var type), type));
+        }
         var chain = new TransformChain
         {
             _lacksTombstones = bool.TryParse(properties.GetValueOrDefault("tombstones.on.delete"), out var on) && !on,
         };
-        foreach (var name in Names(properties, "transforms"))
+        foreach (var name in Names(properties, "transforms", report))
+            report.Check(() => chain._steps.Add(StepOf(name)));
+        return chain._steps.Count > 0 ? chain : null;
+
+        Step StepOf(string name)
         {
-            var prefix = $"transforms.{name}.";
-            var options = Options(properties, prefix, log, out var type);
+            var options = Options($"transforms.{name}.", out var type);
             if (!Transforms.TryGetValue(type, out var create))
                 throw options.Wrong("type", $"is not known; there are {string.Join(", ", Transforms.Keys)}");
             var transform = create(options);
             options.End();
-            chain._steps.Add(new Step(name, transform, Condition(options, predicates),
-                options.Optional("predicate") is not { } predicate
-                || properties[$"predicates.{predicate}.type"].EndsWith("TopicNameMatches", StringComparison.Ordinal)));
+            return new Step(name, transform, Condition(options, predicates),
+                options.Optional("predicate") is not { } predicate || properties.GetValueOrDefault(
+                    $"predicates.{predicate}.type", "").Contains("TopicNameMatches", StringComparison.Ordinal));
         }
-        return chain._steps.Count > 0 ? chain : null;
+
+        TransformOptions Options(string prefix, out string type)
+        {
+            var name = properties.GetValueOrDefault(prefix + "type")?.Trim()
+                ?? throw new ConfigException(prefix + "type", null, "is required");
+            var package = Packages.FirstOrDefault(p => name.StartsWith(p, StringComparison.Ordinal)) ?? "";
+            var parts = name[package.Length..].Split('$', 2);
+            type = name == KafkaFilter ? name : parts[0];
+            return new TransformOptions(prefix, properties, log, report) { Part = parts.Length > 1 ? parts[1] : "" };
+        }
     }
+
+    /// <summary>
+    /// Whether the key belongs to a transform or predicate that is defined, but left out of its list. That is how users
+    /// of Kafka Connect switch one off.
+    /// </summary>
+    public static bool IsUnlisted(IReadOnlyDictionary<string, string> properties, string key) =>
+        key.Split('.', 3) is [("transforms" or "predicates") and var list, var name, _]
+        && properties.ContainsKey($"{list}.{name}.type") && properties.TryGetValue(list, out var names)
+        && !names.Split(',', MaxSteps + 1, StringSplitOptions.TrimEntries).Any(listed => listed.Split('.')[0] == name);
 
     public ConnectRecord? Apply(ConnectRecord record)
     {
@@ -107,27 +146,19 @@ internal sealed class TransformChain
         return row;
     }
 
-    private static string[] Names(IReadOnlyDictionary<string, string> properties, string key)
+    private static List<string> Names(IReadOnlyDictionary<string, string> properties, string key, ConfigReport report)
     {
         var names = properties.GetValueOrDefault(key, "")
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var stray = properties.Keys.FirstOrDefault(k => k.StartsWith(key + ".", StringComparison.Ordinal)
-            && !names.Any(name => k.StartsWith($"{key}.{name}.", StringComparison.Ordinal)));
-        if (stray is not null)
-            throw new ConfigException(stray, properties[stray], $"belongs to nothing that {key} names");
-        return names.Distinct().Count() == names.Length ? names
-            : throw new ConfigException(key, properties[key], "names one twice");
-    }
-
-    private static TransformOptions Options(
-        IReadOnlyDictionary<string, string> properties, string prefix, Action<Notice> log, out string type)
-    {
-        var name = properties.GetValueOrDefault(prefix + "type")
-            ?? throw new ConfigException(prefix + "type", null, "is required");
-        var package = Packages.FirstOrDefault(p => name.StartsWith(p, StringComparison.Ordinal)) ?? "";
-        var parts = name[package.Length..].Split('$', 2);
-        type = name == KafkaFilter ? name : parts[0];
-        return new TransformOptions(prefix, properties, log) { Part = parts.Length > 1 ? parts[1] : "" };
+        if (names.Length > MaxSteps)
+            throw new ConfigException(key, null, $"lists {names.Length} names; the limit is {MaxSteps}");
+        var prefixes = Array.ConvertAll(names, name => $"{key}.{name}.");
+        foreach (var stray in properties.Keys.Where(k => k.StartsWith(key + ".", StringComparison.Ordinal)
+            && !prefixes.Any(prefix => k.StartsWith(prefix, StringComparison.Ordinal))))
+            report.Add(stray, null, $"belongs to no name that is listed in {key}; add the name there, or remove this");
+        if (names.Distinct().Count() < names.Length)
+            report.Add(key, properties[key], "lists a name twice");
+        return [.. names.Distinct()];
     }
 
     private static Func<ConnectRecord, bool> Condition(

@@ -1,34 +1,71 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// The properties of one transform or predicate. What nobody asked for by the end is no known property: see
-/// <see cref="End"/>.
+/// The properties of one transform, predicate or post-processor. A wrong value goes to the report and is read as the
+/// default, so that checking continues. A property that was not read by <see cref="End"/> is unknown.
 /// </summary>
-internal sealed class TransformOptions(string prefix, IReadOnlyDictionary<string, string> values, Action<Notice> log)
+/// <param name="prefix">The start of the properties' names, with its last dot.</param>
+/// <param name="values">All of the connector's properties.</param>
+/// <param name="log">Gets the transform's log messages.</param>
+/// <param name="report">Collects errors and warnings. Without one, <see cref="End"/> throws the errors.</param>
+internal sealed class TransformOptions(
+    string prefix, IReadOnlyDictionary<string, string> values, Action<Notice> log, ConfigReport? report = null)
 {
-    private readonly HashSet<string> _known = ["type", "predicate", "negate"];
+    /// <summary>The names that properties had in older versions of Kafka and Debezium.</summary>
+    private static readonly Dictionary<string, string> FormerNames = new()
+    {
+        ["include"] = "whitelist",
+        ["exclude"] = "blacklist",
+        ["add.fields"] = "add.source.fields",
+        ["table.field.event.key"] = "table.field.event.payload.id",
+        ["table.op.invalid.behavior"] = "debezium.op.invalid.behavior",
+        ["table.expand.json.payload"] = "debezium.expand.json.payload",
+    };
 
-    /// <summary>Tells what is worth knowing while records pass.</summary>
+    /// <summary>Names that Kafka Connect or Debezium know and that change no record here.</summary>
+    private static readonly string[] Harmless =
+    [
+        "plugin.version", "logical.table.cache.size", "logical.destination.cache.size", "schema.name.adjustment.mode",
+        "table.field.event.type", "tracing.span.context.field", "tracing.operation.name",
+        "tracing.with.context.field.only", "field.syntax.version", "replace.null.with.default",
+    ];
+
+    private readonly HashSet<string> _known = ["type", "predicate", "negate"];
+    private readonly ConfigReport _report = report ?? new ConfigReport();
+
     public Action<Notice> Log { get; } = log;
 
-    /// <summary>The part behind '$' in the type: Key or Value.</summary>
+    /// <summary>The part after '$' in the type: Key or Value.</summary>
     public string Part { get; init; } = "";
 
-    public string? Optional(string name)
+    /// <summary>The value, which may be empty; null if it is not set.</summary>
+    public string? Given(string name)
     {
         _known.Add(name);
-        return values.TryGetValue(prefix + name, out var value) && value.Length > 0 ? value : null;
+        var value = values.GetValueOrDefault(prefix + name)?.Trim();
+        if (!FormerNames.TryGetValue(name, out var former) || !values.TryGetValue(prefix + former, out var old))
+            return value;
+        _known.Add(former);
+        if (name is "include" or "exclude" && !string.IsNullOrEmpty(value) && value != old.Trim())
+            Refuse(former, $"is the old name of {name}, which has another value; keep only that");
+        Warn(former, string.IsNullOrEmpty(value) ? $"it is read as {name}" : $"{name} replaces it");
+        return string.IsNullOrEmpty(value) ? old.Trim() : value;
     }
+
+    public string? Optional(string name) => Given(name) is { Length: > 0 } value ? value : null;
 
     public string Text(string name, string standard) => Optional(name) ?? standard;
 
-    public string Required(string name) =>
-        Optional(name) ?? throw new ConfigException(prefix + name, null, "is required");
+    public string Required(string name)
+    {
+        if (Optional(name) is null)
+            _report.Add(prefix + name, null, "is required");
+        return Text(name, "");
+    }
 
     public bool Flag(string name, bool standard) =>
         Choice(name, standard ? "true" : "false", "true", "false") == "true";
@@ -36,35 +73,54 @@ internal sealed class TransformOptions(string prefix, IReadOnlyDictionary<string
     public string Choice(string name, string standard, params string[] choices)
     {
         var value = Text(name, standard);
-        return choices.Contains(value) ? value : throw Wrong(name, $"must be one of {string.Join(", ", choices)}");
+        if (Array.Find(choices, choice => choice.Equals(value, StringComparison.OrdinalIgnoreCase)) is { } found)
+            return found;
+        Refuse(name, $"must be one of {string.Join(", ", choices)}");
+        return standard;
     }
 
     public int Number(string name, int least)
     {
-        var text = Required(name);
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least
-            ? number : throw Wrong(name, $"must be a whole number of at least {least}");
+        if (int.TryParse(Required(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            && number >= least)
+            return number;
+        Refuse(name, $"must be a whole number of at least {least}");
+        return least;
     }
 
     public IReadOnlyList<string> List(string name) =>
         Text(name, "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <summary>An expression that a whole text must match.</summary>
-    public Regex Pattern(string name, string? standard = null)
+    public IReadOnlyList<string> RequiredList(string name)
     {
-        var expression = standard is null ? Required(name) : Text(name, standard);
-        return Patterns.Whole(expression, out var error) ?? throw Wrong(name, $"is no regular expression: {error}");
+        if (List(name).Count == 0)
+            _report.Add(prefix + name, null, "is required");
+        return List(name);
     }
+
+    /// <summary>An expression that a whole text must match.</summary>
+    public UserPattern Pattern(string name, string? standard = null) =>
+        new(prefix + name, standard is null ? Required(name) : Text(name, standard));
 
     public ConfigException Wrong(string name, string remedy) =>
         new(prefix + name, values.GetValueOrDefault(prefix + name), remedy);
 
+    public void Refuse(string name, string remedy) => _report.Add(Wrong(name, remedy));
+
+    public void Warn(string name, string remark) => _report.Warn(prefix + name, remark);
+
     public void End()
     {
-        var unknown = values.Keys.FirstOrDefault(key => key.StartsWith(prefix, StringComparison.Ordinal)
-            && !_known.Contains(key[prefix.Length..]));
-        if (unknown is not null)
-            throw new ConfigException(unknown, values[unknown],
-                $"is no known property; there are {string.Join(", ", _known.Order(StringComparer.Ordinal))}");
+        foreach (var name in values.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))
+            .Select(key => key[prefix.Length..]).Where(name => !_known.Contains(name)))
+        {
+            if (Harmless.Contains(name))
+                Warn(name, "it changes no record here");
+            else
+                _report.Add(prefix + name, null, Spelling.Unknown(name, _known)
+                    + $" This type has {string.Join(", ", _known.Order(StringComparer.Ordinal))}");
+        }
+        if (report is null)
+            _report.ThrowIfWrong();
     }
 }

@@ -64,7 +64,7 @@ public sealed class ConnectRestTests
     [Theory]
     [InlineData("connectors", """{"name":"shop"}""", "A connector looks like")]
     [InlineData("connectors", "no json", "must be a JSON object")]
-    [InlineData("connectors", """{"name":"shop","config":{"topic.prefx":"a"}}""", "the nearest is topic.prefix")]
+    [InlineData("connectors", """{"name":"shop","config":{"topic.prefx":"a"}}""", "Did you mean topic.prefix?")]
     public async Task ABadConnectorIsRefused(string path, string body, string why)
     {
         await using var server = await MillraceServer.Start();

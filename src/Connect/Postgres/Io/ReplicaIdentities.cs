@@ -12,7 +12,7 @@ namespace Millrace.Connect.Postgres.Io;
 internal sealed partial class ReplicaIdentities
 {
     private const string Property = "replica.identity.autoset.values";
-    private readonly List<(Regex Table, string Identity)> _rules = [];
+    private readonly List<(UserPattern Table, string Identity)> _rules = [];
 
     /// <exception cref="ConfigException">A rule is not of that form.</exception>
     public ReplicaIdentities(ConnectorConfig config)

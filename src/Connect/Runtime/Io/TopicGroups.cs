@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Runtime.Io;
@@ -14,7 +13,7 @@ internal sealed class TopicGroups
     private const string Default = "default";
     private static readonly string[] Own = ["include", "exclude", "partitions", "replication.factor"];
     private readonly ConnectorConfig _config;
-    private readonly IReadOnlyList<(string Name, Regex? Include, Regex? Exclude)> _groups;
+    private readonly IReadOnlyList<(string Name, UserPattern? Include, UserPattern? Exclude)> _groups;
 
     /// <exception cref="ConfigException">A group has no include, or an expression is wrong.</exception>
     public TopicGroups(ConnectorConfig config)
@@ -49,17 +48,6 @@ internal sealed class TopicGroups
         }
     }
 
-    private Regex? Expression(string key)
-    {
-        var value = _config.All.GetValueOrDefault(key, "");
-        try
-        {
-            return value.Length == 0 ? null : new Regex(
-                $"^(?:{string.Join('|', ConnectorConfig.Split(value))})$", RegexOptions.CultureInvariant);
-        }
-        catch (ArgumentException e)
-        {
-            throw new ConfigException(key, value, $"is not a list of regular expressions: {e.Message}");
-        }
-    }
+    private UserPattern? Expression(string key) => _config.All.GetValueOrDefault(key) is { Length: > 0 } value
+        ? new UserPattern(key, string.Join('|', ConnectorConfig.Split(value))) : null;
 }

@@ -1,0 +1,86 @@
+using System.Text.RegularExpressions;
+
+namespace Millrace.Connect.Config;
+
+/// <summary>
+/// Hides the secrets in a connector's properties: passwords, also of properties that have no effect here, credentials
+/// in URLs, and the salts in the names of hash rules.
+/// </summary>
+public static partial class Secrets
+{
+    public const string Hidden = "********";
+    private const string Salt = "salt.";
+
+    /// <summary>The name of a property as it may be shown.</summary>
+    public static string ShownKey(string key) => key.StartsWith("column.", StringComparison.Ordinal)
+        && key.IndexOf(Salt, StringComparison.OrdinalIgnoreCase) is var salt and >= 0
+            ? key[..(salt + Salt.Length)] + Hidden : key;
+
+    /// <summary>The value of a property as it may be shown. A reference to a secret is not a secret.</summary>
+    public static string Shown(string key, string value) =>
+        value.Length == 0 || OnlyReference().IsMatch(value) ? value : IsSecret(key) ? Hidden : ShownUrl(value);
+
+    /// <summary>The properties as they may be shown.</summary>
+    public static Dictionary<string, string> Hide(IReadOnlyDictionary<string, string> properties) =>
+        ShownKeys(properties).ToDictionary(p => p.Key, p => Shown(p.Value, properties[p.Value]));
+
+    /// <summary>Puts back what <see cref="Hide"/> hid in <paramref name="stored"/> and came back unchanged.</summary>
+    /// <exception cref="ConfigException">Something is hidden that the stored properties do not have.</exception>
+    public static Dictionary<string, string> Restore(
+        IReadOnlyDictionary<string, string>? stored, IReadOnlyDictionary<string, string> properties)
+    {
+        stored ??= new Dictionary<string, string>();
+        var keys = ShownKeys(stored);
+        var restored = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (shownKey, value) in properties)
+        {
+            var key = keys.GetValueOrDefault(shownKey, shownKey);
+            if (!stored.TryGetValue(key, out var before) && key.Contains(Salt + Hidden, StringComparison.Ordinal))
+                throw new ConfigException(key, null, "has a hidden salt; give it again");
+            var isUnchanged = before is not null && value == Shown(key, before);
+            if (!isUnchanged && value.Contains(Hidden, StringComparison.Ordinal) && Shown(key, value) == value
+                && (IsSecret(key) || value.Contains("://", StringComparison.Ordinal)))
+                throw new ConfigException(key, null, "is hidden; give it again");
+            restored[key] = isUnchanged ? before! : value;
+        }
+        return restored;
+    }
+
+    internal static bool IsSecret(string key) => SecretName().IsMatch(key)
+        || PostgresProperties.Named(KafkaProperties.Overridden(key) ?? key)?.Type == PropertyType.Secret;
+
+    /// <summary>The real names by the shown ones. Rules that differ only in their salt are numbered.</summary>
+    private static Dictionary<string, string> ShownKeys(IReadOnlyDictionary<string, string> properties)
+    {
+        var keys = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var key in properties.Keys)
+        {
+            if (!keys.TryAdd(ShownKey(key), key))
+                keys[ShownKey(key) + keys.Count] = key;
+        }
+        return keys;
+    }
+
+    private static string ShownUrl(string value)
+    {
+        var authority = value.IndexOf("://", StringComparison.Ordinal) + "://".Length;
+        if (authority < "://".Length)
+            return value;
+        // The last '@', because a password may contain one that is not escaped.
+        if (value.LastIndexOf('@') is var at && at > authority)
+            value = value[..Math.Max(authority, value.IndexOf(':', authority, at - authority) + 1)] + Hidden
+                + value[at..];
+        return SecretParameter().Replace(value, "$1=" + Hidden);
+    }
+
+    [GeneratedRegex(@"(password|passwd|pwd|passphrase|secret|token|credentials?|credentials\.json|jaas\.config"
+        + @"|user\.?info|connection\.?string|license|factoryarg|(access|api|secret|private|keystore|account)[._-]?key"
+        + @"|authorization)\s?\z", RegexOptions.IgnoreCase | RegexOptions.RightToLeft)]
+    private static partial Regex SecretName();
+
+    [GeneratedRegex("(password|pwd|secret|token|sig|signature|key)=[^&;]+", RegexOptions.IgnoreCase)]
+    private static partial Regex SecretParameter();
+
+    [GeneratedRegex(@"\A\$\{(env|file|dir):[^}]+\}\z")]
+    private static partial Regex OnlyReference();
+}
