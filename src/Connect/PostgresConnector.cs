@@ -111,7 +111,7 @@ public sealed class PostgresConnector : IAsyncDisposable
             try
             {
                 _progress.Enter(ConnectorState.Starting);
-                await using (var task = NewTask())
+                await using (var task = NewTask(await ServerAsync(linked.Token)))
                     await task.RunAsync(linked.Token);
                 _progress.Enter(ConnectorState.Stopped);
                 return;
@@ -128,12 +128,10 @@ public sealed class PostgresConnector : IAsyncDisposable
             }
             catch (Exception e) when (IsUndefinedForEver(e))
             {
-                var missing = new ConnectorException(
-                    $"the stream needs what did not exist at its position: {e.Message}",
+                throw Fail(new ConnectorException(
+                    $"the stream needs what did not exist at its position: {PostgresErrors.Quote(e)}",
                     $"SELECT pg_drop_replication_slot('{_config.String("slot.name")}'); and start with "
-                    + "snapshot.mode=when_needed to read the tables again", e);
-                Fail(missing);
-                throw missing;
+                    + "snapshot.mode=when_needed to read the tables again", e));
             }
             catch (Exception e) when (IsRetriable(e) && !IsExhausted(HasStreamed ? 0 : retries))
             {
@@ -141,10 +139,14 @@ public sealed class PostgresConnector : IAsyncDisposable
                     (delay, retries) = (initial, 0);
                 Retry(e, delay);
             }
-            catch (Exception e)
+            catch (Exception e) when (e is ConnectorException or ConfigException or KafkaException)
             {
                 Fail(e);
                 throw;
+            }
+            catch (Exception e)
+            {
+                throw Fail(PostgresErrors.Unexpected(e, PostgresEndpoint.Of(_config)));
             }
             await Task.Delay(delay, linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             delay = delay * 2 < longest ? delay * 2 : longest;
@@ -162,17 +164,32 @@ public sealed class PostgresConnector : IAsyncDisposable
         return before == _gapsWhenUndefined;
     }
 
-    private PostgresTask NewTask() => new(_config, _bootstrapServers, _progress, _log)
+    /// <summary>The one server that all sessions of an attempt use.</summary>
+    private async Task<PostgresEndpoint> ServerAsync(CancellationToken cancellation)
+    {
+        var endpoint = PostgresEndpoint.Of(_config);
+        try
+        {
+            return await PrimaryServer.FindAsync(endpoint, cancellation);
+        }
+        catch (Exception e) when (PostgresErrors.Fatal(e, endpoint, _config.String("slot.name")) is { } refused)
+        {
+            throw refused;
+        }
+    }
+
+    private PostgresTask NewTask(PostgresEndpoint server) => new(_config, server, _bootstrapServers, _progress, _log)
     {
         FlushOnStop = FlushOnStop,
         NeedsWholeTransactions = _needsWholeTransactions,
         Signals = _signals,
     };
 
-    private void Fail(Exception error)
+    private Exception Fail(Exception error)
     {
         _progress.Enter(ConnectorState.Failed, error.Message);
         _log.Error($"failed: {error.Message.As("error_message")}");
+        return error;
     }
 
     private void Retry(Exception error, TimeSpan delay)
@@ -189,9 +206,9 @@ public sealed class PostgresConnector : IAsyncDisposable
             if (_config.Bool("slot.drop.on.stop"))
                 await DropSlotAsync(CancellationToken.None);
         }
-        catch (Exception e) when (PostgresErrors.IsRetriable(e))
+        catch (Exception e)
         {
-            _log("the slot could not be dropped: " + e.Message);
+            _log("the slot could not be dropped: " + PostgresErrors.Quote(e));
         }
         _progress.Enter(ConnectorState.Stopped);
     }

@@ -21,11 +21,11 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
 
     public async Task<IReadOnlyList<Finding>> RunAsync(CancellationToken cancellation)
     {
+        var found = new List<Finding>();
         try
         {
-            await using var sql = new NpgsqlConnection(_endpoint.ConnectionString("millrace preflight", 60));
-            await SqlSession.OpenAsync(sql, cancellation);
-            var found = new List<Finding>();
+            var server = await PrimaryServer.FindAsync(_endpoint, cancellation);
+            await using var sql = await SqlSession.OpenAsync(server, "millrace preflight", 60, cancellation);
             // The slot first: a connector that runs moves it beyond a position that was read before.
             var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
             var stored = await StoredAsync(found, cancellation);
@@ -34,36 +34,59 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
                 filter.Add(added);
             var tables = await new Catalog(sql).TablesAsync(null, cancellation);
             found.InsertRange(0, await new Preflight(sql, config, filter).RunAsync(tables, cancellation));
-            if (stored is not null && !found.Exists(
-                f => f.Name is "replication_privilege" or "senders_exhausted" or "slot_of_another"))
-                found.AddRange(await PositionAsync(sql, slot, stored, filter, tables, cancellation));
-            return found;
+            var isNew = stored is null ? slot is null : stored.Offset is not { SnapshotCompleted: true };
+            var takesSnapshot = config.String("snapshot.mode") is var mode and not "no_data"
+                && (isNew || mode == "always");
+            found.AddRange((await new SessionChecks(sql, config).ObstaclesAsync(takesSnapshot, cancellation))
+                .ExceptBy([.. found.Select(f => f.Name)], f => f.Name));
+            if (found.Exists(f => f.Name is "replication_privilege" or "senders_exhausted" or "slot_of_another"))
+                return found;
+            await using var replication = await ReplicateAsync(server, slot, cancellation);
+            if (stored is not null && replication is not null)
+                found.AddRange(
+                    await PositionAsync(sql, replication.Server, slot, stored, filter, tables, cancellation));
         }
-        catch (Exception e) when (PostgresErrors.Fatal(e, _endpoint, _slot) is { } refused)
+        catch (Exception e) when (e is not (OperationCanceledException or ConfigException))
         {
-            return [new Finding("refused", refused.Problem, refused.Remedy)];
+            found.Add(Failure(e));
         }
-        catch (Exception e) when (PostgresErrors.IsRetriable(e))
+        return found;
+    }
+
+    /// <summary>Opens the replication connection as the start does. Null if the connections are used up while the slot
+    /// is active: its reader has one, which a restart would free.</summary>
+    private static async Task<Opening?> ReplicateAsync(
+        PostgresEndpoint server, ReplicationSlot? slot, CancellationToken cancellation)
+    {
+        try
         {
-            return
-            [
-                new Finding("unreachable", PostgresErrors.Describe(e, _endpoint),
-                    "start PostgreSQL, or correct database.hostname and database.port") { Severity = Severity.Wait },
-            ];
+            return await Opening.OpenAsync(server, "millrace preflight", cancellation);
+        }
+        catch (PostgresServerException e) when (e.SqlState == "53300" && slot is { Active: true })
+        {
+            return null;
         }
     }
 
+    private Finding Failure(Exception error)
+    {
+        var refused = error as ConnectorException ?? PostgresErrors.Fatal(error, _endpoint, _slot)
+            ?? (PostgresErrors.IsRetriable(error) ? null : PostgresErrors.Unexpected(error, _endpoint));
+        return refused is not null ? new Finding("refused", refused.Problem, refused.Remedy)
+            : new Finding("unreachable", PostgresErrors.Describe(error, _endpoint),
+                "start PostgreSQL, or correct database.hostname and database.port") { Severity = Severity.Wait };
+    }
+
     /// <summary>Compares the slot and the publication with what the connector last stored.</summary>
-    private async Task<List<Finding>> PositionAsync(NpgsqlConnection sql, ReplicationSlot? slot, StoredState stored,
-        TableFilter filter, IEnumerable<TableDescription> tables, CancellationToken cancellation)
+    private async Task<List<Finding>> PositionAsync(NpgsqlConnection sql, ServerIdentity server, ReplicationSlot? slot,
+        StoredState stored, TableFilter filter, IEnumerable<TableDescription> tables, CancellationToken cancellation)
     {
         if (stored.Offset is null)
             return slot is not null && SlotStart.Unknown(config) is { } unknown ? [unknown] : [];
         if (!stored.Offset.SnapshotCompleted || config.String("snapshot.mode") == "initial_only")
             return [];
-        await using var replication = await Opening.OpenAsync(_endpoint, "millrace preflight", cancellation);
         var gaps = new List<Gap>();
-        if (Gaps.OfSlot(stored.Offset, slot, replication.Server, _slot) is { } lost)
+        if (Gaps.OfSlot(stored.Offset, slot, server, _slot) is { } lost)
             gaps.Add(lost);
         var publication = new Publication(sql, config);
         if (stored.Publication is { } before)

@@ -48,8 +48,7 @@ public static class PostgresTables
         var endpoint = PostgresEndpoint.Of(config);
         try
         {
-            await using var sql = new NpgsqlConnection(endpoint.ConnectionString("millrace console", 15));
-            await SqlSession.OpenAsync(sql, cancellation);
+            await using var sql = await SqlSession.OpenAsync(endpoint, "millrace console", 15, cancellation);
             await using var command = new NpgsqlCommand(Sql, sql);
             await using var reader = await command.ExecuteReaderAsync(cancellation);
             var tables = new List<TableChoice>();

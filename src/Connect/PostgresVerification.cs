@@ -7,7 +7,6 @@ using Millrace.Connect.Snapshots;
 using Millrace.Connect.Snapshots.Io;
 using Millrace.Connect.Verification;
 using Millrace.Connect.Verification.Io;
-using Npgsql;
 
 namespace Millrace.Connect;
 
@@ -69,8 +68,7 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
     private async Task<IReadOnlyList<string>> TablesAsync(
         IReadOnlyList<string> only, CancellationToken cancellation)
     {
-        await using var sql = new NpgsqlConnection(_endpoint.ConnectionString("millrace verify", 60));
-        await SqlSession.OpenAsync(sql, cancellation);
+        await using var sql = await SqlSession.OpenAsync(_endpoint, "millrace verify", 60, cancellation);
         return await new CapturedTables(sql, config, _filter).MatchAsync(
             only.Count == 0 ? [".*"] : only, cancellation);
     }

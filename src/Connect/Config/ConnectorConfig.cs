@@ -161,6 +161,7 @@ public sealed class ConnectorConfig
         report.Check(() => TransformChain.Of(_values, _ => { }, report));
         report.Check(() => _ = new KafkaEndpoint("", this));
         report.Check(() => _ = new TopicGroups(this));
+        report.Check(() => PostgresEndpoint.Of(this));
         report.Check(() => ReselectedColumns.Of(this));
         report.Check(() => StreamRequest.OptionsOf(this));
         report.Check(() => this.ValueModes());

@@ -27,7 +27,7 @@ internal static class ForeignProperties
         prepareThreshold preparedStatementCacheQueries preparedStatementCacheSizeMiB protocolVersion queryTimeout
         quoteReturningIdentifiers reWriteBatchedInserts reWriteBatchedInsertsSize readOnly readOnlyMode
         receiveBufferSize replication scramMaxIterations sendBufferSize service socketFactoryArg socketTimeout
-        sslNegotiation sslResponseTimeout sslfactoryarg sslhostnameverifier sslpasswordcallback sspiServiceClass
+        sslNegotiation sslResponseTimeout sslfactoryarg sspiServiceClass
         stringtype targetServerType tcpNoDelay unknownLength useSpnego xmlFactoryFactory
         """);
 

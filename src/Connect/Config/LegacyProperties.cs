@@ -17,6 +17,12 @@ internal static class LegacyProperties
         ["column.blacklist"] = "column.exclude.list",
         ["database.server.name"] = "topic.prefix",
         ["toasted.value.placeholder"] = "unavailable.value.placeholder",
+
+        // Debezium passes driver.* to the JDBC driver too. These protect the connection, so they must take effect.
+        ["driver.sslmode"] = "database.sslmode",
+        ["driver.sslrootcert"] = "database.sslrootcert",
+        ["driver.channelBinding"] = "database.channelBinding",
+        ["driver.requireAuth"] = "database.requireAuth",
     };
 
     /// <summary>Old switches: the value that changes events, and what means the same now.</summary>
@@ -48,9 +54,9 @@ internal static class LegacyProperties
         ["database.ssl.truststore"] = ("database.sslrootcert", []),
         ["database.ssl.keystore"] = ("database.sslcert", []),
         ["database.options"] = ("database.initial.statements", []),
-        ["database.channelBinding"] = (null, ["disable", "prefer"]),
         ["database.gssEncMode"] = (null, ["disable", "allow", "prefer"]),
-        ["database.requireAuth"] = (null, []),
+        ["database.sslhostnameverifier"] = ("database.sslmode", []),
+        ["database.sslpasswordcallback"] = ("database.sslpassword", []),
         ["database.socketFactory"] = (null, []),
         ["database.authenticationPluginClassName"] = ("database.password", []),
     };

@@ -50,7 +50,10 @@ internal static class PostgresProperties
 
     private static IEnumerable<Property> Database() =>
     [
-        new("database.hostname", Text, null, "Host name or address of the PostgreSQL server") { Required = true },
+        new("database.hostname", Text, null, "Host or socket directory of the server; of a list (a,b:5433) the primary")
+        {
+            Required = true,
+        },
         new("database.port", Int, "5432", "Port of the PostgreSQL server") { Min = 1, Max = 65535 },
         new("database.user", Text, null, "User with LOGIN, REPLICATION and SELECT on the tables") { Required = true },
         new("database.password", Secret, "", "Password of the user"),
@@ -59,10 +62,21 @@ internal static class PostgresProperties
         {
             Choices = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"],
         },
-        new("database.sslrootcert", Text, "", "File of certificates (PEM) to verify the server with"),
-        new("database.sslcert", Text, "", "File of our certificate (PEM), for a server that asks for one"),
-        new("database.sslkey", Text, "", "File of that certificate's key (PEM)"),
+        new("database.sslrootcert", Text, "", "File of certificates (PEM or DER) to verify the server with"),
+        new("database.sslcert", Text, "", "File of our certificate and its chain, for a server that asks for one"),
+        new("database.sslkey", Text, "", "File of that certificate's key (PEM, PKCS-8 DER or PKCS-12)"),
         new("database.sslpassword", Secret, "", "Password of that key"),
+        new("database.channelBinding", Choice, "prefer", "Binds SCRAM to the TLS connection, as with libpq")
+        {
+            Choices = ["disable", "prefer", "require"],
+        },
+        new("database.requireAuth", List, "", "Authentication methods that the server may use: none, password, md5, "
+            + "scram-sha-256; or, each after a '!', those that it may not"),
+        new("database.receive.timeout.ms", Int, "-1", "Reconnect when the server is silent for this long; 0 for never, "
+            + "-1 for wal_sender_timeout but at least 60 s")
+        {
+            Min = -1,
+        },
         new("database.initial.statements", Text, "", "SQL to run at the start of each snapshot session"),
         new("database.query.timeout.ms", Int, "600000", "Limit of one catalog query") { Min = 0 },
         new("database.tcpKeepAlive", Flag, "true", "TCP keep-alive probes on the connections"),
@@ -160,7 +174,11 @@ internal static class PostgresProperties
         {
             Choices = ["bytes", "base64", "base64-url-safe", "hex"],
         },
-        new("money.fraction.digits", Int, "2", "Digits after the point of money") { Min = 0, Max = 18 },
+        new("money.fraction.digits", Int, "2", "Scale of money as a Decimal; if not set, at least the currency's")
+        {
+            Min = 0,
+            Max = 18,
+        },
         new("include.unknown.datatypes", Flag, "false", "Types without a mapping as bytes instead of text"),
         new("unavailable.value.placeholder", Text, "__debezium_unavailable_value",
             "Stands for unchanged TOASTed values; hex: introduces bytes"),

@@ -36,7 +36,8 @@ internal static class ValueModesConfig
         },
         IntervalAsText = config.String("interval.handling.mode") == "string",
         HstoreAsMap = config.String("hstore.handling.mode") == "map",
-        MoneyFractionDigits = config.Int("money.fraction.digits"),
+        MoneyFractionDigits = config.Given.ContainsKey("money.fraction.digits")
+            ? config.Int("money.fraction.digits") : null,
         UnknownAsBytes = config.Bool("include.unknown.datatypes"),
         Placeholder = Placeholder(config.String("unavailable.value.placeholder")),
     };

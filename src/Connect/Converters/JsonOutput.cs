@@ -12,7 +12,8 @@ namespace Millrace.Connect.Converters;
 internal sealed class JsonOutput
 {
     private const string Hex = "0123456789ABCDEF";
-    private static readonly SearchValues<byte> Special = SearchValues.Create(SpecialBytes());
+    private static readonly SearchValues<byte> Special = SearchValues.Create(SpecialBytes(0xF0));
+    private static readonly SearchValues<byte> SpecialOrNonAscii = SearchValues.Create(SpecialBytes(0x80));
 
     private byte[] _buffer = new byte[1024];
     private int _length;
@@ -24,7 +25,13 @@ internal sealed class JsonOutput
     /// <summary>The last value that was written as null though it was none; null if there is no such.</summary>
     public string? Loss { get; private set; }
 
-    public void Clear() => (_length, Loss) = (0, null);
+    /// <summary>The first byte since <see cref="Clear"/> that was not UTF-8, and was written as U+FFFD.</summary>
+    public byte? UnmappedByte { get; set; }
+
+    /// <summary>Whether such a byte's two hexadecimal digits follow the U+FFFD, which keeps keys apart.</summary>
+    public bool ShowsUnmappedBytes { get; set; }
+
+    public void Clear() => (_length, Loss, UnmappedByte) = (0, null, null);
 
     public void Truncate(int length) => _length = length;
 
@@ -90,16 +97,26 @@ internal sealed class JsonOutput
     /// <summary>Writes a piece of a string value, escaped, without its quotation marks.</summary>
     public void StringPart(ReadOnlySpan<byte> utf8)
     {
+        var special = SpecialOrNonAscii;
         while (true)
         {
-            var next = utf8.IndexOfAny(Special);
+            var next = utf8.IndexOfAny(special);
             if (next < 0)
             {
                 Raw(utf8);
                 return;
             }
             Raw(utf8[..next]);
-            utf8 = utf8[(next + Escape(utf8[next..]))..];
+            utf8 = utf8[next..];
+            if (utf8[0] < 0x80 || special == Special)
+            {
+                utf8 = utf8[Escape(utf8)..];
+                continue;
+            }
+
+            // Only text that is not ASCII is validated, once.
+            utf8 = ReplaceUnmapped(utf8);
+            special = Special;
         }
     }
 
@@ -110,6 +127,21 @@ internal sealed class JsonOutput
         System.Buffers.Text.Base64.EncodeToUtf8(bytes, _buffer.AsSpan(_length), out _, out var written);
         _length += written;
         _buffer[_length++] = (byte)'"';
+    }
+
+    /// <summary>Writes the text up to its last byte that is not UTF-8; returns the rest, which is valid.</summary>
+    private ReadOnlySpan<byte> ReplaceUnmapped(ReadOnlySpan<byte> text)
+    {
+        while (UnmappedBytes.Find(text) is var (at, length, value))
+        {
+            StringPart(text[..at]);
+            Raw("\uFFFD"u8);
+            if (ShowsUnmappedBytes)
+                Raw([(byte)Hex[value >> 4], (byte)Hex[value & 15]]);
+            UnmappedByte ??= value;
+            text = text[(at + length)..];
+        }
+        return text;
     }
 
     /// <summary>Writes the special character that <paramref name="utf8"/> starts with; returns its length.</summary>
@@ -131,11 +163,7 @@ internal sealed class JsonOutput
             Unicode(first);
             return 1;
         }
-        if (Rune.DecodeFromUtf8(utf8, out var rune, out var consumed) != OperationStatus.Done)
-        {
-            Raw("\uFFFD"u8);
-            return Math.Max(1, consumed);
-        }
+        Rune.DecodeFromUtf8(utf8, out var rune, out var consumed);
         Span<char> pair = stackalloc char[2];
         rune.EncodeToUtf16(pair);
         Unicode(pair[0]);
@@ -159,12 +187,12 @@ internal sealed class JsonOutput
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void Grow(int count) => Array.Resize(ref _buffer, Math.Max(_buffer.Length * 2, _length + count));
 
-    private static byte[] SpecialBytes()
+    private static byte[] SpecialBytes(int firstHigh)
     {
         var special = new List<byte> { (byte)'"', (byte)'\\' };
         for (var b = 0; b < 0x20; b++)
             special.Add((byte)b);
-        for (var b = 0xF0; b <= 0xFF; b++)
+        for (var b = firstHigh; b <= 0xFF; b++)
             special.Add((byte)b);
         return [.. special];
     }

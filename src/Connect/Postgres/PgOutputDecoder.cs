@@ -17,6 +17,13 @@ internal sealed class PgOutputDecoder
 
     private ReadOnlyMemory<byte> _bytes;
     private int _at;
+    private (TextConverter Before, TextConverter After, TextConverter Names)? _converters;
+
+    /// <summary>The encoding of the stream's text, which is converted to UTF-8; null if it is UTF-8.</summary>
+    public ServerEncoding? ServerEncoding
+    {
+        set => _converters = value is null ? null : (new(value), new(value), new(value));
+    }
 
     public RowChange Change { get; } = new();
 
@@ -137,12 +144,14 @@ internal sealed class PgOutputDecoder
         {
             Change.BeforeKind = part == 'K' ? BeforeKind.Key : BeforeKind.Full;
             ReadRow(Change.Before);
+            _converters?.Before.Convert(Change.Before);
             part = kind == 'D' ? ' ' : (char)Byte();
         }
         if (part == 'N')
             ReadRow(Change.After);
         else if (kind != 'D')
             throw new InvalidDataException($"pgoutput: row expected, '{part}' found");
+        _converters?.After.Convert(Change.After);
         return PgOutputMessage.Change;
     }
 
@@ -216,8 +225,9 @@ internal sealed class PgOutputDecoder
         var length = rest.IndexOf((byte)0);
         if (length < 0)
             throw new InvalidDataException("pgoutput: text without end");
+        var text = _bytes.Slice(_at, length);
         _at += length + 1;
-        return Encoding.UTF8.GetString(rest[..length]);
+        return Encoding.UTF8.GetString((_converters?.Names.Convert(text) ?? text).Span);
     }
 
     private ReadOnlySpan<byte> Take(int count)

@@ -23,7 +23,7 @@ internal sealed class PostgresTask : IAsyncDisposable
     private readonly ConnectorProgress _progress;
     private readonly Action<Notice> _log;
     private readonly PostgresEndpoint _endpoint;
-    private readonly NpgsqlConnection _sql;
+    private readonly NpgsqlConnection _sql = new();
     private readonly RecordSink _sink;
     private readonly TableFilter _filter;
     private readonly TableSchemas _schemas;
@@ -38,16 +38,15 @@ internal sealed class PostgresTask : IAsyncDisposable
     private RowState? _rows;
 
     public PostgresTask(
-        ConnectorConfig config, string bootstrapServers, ConnectorProgress progress, Action<Notice> log)
+        ConnectorConfig config, PostgresEndpoint server, string bootstrapServers, ConnectorProgress progress,
+        Action<Notice> log)
     {
         _config = config;
         _progress = progress;
         _log = log;
         _slot = config.String("slot.name");
         _bootstrapServers = bootstrapServers;
-        _endpoint = PostgresEndpoint.Of(config);
-        var timeout = config.Int("database.query.timeout.ms") / 1000;
-        _sql = new NpgsqlConnection(_endpoint.ConnectionString(ApplicationName, timeout));
+        _endpoint = server;
         _sink = new RecordSink(bootstrapServers, config, Committed, log);
         _filter = new TableFilter(config);
         _schemas = new TableSchemas(_filter, config);
@@ -88,8 +87,7 @@ internal sealed class PostgresTask : IAsyncDisposable
     /// <summary>Drops the slot, for slot.drop.on.stop.</summary>
     public static async Task DropSlotAsync(ConnectorConfig config, CancellationToken cancellation)
     {
-        await using var sql = new NpgsqlConnection(PostgresEndpoint.Of(config).ConnectionString("millrace", 30));
-        await SqlSession.LogInAsync(sql, cancellation);
+        await using var sql = await SqlSession.OpenAsync(PostgresEndpoint.Of(config), "millrace", 30, cancellation);
         await ReplicationSlot.DropAsync(sql, config.String("slot.name"), cancellation);
     }
 
@@ -105,7 +103,8 @@ internal sealed class PostgresTask : IAsyncDisposable
     private async Task RunToEndAsync(CancellationToken cancellation)
     {
         var stored = await _sink.OpenAsync(Fail, cancellation);
-        await SqlSession.OpenAsync(_sql, cancellation);
+        await SqlSession.OpenAsync(
+            _sql, _endpoint, ApplicationName, _config.Int("database.query.timeout.ms") / 1000, cancellation);
         foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
             _filter.Add(added);
         var publication = new PublicationStart(_sql, _config, _filter, _log);

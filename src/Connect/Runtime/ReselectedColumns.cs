@@ -85,7 +85,7 @@ internal sealed class ReselectedColumns
         if (missing.Count == 0 || key.Count == 0 || key.Any(c => change.After.Kind(c.Index) != ValueKind.Text))
             return;
         var where = string.Join(" AND ", key.Select(c => $"{PostgresEndpoint.Quoted(c.Name)} = "
-            + PostgresEndpoint.Literal(Encoding.UTF8.GetString(change.After.Text(c.Index)))));
+            + PostgresEndpoint.Literal(ServerEncoding.ExactText(change.After.Text(c.Index)))));
         try
         {
             while (!await ReadAsync(sql, table, missing, where, transaction, cancellation))
@@ -119,21 +119,15 @@ internal sealed class ReselectedColumns
     {
         var names = string.Join(", ", columns.Select(c => PostgresEndpoint.Quoted(c.Name)));
         var name = $"{PostgresEndpoint.Quoted(table.Schema)}.{PostgresEndpoint.Quoted(table.Table)}";
-        using var text = (StreamReader)await sql.BeginTextExportAsync($"""
-            COPY (SELECT {TransactionSnapshot.Sql}, r.* FROM (SELECT) AS one LEFT JOIN LATERAL (
-                SELECT true, {names} FROM {_only}{name} WHERE {where} LIMIT 1) AS r ON true) TO STDOUT
-            """, cancellation);
-        var lines = new CopyTextReader(text.BaseStream);
         var isRead = false;
-        do
+        await CopyQuery.ReadAsync(sql, $"""
+            SELECT {TransactionSnapshot.Sql}, r.* FROM (SELECT) AS one LEFT JOIN LATERAL (
+                SELECT true, {names} FROM {_only}{name} WHERE {where} LIMIT 1) AS r ON true
+            """, line =>
         {
-            while (lines.TryRead(out var line))
-            {
-                CopyText.Parse(line.ToArray(), _found);
-                isRead = true;
-            }
-        }
-        while (await lines.FillAsync(cancellation));
+            CopyText.Parse(line.ToArray(), _found);
+            isRead = true;
+        }, cancellation);
         return isRead && TransactionSnapshot.Parse(Encoding.ASCII.GetString(_found.Text(0))).Sees(transaction);
     }
 

@@ -2,7 +2,6 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
 using Millrace.Protocol;
-using Npgsql;
 
 namespace Millrace.Connect.Runtime;
 
@@ -47,8 +46,7 @@ internal sealed class SlotWatch(ConnectorConfig config, ConnectorProgress progre
     private async Task LookAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(Interval);
-        await using var sql = new NpgsqlConnection(_endpoint.ConnectionString($"millrace {config.Name} watch", 30));
-        await SqlSession.LogInAsync(sql, cancellation);
+        await using var sql = await SqlSession.OpenAsync(_endpoint, $"millrace {config.Name} watch", 30, cancellation);
         do
         {
             var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);

@@ -38,8 +38,7 @@ internal sealed class PositionRequests(ReplicationStream stream, PostgresEndpoin
     /// </summary>
     private async Task NudgeAsync(CancellationToken cancellation)
     {
-        await using var sql = new NpgsqlConnection(endpoint.ConnectionString("millrace", 30));
-        await SqlSession.LogInAsync(sql, cancellation);
+        await using var sql = await SqlSession.OpenAsync(endpoint, "millrace", 30, cancellation);
         await using var command = new NpgsqlCommand("SELECT pg_current_xact_id()", sql);
         await command.ExecuteNonQueryAsync(cancellation);
     }

@@ -29,6 +29,11 @@ public sealed class PrivatePostgres : IAsyncDisposable
 
     public int Port { get; }
 
+    public string SocketDirectory => _directory.FullName;
+
+    /// <summary>A directory of compiled locales that the server has beside the built-in ones.</summary>
+    private string? Locales { get; init; }
+
     private static string? Chosen =>
         Environment.GetEnvironmentVariable("MILLRACE_POSTGRES") is { Length: > 0 } chosen ? chosen : null;
 
@@ -56,11 +61,12 @@ public sealed class PrivatePostgres : IAsyncDisposable
     /// <summary>Skips the test where no server is installed.</summary>
     public static void Require() => Assert.SkipWhen(Binaries() is null, "no PostgreSQL server is installed");
 
-    public static async Task<PrivatePostgres> StartAsync(string settings = "", string? binaries = null)
+    public static async Task<PrivatePostgres> StartAsync(
+        string settings = "", string? binaries = null, string? locales = null)
     {
         binaries ??= Binaries() ?? throw new InvalidOperationException("no PostgreSQL server is installed");
         var directory = Directory.CreateTempSubdirectory("pg-");
-        var server = new PrivatePostgres(binaries, directory, settings);
+        var server = new PrivatePostgres(binaries, directory, settings) { Locales = locales };
         if (Environment.IsPrivilegedProcess)
             await RunAsync("chown", ["postgres", directory.FullName]);
         await server.AsOwnerAsync("initdb", "-D", server.Data, "-U", "postgres", "-A", "trust", "-E", "UTF8",
@@ -85,7 +91,10 @@ public sealed class PrivatePostgres : IAsyncDisposable
         // After a kill the old processes may hold the shared memory for a moment; the server then refuses to start.
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            _postmaster = Process.Start(Owner(Path.Combine(_binaries, "postgres"), options))!;
+            var start = Owner(Path.Combine(_binaries, "postgres"), options);
+            if (Locales is not null)
+                start.Environment["LOCPATH"] = Locales;
+            _postmaster = Process.Start(start)!;
             if (await ReadyAsync(_postmaster))
                 return;
             _postmaster.Dispose();

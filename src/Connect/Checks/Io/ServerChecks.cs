@@ -38,6 +38,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
             await reader.ReadAsync(cancellation);
             found.AddRange(OfSettings(reader, slot));
         }
+        found.AddRange(await new SessionChecks(sql, config).HintsAsync(cancellation));
         if (slot is not null)
             found.AddRange(await OfSlotAsync(slot, cancellation));
         else if ((await OldTransactions.ReadAsync(sql, cancellation)).Names is { } old)

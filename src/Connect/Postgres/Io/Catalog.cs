@@ -41,7 +41,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
         SELECT t.oid, t.typname, t.typtype::text, CASE WHEN t.typcategory = 'A' THEN t.typelem ELSE 0 END,
                t.typbasetype, t.typtypmod, t.typnotnull, t.typndims,
                (SELECT array_agg(e.enumlabel::text ORDER BY e.enumsortorder) FROM pg_enum e WHERE e.enumtypid = t.oid),
-               a.names, a.types, a.modifiers
+               a.names, a.types, a.modifiers, scale(1::money::numeric)
         FROM pg_type t CROSS JOIN LATERAL (
             SELECT array_agg(a.attname::text ORDER BY a.attnum) AS names,
                    array_agg(a.atttypid ORDER BY a.attnum) AS types,
@@ -114,6 +114,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
                 {
                     NotNull = reader.GetBoolean(6),
                     Dimensions = reader.GetInt32(7),
+                    FractionDigits = reader.GetInt32(12),
                     Labels = reader.IsDBNull(8) ? [] : reader.GetFieldValue<string[]>(8),
                     Attributes = reader.IsDBNull(9) ? [] : [.. reader.GetFieldValue<string[]>(9).Zip(
                         reader.GetFieldValue<uint[]>(10), reader.GetFieldValue<int[]>(11))],

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
@@ -22,21 +21,36 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     /// <summary>Loopback needs no more; and while it is full the walsender's rows gather into large packets.</summary>
     private const int LocalReceiveBytes = 128 * 1024;
 
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
-
     private readonly Socket _socket;
     private Stream _stream;
     private WireBuffer _input;
 
-    private ReplicationConnection(Socket socket)
+    private ReplicationConnection(Socket socket, PostgresEndpoint endpoint)
     {
         _socket = socket;
         _stream = new NetworkStream(socket, ownsSocket: true);
         _input = new WireBuffer(_stream);
-        IsLocal = IPAddress.IsLoopback(((IPEndPoint)socket.RemoteEndPoint!).Address);
+        Endpoint = endpoint;
+        if (socket.RemoteEndPoint is not IPEndPoint remote)
+            return;
+        IsLocal = IPAddress.IsLoopback(remote.Address);
         if (IsLocal)
             socket.ReceiveBufferSize = LocalReceiveBytes;
+        socket.NoDelay = true;
+        if (!endpoint.TcpKeepAlive)
+            return;
+        const SocketOptionLevel Tcp = SocketOptionLevel.Tcp;
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(Tcp, SocketOptionName.TcpKeepAliveTime, PostgresEndpoint.KeepAliveIdleSeconds);
+        socket.SetSocketOption(Tcp, SocketOptionName.TcpKeepAliveInterval, PostgresEndpoint.KeepAliveIntervalSeconds);
+        socket.SetSocketOption(Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
     }
+
+    /// <summary>The one server that it has reached.</summary>
+    public PostgresEndpoint Endpoint { get; }
+
+    /// <summary>The database's encoding; null if its text needs no conversion here.</summary>
+    public ServerEncoding? ServerEncoding { get; private set; }
 
     public WireBuffer Input => _input;
 
@@ -46,12 +60,14 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     /// <summary>Bytes that wait in the socket.</summary>
     public int Available => _socket.Available;
 
-    private X509Certificate2? ServerCertificate => (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
+    public X509Certificate2? ServerCertificate => (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
 
-    /// <summary>Connects; with the password as <see cref="SaslPrep"/> has it, else as it is.</summary>
+    /// <summary>Connects, to the primary if there is a list. Tries the password as <see cref="SaslPrep"/> has it, then
+    /// as it is.</summary>
     public static async Task<ReplicationConnection> OpenAsync(
         PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
     {
+        endpoint = await PrimaryServer.FindAsync(endpoint, cancellation);
         var prepared = endpoint with { Password = SaslPrep.Of(endpoint.Password) };
         try
         {
@@ -74,10 +90,18 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         {
             return await OpenOnceAsync(first, applicationName, cancellation);
         }
-        catch (PostgresServerException e) when (e.SqlState == "28000" && endpoint.SslMode is "allow" or "prefer")
+        catch (PostgresServerException e) when (e.SqlState == "28000"
+            && endpoint.EffectiveSslMode is ("allow" or "prefer"))
         {
-            var second = endpoint.SslMode == "allow" ? "require" : "disable";
-            return await OpenOnceAsync(endpoint with { SslMode = second }, applicationName, cancellation);
+            var second = endpoint.SslMode == "allow" ? "prefer" : "disable";
+            try
+            {
+                return await OpenOnceAsync(endpoint with { SslMode = second }, applicationName, cancellation);
+            }
+            catch (PostgresServerException again) when (again.SqlState == e.SqlState && again.Text != e.Text)
+            {
+                throw new PostgresServerException(e.SqlState, $"{e.Text}; then: {again.Text}");
+            }
         }
     }
 
@@ -85,28 +109,36 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(ConnectTimeout);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+        timeout.CancelAfter(TimeSpan.FromSeconds(PostgresEndpoint.ConnectTimeoutSeconds));
+        var socket = endpoint.IsUnixSocket ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+            : new Socket(SocketType.Stream, ProtocolType.Tcp);
         ReplicationConnection? connection = null;
         try
         {
-            await socket.ConnectAsync(endpoint.Host, endpoint.Port, timeout.Token);
-            connection = new ReplicationConnection(socket);
-            await connection.SecureAsync(endpoint, timeout.Token);
-            await connection.StartUpAsync(endpoint, applicationName, timeout.Token);
+            if (!endpoint.IsUnixSocket)
+                await socket.ConnectAsync(endpoint.Host, endpoint.Port, timeout.Token);
+            else
+                await socket.ConnectAsync(new UnixDomainSocketEndPoint(
+                    endpoint.Address is ['@', .. var name] ? '\0' + name : endpoint.Address), timeout.Token);
+            connection = new ReplicationConnection(socket, endpoint);
+            await connection.SecureAsync(timeout.Token);
+            await connection.StartUpAsync(applicationName, timeout.Token);
             return connection;
         }
         catch (Exception e)
         {
+            var sentCertificate = connection?._stream is SslStream { LocalCertificate: not null };
             socket.Dispose();
             if (connection is not null)
                 await connection.DisposeAsync();
             if (e is OperationCanceledException && !cancellation.IsCancellationRequested)
-                throw new TimeoutException($"no answer from {endpoint.Host}:{endpoint.Port} within 15 seconds");
+                throw new TimeoutException($"PostgreSQL at {endpoint.Address} did not respond within "
+                    + $"{PostgresEndpoint.ConnectTimeoutSeconds} seconds");
+
+            // In TLS 1.3 a server checks the client's certificate after the client's handshake has ended.
+            if (e is IOException && sentCertificate)
+                throw new IOException($"PostgreSQL at {endpoint.Address} closed the connection after it got the client "
+                    + "certificate; check that database.sslcert has the whole chain to the server's ssl_ca_file", e);
             throw;
         }
     }
@@ -114,7 +146,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     /// <summary>Runs one command; returns its rows.</summary>
     public async Task<List<string?[]>> QueryAsync(string command, CancellationToken cancellation)
     {
-        await SendAsync('Q', Encoding.UTF8.GetBytes(command + '\0'), cancellation);
+        await SendQueryAsync(Encoding.UTF8.GetBytes(command), cancellation);
         var rows = new List<string?[]>();
         PostgresServerException? error = null;
         while (true)
@@ -130,10 +162,11 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs START_REPLICATION up to the moment both sides may stream.</summary>
+    /// <summary>Runs START_REPLICATION up to the moment both sides may stream. From then on all text is in
+    /// <see cref="ServerEncoding"/>.</summary>
     public async Task StartCopyBothAsync(string command, CancellationToken cancellation)
     {
-        await SendAsync('Q', Encoding.UTF8.GetBytes(command + '\0'), cancellation);
+        await SendQueryAsync(Encoding.UTF8.GetBytes(command), cancellation);
         while (true)
         {
             var (type, body) = await _input.ReadAsync(cancellation);
@@ -166,7 +199,18 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         var message = fields.GetValueOrDefault('M', "unknown error");
         if (fields.TryGetValue('D', out var detail))
             message += $"; {detail}";
-        return new PostgresServerException(fields.GetValueOrDefault('C', "XX000"), message);
+        return new PostgresServerException(fields.GetValueOrDefault('C', "XX000"), message)
+        {
+            Routine = fields.GetValueOrDefault('R'),
+            IsFatal = fields.GetValueOrDefault('V') is "FATAL" or "PANIC",
+        };
+    }
+
+    /// <summary>For any thread: makes the read that waits fail with the reason, and ends a blocked write.</summary>
+    public void Abort(Exception reason)
+    {
+        _input.Aborted = reason;
+        _socket.Shutdown(SocketShutdown.Both);
     }
 
     public async ValueTask DisposeAsync()
@@ -175,9 +219,21 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         _socket.Dispose();
     }
 
-    private async Task SecureAsync(PostgresEndpoint endpoint, CancellationToken cancellation)
+    private async Task SendQueryAsync(byte[] command, CancellationToken cancellation)
     {
-        if (endpoint.SslMode == "disable")
+        try
+        {
+            await SendAsync('Q', (byte[])[.. command, 0], cancellation);
+        }
+        catch (IOException)
+        {
+            // The server has closed the connection. The read that follows fails too, with its FATAL error if any.
+        }
+    }
+
+    private async Task SecureAsync(CancellationToken cancellation)
+    {
+        if (Endpoint.EffectiveSslMode == "disable")
             return;
         var request = new byte[8];
         BinaryPrimitives.WriteInt32BigEndian(request, 8);
@@ -185,127 +241,65 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         await _stream.WriteAsync(request, cancellation);
         var answer = new byte[1];
         await _stream.ReadExactlyAsync(answer, cancellation);
-        if (answer[0] == 'N' && endpoint.SslMode == "prefer")
+        if (answer[0] == 'N' && Endpoint.SslMode == "prefer")
             return;
-        if (answer[0] != 'S')
+        if (answer[0] == 'N')
             throw new AuthenticationFailedException(
-                $"the server does not offer TLS, but database.sslmode is {endpoint.SslMode}");
+                $"the server does not offer TLS, but database.sslmode is {Endpoint.SslMode}",
+                "set ssl = on in postgresql.conf, or relax database.sslmode");
+        if (answer[0] != 'S')
+            throw new IOException($"{Endpoint.Address} gave no valid response to a request for TLS: it is overloaded, "
+                + "or it is not PostgreSQL");
+        var options = new SslClientAuthenticationOptions();
+        PostgresTls.Configure(options, Endpoint, pinned: null);
         var tls = new SslStream(_stream, leaveInnerStreamOpen: false);
-        await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
-        {
-            TargetHost = endpoint.Host,
-            ClientCertificates = endpoint.SslCertificate.Length == 0 ? null : [OwnCertificate(endpoint)],
-            CertificateChainPolicy = Trusted(endpoint),
-            RemoteCertificateValidationCallback = (_, _, _, errors) => endpoint.SslMode switch
-            {
-                "verify-full" => errors == SslPolicyErrors.None,
-                "verify-ca" => (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None,
-                _ => true,
-            },
-        }, cancellation);
+        await tls.AuthenticateAsClientAsync(options, cancellation);
         _stream = tls;
         _input = new WireBuffer(tls);
     }
 
-    private static X509Certificate2 OwnCertificate(PostgresEndpoint endpoint)
+    private async Task StartUpAsync(string applicationName, CancellationToken cancellation)
     {
-        var key = endpoint.SslKey.Length == 0 ? null : endpoint.SslKey;
-        return endpoint.SslPassword.Length == 0 ? X509Certificate2.CreateFromPemFile(endpoint.SslCertificate, key)
-            : X509Certificate2.CreateFromEncryptedPemFile(endpoint.SslCertificate, endpoint.SslPassword, key);
-    }
-
-    /// <summary>Null where the system's authorities count.</summary>
-    private static X509ChainPolicy? Trusted(PostgresEndpoint endpoint)
-    {
-        if (endpoint.SslRootCertificate.Length == 0)
-            return null;
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-        };
-        policy.CustomTrustStore.ImportFromPemFile(endpoint.SslRootCertificate);
-        return policy;
-    }
-
-    private async Task StartUpAsync(PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
-    {
-        var parameters = new StringBuilder();
-        parameters.Append(CultureInfo.InvariantCulture,
-            $"user\0{endpoint.User}\0database\0{endpoint.Database}\0");
-        if (endpoint.Replicates)
-            parameters.Append("replication\0database\0");
-        parameters.Append(CultureInfo.InvariantCulture, $"application_name\0{applicationName}\0");
-        foreach (var (name, value) in PostgresEndpoint.TextSettings)
-            parameters.Append(CultureInfo.InvariantCulture, $"{name}\0{value}\0");
-        var text = Encoding.UTF8.GetBytes(parameters.Append('\0').ToString());
+        var text = Encoding.UTF8.GetBytes($"user\0{Endpoint.User}\0database\0{Endpoint.Database}\0"
+            + (Endpoint.Replicates ? "replication\0database\0" : "")
+            + $"application_name\0{applicationName}\0client_encoding\0UTF8\0\0");
         var frame = new byte[8 + text.Length];
         BinaryPrimitives.WriteInt32BigEndian(frame, frame.Length);
         BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(4), ProtocolVersion);
         text.CopyTo(frame, 8);
         await _stream.WriteAsync(frame, cancellation);
-        await AuthenticateAsync(endpoint, cancellation);
+        var parameters = await AuthenticateAsync(cancellation);
+        var version = int.Parse(
+            string.Concat(parameters["server_version"].TakeWhile(char.IsAsciiDigit)), CultureInfo.InvariantCulture);
+        var encoding = parameters.GetValueOrDefault("server_encoding", "UTF8");
+        await SessionSettings.ApplyAsync(
+            version, encoding, async sql => (await QueryAsync(sql, cancellation)).FirstOrDefault()?[0]);
+        ServerEncoding = ServerEncodings.Find(encoding, version);
     }
 
-    private async Task AuthenticateAsync(PostgresEndpoint endpoint, CancellationToken cancellation)
+    /// <summary>Logs in; returns the parameters that the server reports.</summary>
+    private async Task<Dictionary<string, string>> AuthenticateAsync(CancellationToken cancellation)
     {
-        Scram? scram = null;
+        var login = new PostgresLogin(Endpoint, ServerCertificate);
+        var parameters = new Dictionary<string, string>(StringComparer.Ordinal);
         while (true)
         {
             var (type, body) = await _input.ReadAsync(cancellation);
-            if (type == 'E')
-                throw Error(body.Span);
-            if (type == 'Z')
-                return;
-            if (type != 'R')
-                continue;
-            var method = BinaryPrimitives.ReadInt32BigEndian(body.Span);
-            var data = body[4..];
-            switch (method)
+            switch (type)
             {
-                case 0:
+                case 'E':
+                    throw Error(body.Span);
+                case 'R' when login.Respond(body.Span) is { } response:
+                    await SendAsync('p', response, cancellation);
                     break;
-                case 3:
-                    await SendAsync('p', Encoding.UTF8.GetBytes(endpoint.Password + '\0'), cancellation);
+                case 'S' when Encoding.UTF8.GetString(body.Span).Split('\0') is [var name, var value, ..]:
+                    parameters[name] = value;
                     break;
-                case 5:
-                    await SendAsync('p', Md5(endpoint, data.Span), cancellation);
-                    break;
-                case 10:
-                    scram = Scram.ForPostgres(endpoint.Password, Encoding.UTF8.GetString(data.Span)
-                        .Split('\0', StringSplitOptions.RemoveEmptyEntries), ServerCertificate);
-                    await SendAsync('p', SaslInitial(scram), cancellation);
-                    break;
-                case 11 when scram is not null:
-                    await SendAsync('p', Encoding.UTF8.GetBytes(scram.Final(Encoding.UTF8.GetString(data.Span))),
-                        cancellation);
-                    break;
-                case 12 when scram is not null:
-                    scram.Verify(Encoding.UTF8.GetString(data.Span));
-                    break;
-                default:
-                    throw new AuthenticationFailedException(
-                        $"the server asks for authentication method {method}; use scram-sha-256, md5 or password");
+                case 'Z':
+                    return login.IsComplete ? parameters
+                        : throw new AuthenticationFailedException("the server did not complete the authentication");
             }
         }
-    }
-
-    private static byte[] SaslInitial(Scram scram)
-    {
-        var name = Encoding.UTF8.GetBytes(scram.Mechanism + '\0');
-        var first = Encoding.UTF8.GetBytes(scram.First);
-        var body = new byte[name.Length + 4 + first.Length];
-        name.CopyTo(body, 0);
-        BinaryPrimitives.WriteInt32BigEndian(body.AsSpan(name.Length), first.Length);
-        first.CopyTo(body, name.Length + 4);
-        return body;
-    }
-
-    private static byte[] Md5(PostgresEndpoint endpoint, ReadOnlySpan<byte> salt)
-    {
-        var inner = Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(endpoint.Password + endpoint.User)));
-        byte[] salted = [.. Encoding.ASCII.GetBytes(inner), .. salt[..4]];
-        return Encoding.ASCII.GetBytes($"md5{Convert.ToHexStringLower(MD5.HashData(salted))}\0");
     }
 
     private static string?[] ReadRow(ReadOnlySpan<byte> body)

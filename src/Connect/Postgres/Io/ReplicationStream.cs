@@ -23,17 +23,23 @@ internal sealed class ReplicationStream : IAsyncDisposable
     private readonly ReplicationConnection _connection;
     private readonly TimeSpan _interval;
     private readonly bool _confirms;
+    private readonly SilenceWatch _silence;
     private readonly SemaphoreSlim _writing = new(1, 1);
     private readonly CancellationTokenSource _stop = new();
     private long _confirmed;
     private long _received;
     private bool _isServerLate;
     private Task _statusLoop = Task.CompletedTask;
+    private Task _watching = Task.CompletedTask;
 
-    private ReplicationStream(ReplicationConnection connection, StreamRequest request)
+    private ReplicationStream(ReplicationConnection connection, StreamRequest request, TimeSpan timeout)
     {
         _connection = connection;
-        _interval = request.StatusInterval;
+        _silence = new SilenceWatch(connection, timeout);
+
+        // The walsender has the same timeout, and must get a status in time also while the reader is busy.
+        _interval = timeout > TimeSpan.Zero && timeout / 4 < request.StatusInterval
+            ? timeout / 4 + TimeSpan.FromMilliseconds(1) : request.StatusInterval;
         _confirms = request.Confirms;
         _confirmed = request.Confirms ? (long)request.Start.Value : 0;
         _received = (long)request.Start.Value;
@@ -51,10 +57,12 @@ internal sealed class ReplicationStream : IAsyncDisposable
             o => $", {PostgresEndpoint.Quoted(o.Name)} {PostgresEndpoint.Literal(o.Value)}"));
         var protocol = request.ServerVersion < FirstWithStreaming ? "proto_version '1'"
             : $"proto_version '2', streaming '{(request.NeedsWholeTransactions ? "off" : "on")}', messages 'true'";
+        var timeout = await SilenceWatch.AgreeAsync(connection, cancellation);
         await connection.StartCopyBothAsync(string.Create(CultureInfo.InvariantCulture,
             $"START_REPLICATION SLOT {PostgresEndpoint.Quoted(request.Slot)} LOGICAL {request.Start} " +
             $"({protocol}, publication_names {names}{more})"), cancellation);
-        var stream = new ReplicationStream(connection, request);
+        var stream = new ReplicationStream(connection, request, timeout);
+        stream._watching = stream._silence.RunAsync(stream._stop.Token);
         stream._statusLoop = stream.StatusLoopAsync();
         return stream;
     }
@@ -95,7 +103,8 @@ internal sealed class ReplicationStream : IAsyncDisposable
     public ValueTask FillAsync(CancellationToken cancellation)
     {
         if (_statusLoop.IsFaulted)
-            throw new EndOfStreamException("status could not be sent to PostgreSQL", _statusLoop.Exception);
+            throw _connection.Input.Aborted
+                ?? new EndOfStreamException("status could not be sent to PostgreSQL", _statusLoop.Exception);
         return _isServerLate && _connection is { IsLocal: true, Available: < WorthReading }
             ? GatherAsync(cancellation)
             : _connection.Input.FillAsync(cancellation);
@@ -153,6 +162,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await _statusLoop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _connection.DisposeAsync();
         _stop.Dispose();
         _writing.Dispose();
@@ -185,11 +195,12 @@ internal sealed class ReplicationStream : IAsyncDisposable
         while (await timer.WaitForNextTickAsync(_stop.Token))
         {
             silent += timer.Period.Ticks;
-            if (Confirmed == sent && silent < _interval.Ticks)
+            var wantsKeepalive = _silence.TakeReplyRequest();
+            if (!wantsKeepalive && Confirmed == sent && silent < _interval.Ticks)
                 continue;
             sent = Confirmed;
             silent = 0;
-            await SendStatusAsync(_stop.Token);
+            await SendStatusAsync(_stop.Token, wantsKeepalive);
         }
     }
 }

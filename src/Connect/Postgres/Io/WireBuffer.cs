@@ -15,8 +15,16 @@ internal sealed class WireBuffer(Stream stream)
     private byte[] _buffer = new byte[256 * 1024];
     private int _start;
     private int _end;
+    private long _readEvents;
+
+    /// <summary>Identifies the read that waits for bytes; null if none does. For any thread.</summary>
+    public long? PendingRead => Volatile.Read(ref _readEvents) is var events && events % 2 == 1 ? events : null;
+
+    /// <summary>Why our side has shut the connection down; it is thrown at the end of the stream.</summary>
+    public Exception? Aborted { get; set; }
 
     /// <summary>The next frame that is already here.</summary>
+    /// <exception cref="PostgresServerException">It is a FATAL error, which no ReadyForQuery follows.</exception>
     public bool TryRead(out char type, out ReadOnlyMemory<byte> body)
     {
         type = default;
@@ -29,6 +37,8 @@ internal sealed class WireBuffer(Stream stream)
         type = (char)_buffer[_start];
         body = _buffer.AsMemory(_start + Header, length - 4);
         _start += length + 1;
+        if (type == 'E' && ReplicationConnection.Error(body.Span) is { IsFatal: true } fatal)
+            throw fatal;
         return true;
     }
 
@@ -36,9 +46,11 @@ internal sealed class WireBuffer(Stream stream)
     public async ValueTask FillAsync(CancellationToken cancellation)
     {
         MakeRoom();
+        Volatile.Write(ref _readEvents, _readEvents | 1);
         var read = await stream.ReadAsync(_buffer.AsMemory(_end), cancellation);
+        Volatile.Write(ref _readEvents, _readEvents + 1);
         if (read == 0)
-            throw new EndOfStreamException("PostgreSQL closed the replication connection");
+            throw Aborted ?? new EndOfStreamException("PostgreSQL closed the replication connection");
         _end += read;
     }
 

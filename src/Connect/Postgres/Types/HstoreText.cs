@@ -31,9 +31,10 @@ internal static class HstoreText
 
     public static void WriteJsonText(ReadOnlySpan<byte> text, JsonOutput output)
     {
-        var json = new JsonOutput();
+        var json = new JsonOutput { ShowsUnmappedBytes = output.ShowsUnmappedBytes };
         WriteMap(text, json);
         output.String(json.Written);
+        output.UnmappedByte ??= json.UnmappedByte;
     }
 
     private static ReadOnlySpan<byte> Quoted(ref ReadOnlySpan<byte> text)

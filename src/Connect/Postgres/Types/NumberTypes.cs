@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Millrace.Connect.Converters;
 using Millrace.Connect.Data;
 
@@ -11,7 +10,7 @@ internal sealed class NumberTypes(ValueModes modes)
     private const int TypModHeader = 4;
     private static readonly byte[] NoPlaceholder = "null"u8.ToArray();
 
-    public ColumnType? TypeOf(string name, int typMod) => name switch
+    public ColumnType? TypeOf(PgType type, int typMod) => type.Name switch
     {
         "bool" => new ColumnType(Schema.Boolean, (text, output) => output.Bool(text is [(byte)'t', ..]), "false",
             NoPlaceholder),
@@ -21,7 +20,7 @@ internal sealed class NumberTypes(ValueModes modes)
         "float4" => new ColumnType(Schema.Float, JavaNumber.Write, "0.0", NoPlaceholder),
         "float8" => new ColumnType(Schema.Double, JavaNumber.Write, "0.0", NoPlaceholder),
         "numeric" => Numeric(typMod),
-        "money" => Money(),
+        "money" => Money(type.FractionDigits),
         _ => null,
     };
 
@@ -52,20 +51,22 @@ internal sealed class NumberTypes(ValueModes modes)
             "\"AA==\"", NoPlaceholder);
     }
 
-    private ColumnType Money()
+    /// <param name="digits">The fraction digits of the database's currency.</param>
+    private ColumnType Money(int digits)
     {
-        var digits = modes.MoneyFractionDigits;
+        var scale = modes.MoneyScale(digits);
         return modes.Decimal switch
         {
-            DecimalMode.Double => AsDouble(
-                (text, output) => Plain(text, output, (plain, o) => JavaNumber.Write(Parse(plain), o))) with
+            DecimalMode.Double => AsDouble(MoneyText.Writer(digits, digits,
+                (plain, output) => JavaNumber.Write(Parse(plain), output))) with
             {
                 HasDefaults = false,
             },
             DecimalMode.String => new ColumnType(Schema.String,
-                (text, output) => Plain(text, output, (plain, o) => o.String(plain)), "\"0\"", NoPlaceholder, false),
-            _ => new ColumnType(Decimal(digits, 0),
-                (text, output) => Plain(text, output, (plain, o) => NumericText.WriteUnscaled(plain, digits, o)),
+                MoneyText.Writer(digits, digits, (plain, output) => output.String(plain)), "\"0\"", NoPlaceholder,
+                false),
+            _ => new ColumnType(Decimal(scale, 0),
+                MoneyText.Writer(digits, scale, (plain, output) => NumericText.WriteUnscaled(plain, scale, output)),
                 "\"AA==\"", NoPlaceholder, false),
         };
     }
@@ -108,21 +109,4 @@ internal sealed class NumberTypes(ValueModes modes)
         [(byte)'-', (byte)'I', ..] => double.NegativeInfinity,
         _ => JavaNumber.ParseDouble(text),
     };
-
-    /// <summary>Money of the C locale without currency sign and grouping; both sessions set that locale.</summary>
-    private static void Plain(ReadOnlySpan<byte> text, JsonOutput output, ValueWriter writer)
-    {
-        Span<byte> plain = stackalloc byte[32];
-        var length = 0;
-        foreach (var c in text)
-        {
-            if (c is (byte)'-' or (byte)'.' or (>= (byte)'0' and <= (byte)'9'))
-            {
-                if (length == plain.Length)
-                    throw new FormatException($"'{Encoding.UTF8.GetString(text)}' is not an amount of money");
-                plain[length++] = c;
-            }
-        }
-        writer(plain[..length], output);
-    }
 }

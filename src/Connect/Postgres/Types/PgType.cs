@@ -14,6 +14,9 @@ internal sealed record PgType(
     /// <summary>The declared dimensions of a domain over an array.</summary>
     public int Dimensions { get; init; }
 
+    /// <summary>Of money: the fraction digits of the currency, which lc_monetary decides.</summary>
+    public int FractionDigits { get; init; } = 2;
+
     /// <summary>The labels of an enum in their order.</summary>
     public IReadOnlyList<string> Labels { get; init; } = [];
 

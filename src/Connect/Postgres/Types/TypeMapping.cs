@@ -49,7 +49,7 @@ internal sealed class TypeMapping(ValueModes modes, IReadOnlyDictionary<uint, Pg
         {
             Labels = [.. type.Labels.Select(Encoding.UTF8.GetBytes)],
         },
-        'b' or 'p' => _numbers.TypeOf(type.Name, typMod) ?? _temporal.TypeOf(type.Name, typMod)
+        'b' or 'p' => _numbers.TypeOf(type, typMod) ?? _temporal.TypeOf(type.Name, typMod)
             ?? _binary.TypeOf(type.Name, typMod) ?? GeometryTypes.TypeOf(type.Name)
             ?? ExtensionTypes.TypeOf(type.Name, modes) ?? Textual(type.Name) ?? Unknown(),
         'r' => Textual(type.Name) ?? Unknown(),

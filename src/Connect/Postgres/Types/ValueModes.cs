@@ -13,13 +13,17 @@ internal sealed record ValueModes
 
     public bool HstoreAsMap { get; init; }
 
-    public int MoneyFractionDigits { get; init; } = 2;
+    /// <summary>Null if money.fraction.digits is not set.</summary>
+    public int? MoneyFractionDigits { get; init; }
 
     /// <summary>Unknown types as bytes, Debezium's include.unknown.datatypes; otherwise they are text.</summary>
     public bool UnknownAsBytes { get; init; }
 
     /// <summary>Stands for unchanged TOASTed values.</summary>
     public byte[] Placeholder { get; init; } = "__debezium_unavailable_value"u8.ToArray();
+
+    /// <summary>The scale of money as a Decimal. Debezium's default of 2 grows where it would cut digits off.</summary>
+    public int MoneyScale(int currencyDigits) => MoneyFractionDigits ?? Math.Max(2, currencyDigits);
 }
 
 internal enum DecimalMode
