@@ -34,6 +34,8 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
                 filter.Add(added);
             var tables = await new Catalog(sql).TablesAsync(null, cancellation);
             found.InsertRange(0, await new Preflight(sql, config, filter).RunAsync(tables, cancellation));
+            if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
+                found.AddRange(await Task.Run(() => TopicCollisions(filter.Captured(tables)), cancellation));
             var isNew = stored is null ? slot is null : stored.Offset is not { SnapshotCompleted: true };
             var takesSnapshot = config.String("snapshot.mode") is var mode and not "no_data"
                 && (isNew || mode == "always");
@@ -51,6 +53,16 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             found.Add(Failure(e));
         }
         return found;
+    }
+
+    /// <summary>The broker refuses a topic whose name differs from an existing one only in '.' and '_'.</summary>
+    private List<Finding> TopicCollisions(IEnumerable<TableDescription> captured)
+    {
+        using var admin = new AdminClientBuilder(new KafkaEndpoint(bootstrapServers, config).Client())
+            .SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        var owners = new TopicOwners(config);
+        owners.AddExisting(admin.GetMetadata(Patience).Topics.Select(topic => topic.Topic));
+        return [.. captured.Select(owners.Claim).OfType<Finding>()];
     }
 
     /// <summary>Opens the replication connection as the start does. Null if the connections are used up while the slot

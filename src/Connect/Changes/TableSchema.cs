@@ -16,23 +16,30 @@ internal sealed class TableSchema
     private readonly ConverterSettings _settings;
     private readonly TableColumn[] _columns;
     private readonly TableColumn[] _keys;
+    private readonly TableColumn[] _keyFields;
     private readonly TableColumn[] _open;
     private readonly TableColumn[] _constrained;
     private readonly ConcurrentDictionary<string, TableSchema> _variants = new(StringComparer.Ordinal);
 
+    /// <param name="names">What the table is called.</param>
+    /// <param name="columns">The columns of record values.</param>
+    /// <param name="keys">The columns of the record key.</param>
+    /// <param name="settings">How the converters write.</param>
+    /// <param name="keyConstant">A constant field that follows them in each key.</param>
     public TableSchema(TableNames names, IReadOnlyList<TableColumn> columns, IReadOnlyList<TableColumn> keys,
-        ConverterSettings settings)
+        ConverterSettings settings, TableColumn? keyConstant = null)
     {
         _settings = settings;
         Names = names;
         _columns = [.. columns];
         _keys = [.. keys];
+        _keyFields = keyConstant is null ? _keys : [.. keys, keyConstant];
         _open = [.. columns.Where(c => c.Type.Labels.Count > 0 || c.Type.Attributes > 0)];
         _constrained = [.. columns.Concat(keys)
             .Where(c => c is { Constant: null } and ({ NotNull: true } or { Default: not null, DefaultSince: > 0 }))
             .DistinctBy(c => c.Index)];
         var row = new Schema("struct") { Name = $"{names.Record}.Value", Fields = [.. columns.Select(FieldOf)] };
-        KeySchema = new Schema("struct") { Name = $"{names.Record}.Key", Fields = [.. keys.Select(FieldOf)] };
+        KeySchema = new Schema("struct") { Name = $"{names.Record}.Key", Fields = [.. _keyFields.Select(FieldOf)] };
         ValueSchema = Envelope.SchemaOf(names.Record, row.AsOptional());
         KeyPrefix = settings.KeySchemas ? SchemaPrefix(KeySchema) : [];
         ValuePrefix = settings.ValueSchemas ? SchemaPrefix(ValueSchema) : [];
@@ -65,6 +72,10 @@ internal sealed class TableSchema
     /// <summary>What the server sends of an old row, in the row's order; none where it sends all or nothing.</summary>
     public IReadOnlyList<TableColumn> OldKey { get; init; } = [];
 
+    /// <summary>For a partitioned table: whether all partitions send whole old rows. A change's own mark does not say,
+    /// because the server takes the mark from the root and the values from the partition.</summary>
+    public bool? HasWholeOldRows { get; init; }
+
     public byte[] KeyPrefix { get; }
 
     public byte[] ValuePrefix { get; }
@@ -96,13 +107,41 @@ internal sealed class TableSchema
     }
 
     public void WriteKeyPayload(Row row, BeforeKind before, Row? old, JsonOutput output) =>
-        WriteStruct(_keys, row, before, old, _settings.ReplaceNullInKey, output);
+        WriteStruct(_keyFields, row, before, old, _settings.ReplaceNullInKey, output);
 
     /// <summary>Writes a row; <paramref name="old"/> supplies TOASTed values that did not change.</summary>
     public void WriteRow(Row row, BeforeKind before, Row? old, JsonOutput output) =>
         WriteStruct(_columns, row, before, old, _settings.ReplaceNullInValue, output);
 
-    public bool KeyDiffers(Row before, Row after) => Differ(Keys, before, after);
+    /// <summary>Whether the server has sent every key column of the old row. NULL may stand for one that it has not.
+    /// </summary>
+    public bool HasOldKey(RowChange change)
+    {
+        var isWhole = HasWholeOldRows ?? change.BeforeKind == BeforeKind.Full;
+        foreach (var key in _keys)
+        {
+            if (change.Before.Kind(key.Index) is var kind && kind != ValueKind.Text
+                && !(kind == ValueKind.Null && isWhole))
+                return false;
+        }
+        return change.BeforeKind != BeforeKind.None;
+    }
+
+    /// <summary>Whether every key column of the new row is known. An unchanged TOASTed one is in the old row only.
+    /// </summary>
+    public bool HasNewKey(RowChange change)
+    {
+        foreach (var key in _keys)
+        {
+            if (change.After.Kind(key.Index) == ValueKind.Unchanged && change.Before.Kind(key.Index) != ValueKind.Text)
+                return false;
+        }
+        return true;
+    }
+
+    /// <summary>Whether the change is an update that is known to give the row another record key.</summary>
+    public bool ChangesKey(RowChange change) =>
+        change.Operation == Operation.Update && HasOldKey(change) && Differ(_keys, change.Before, change.After);
 
     /// <summary>What the schema does not name yet of an enum's labels or a composite type's attributes, because ALTER
     /// TYPE is not told by the stream.</summary>
@@ -122,15 +161,17 @@ internal sealed class TableSchema
     }
 
     /// <summary>Whether a captured column or the key changed.</summary>
-    public bool RowDiffers(Row before, Row after) => Differ(Columns, before, after) || KeyDiffers(before, after);
+    public bool RowDiffers(Row before, Row after) => Differ(_columns, before, after) || Differ(_keys, before, after);
 
     private TableSchema WithOptional(List<int> columns)
     {
         if (_variants.Count > MostVariants)
             _variants.Clear();
         return _variants.GetOrAdd(string.Join(',', columns),
-            _ => new TableSchema(Names, [.. _columns.Select(Optional)], [.. _keys.Select(Optional)], _settings)
+            _ => new TableSchema(Names, [.. _columns.Select(Optional)], [.. _keys.Select(Optional)], _settings,
+                _keyFields.ElementAtOrDefault(_keys.Length))
             {
+                HasWholeOldRows = HasWholeOldRows,
                 Identity = Identity,
                 Row = Row,
                 OldKey = OldKey,
@@ -150,7 +191,7 @@ internal sealed class TableSchema
         return false;
     }
 
-    private static bool Differ(IReadOnlyList<TableColumn> columns, Row before, Row after)
+    private static bool Differ(TableColumn[] columns, Row before, Row after)
     {
         foreach (var column in columns)
         {

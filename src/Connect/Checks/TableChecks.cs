@@ -35,24 +35,15 @@ internal static class TableChecks
 
     /// <summary>What a table lacks to be captured.</summary>
     /// <exception cref="ConfigException">message.key.columns names a column that a table does not have.</exception>
-    public static IEnumerable<Finding> OfTables(
-        IReadOnlyList<TableDescription> captured, TableFilter filter, bool needsIdentity)
+    public static IEnumerable<Finding> OfTables(IReadOnlyList<TableDescription> captured, TableFilter filter)
     {
         foreach (var table in captured.Where(t => t.Columns.Count == 0))
             yield return new Finding("no_columns", $"table {table.FullName} has no columns",
                 "leave it out with table.exclude.list");
-        if (!needsIdentity)
-            yield break;
         foreach (var table in captured)
         {
-            if (filter.MessageKey(table.Schema, table.Name) is not { } key)
-                continue;
-            if (key.FirstOrDefault(k => table.Columns.All(c => c.Name != k)) is { } unknown)
-                throw new ConfigException("message.key.columns", unknown, $"{table.FullName} has no such column");
-            if (table.ReplicaIdentity != 'f' && key.Any(k => !table.KeyColumns.Contains(k)))
-                yield return new Finding("message_key", $"message.key.columns of {table.FullName} are not part of its "
-                    + "replica identity, so deletes would carry no key",
-                    $"ALTER TABLE {table.QuotedName} REPLICA IDENTITY FULL;");
+            if (filter.Keys.Of(table).Except(table.Columns.Select(c => c.Name)).FirstOrDefault() is { } unknown)
+                throw new ConfigException(RecordKeys.Property, unknown, $"{table.FullName} has no such column");
         }
     }
 

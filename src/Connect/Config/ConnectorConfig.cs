@@ -155,7 +155,8 @@ public sealed class ConnectorConfig
     private void CheckParts(ConfigReport report)
     {
         report.Check(() => _ = new ColumnRules(this));
-        report.Check(() => _ = new TableFilter(this));
+        report.Check(() => _ = new TopicNaming(this));
+        report.Check(() => _ = new RecordKeys(this));
         report.Check(() => _ = new ReplicaIdentities(this));
         report.Check(() => SnapshotSelect.Check(this));
         report.Check(() => TransformChain.Of(_values, _ => { }, report));

@@ -46,6 +46,16 @@ internal static class PostgresProperties
             Required = true,
         },
         new("topic.delimiter", Text, ".", "Stands between prefix, schema and table in topic names"),
+        new("topic.naming.strategy", Choice, Postgres.TopicNaming.Strategies[0], "How tables' topics are named")
+        {
+            Choices = Postgres.TopicNaming.Strategies,
+        },
+        new("topic.regex", Text, "", "With a Regex naming strategy: the topics to rename"),
+        new("topic.replacement", Text, "", "Their new name; $1 stands for the first group"),
+        new("topic.key.enforce.uniqueness", Flag, "true", "With a Regex naming strategy: keys also name the table"),
+        new("topic.key.field.name", Text, "__dbz__physicalTableIdentifier", "Name of that key field"),
+        new("topic.key.field.regex", Text, "", "Rewrites that field's value, which is the original topic name"),
+        new("topic.key.field.replacement", Text, "", "Replacement for topic.key.field.regex"),
     ];
 
     private static IEnumerable<Property> Database() =>
@@ -254,8 +264,6 @@ internal static class PostgresProperties
     /// <summary>Names of Java classes, of which only Debezium's default is here.</summary>
     private static IEnumerable<Property> Classes() =>
     [
-        Class("topic.naming.strategy", "io.debezium.schema.SchemaTopicNamingStrategy",
-            "give topics other names with the transforms RegexRouter or ByLogicalTableRouter"),
         Class("transaction.metadata.factory", "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory",
             "change the records of the transaction topic with transforms"),
         Class("sourceinfo.struct.maker", "io.debezium.connector.postgresql.PostgresSourceInfoStructMaker",
@@ -264,8 +272,6 @@ internal static class PostgresProperties
             + "time.precision.mode, binary.handling.mode and the like, or change them with transforms"),
         Class("key.converter.delegate.converter.type", Converters[0], "events are JSON"),
         Class("value.converter.delegate.converter.type", Converters[0], "events are JSON"),
-        Class("topic.regex", "", "give topics other names with the transform RegexRouter"),
-        Class("topic.replacement", "", "give topics other names with the transform RegexRouter"),
         Class("snapshot.query.mode", "select_all", "choose rows with snapshot.select.statement.overrides"),
     ];
 

@@ -7,45 +7,63 @@ using Millrace.Connect.Postgres.Types;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// What Debezium's column.mask.*, column.truncate.* and *.propagate.source.type do to the columns they name. Values in
-/// record keys stay as they are: a masked key would make one row of many.
+/// Decides which columns are in record values, and applies Debezium's column.mask.*, column.truncate.* and
+/// *.propagate.source.type to them. Values in record keys stay as they are: a masked key would make one row of many.
 /// </summary>
 internal sealed partial class ColumnRules
 {
     private const int MostChars = 1_000_000;
-    private readonly List<(IReadOnlyList<UserPattern> Columns, Func<TableColumn, TableColumn> Apply)> _rules = [];
-    private readonly IReadOnlyList<UserPattern> _sourceTypeColumns;
     private readonly IReadOnlyList<UserPattern> _sourceTypes;
 
     /// <exception cref="ConfigException">A number, an algorithm or an expression is wrong.</exception>
     public ColumnRules(ConnectorConfig config)
     {
-        _sourceTypeColumns = config.Regexes("column.propagate.source.type");
         _sourceTypes = config.Regexes("datatype.propagate.source.type");
-        foreach (var (key, value) in config.Family("column."))
-        {
-            if (Rule(key, value) is { } rule)
-                _rules.Add((ConnectorConfig.Regexes(key, value), rule));
-        }
+        Rules = [.. config.Family("column.").Select(property => RuleOf(property.Key, property.Value))
+            .OfType<ColumnRule>().Where(rule => rule.Patterns.Count > 0)];
     }
 
-    /// <summary>Whether a property is one of these rules; their names hold a number or a salt.</summary>
+    public IReadOnlyList<ColumnRule> Rules { get; }
+
+    /// <summary>Whether a property is one of the rules whose names hold a number or a salt.</summary>
     public static bool IsRule(string key) => Chars().IsMatch(key) || Hash().IsMatch(key);
 
-    public TableColumn Apply(string table, TableColumn column, ColumnDescription description, string typeName)
+    public bool Includes(TableDescription table, ColumnDescription column) => Rules.All(rule => rule.Kind switch
     {
-        var name = $"{table}.{column.Name}";
-        foreach (var (columns, apply) in _rules)
-        {
-            if (columns.Any(c => c.IsMatch(name)))
-                column = apply(column);
-        }
-        if (!_sourceTypeColumns.Any(c => c.IsMatch(name)) && !_sourceTypes.Any(t => t.IsMatch($"{table}.{typeName}")))
-            return column;
-        return column.With(SourceType.Parameters(description, typeName));
+        ColumnRuleKind.Include => rule.Selects(table, column),
+        ColumnRuleKind.Exclude => !rule.Selects(table, column),
+        _ => true,
+    });
+
+    public TableColumn Apply(TableDescription table, TableColumn column, ColumnDescription description, string typeName)
+    {
+        var selecting = Rules.Where(rule => rule.Selects(table, description)).ToList();
+        column = selecting.Aggregate(column, (changed, rule) => rule.Apply(changed));
+        return selecting.Exists(rule => rule.Kind == ColumnRuleKind.SourceType)
+            || _sourceTypes.Any(type => table.RuleNames.Any(name => type.IsMatch($"{name}.{typeName}")))
+            ? column.With(SourceType.Parameters(description, typeName)) : column;
     }
 
-    private static Func<TableColumn, TableColumn>? Rule(string key, string value)
+    private static ColumnRule? RuleOf(string key, string value)
+    {
+        var salt = Hash().Match(key).Groups["salt"];
+        ColumnRuleKind? kind = key switch
+        {
+            "column.include.list" => ColumnRuleKind.Include,
+            "column.exclude.list" => ColumnRuleKind.Exclude,
+            "column.propagate.source.type" => ColumnRuleKind.SourceType,
+            _ when salt.Success => ColumnRuleKind.Hash,
+            _ when !IsRule(key) => null,
+            _ => key.Contains("truncate", StringComparison.Ordinal) ? ColumnRuleKind.Truncate : ColumnRuleKind.Mask,
+        };
+        return kind is null ? null : new ColumnRule(
+            kind.Value, salt.Success ? key[..salt.Index] + "********" : key, ConnectorConfig.Regexes(key, value))
+        {
+            Apply = ChangeOf(key, value) ?? (column => column),
+        };
+    }
+
+    private static Func<TableColumn, TableColumn>? ChangeOf(string key, string value)
     {
         if (Chars().Match(key) is { Success: true } chars)
         {
@@ -81,7 +99,7 @@ internal sealed partial class ColumnRules
     private static TableColumn Hidden(TableColumn column, string text) => column
         .Hidden(IsText(column.Type) ? text : column.NotNull ? column.Type.Zero : "null").With([("masked", "true")]);
 
-    private static bool IsText(ColumnType type) => type.Schema.Type == "string"
+    public static bool IsText(ColumnType type) => type.Schema.Type == "string"
         && type.Schema.Name?.StartsWith("io.debezium.time.", StringComparison.Ordinal) != true;
 
     [GeneratedRegex(@"^column\.(?<kind>mask\.with|truncate\.to)\.(?<n>\d+)\.chars$")]

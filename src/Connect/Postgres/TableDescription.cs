@@ -24,6 +24,9 @@ internal sealed record TableDescription(
     /// <summary>The names by which a rule can select the table: its own, then those of its parents.</summary>
     public IEnumerable<string> RuleNames => Parents.Prepend(FullName);
 
+    /// <summary>Other names of the same table, under which a rule that hides a column holds too.</summary>
+    public IReadOnlyList<string> Aliases { get; init; } = [];
+
     public bool HasPrimaryKey { get; init; }
 
     /// <summary>The primary key is DEFERRABLE. Two rows may share it for a moment, so it does not count as a key.
@@ -56,9 +59,19 @@ internal sealed record TableDescription(
     /// </summary>
     public IReadOnlyList<string> KeyColumns => ReplicaIdentity == 'i' ? IdentityIndex : PrimaryKey;
 
-    /// <summary>Whether a column of the key was added or renamed since the stream described the table.</summary>
-    public bool KeyIsYoungerThan(Relation relation) =>
-        Columns.Any(c => !c.Generated && KeyColumns.Contains(c.Name) && relation.Columns.All(r => r.Name != c.Name));
+    /// <summary>The table with the replica identity that it has in the stream.</summary>
+    public TableDescription As(Relation relation)
+    {
+        List<string> marked =
+            [.. relation.Columns.Where(c => c.InIdentity && relation.ReplicaIdentity != 'f').Select(c => c.Name)];
+        return this with
+        {
+            ReplicaIdentity = relation.ReplicaIdentity,
+            HasPrimaryKey = marked.Count > 0,
+            PrimaryKey = marked,
+            IdentityIndex = marked,
+        };
+    }
 }
 
 internal sealed record ColumnDescription(string Name, uint TypeOid, int TypMod)

@@ -10,10 +10,7 @@ internal sealed class TableFilter
     private readonly IReadOnlyList<UserPattern> _schemaExclude;
     private readonly IReadOnlyList<UserPattern> _tableInclude;
     private readonly IReadOnlyList<UserPattern> _tableExclude;
-    private readonly IReadOnlyList<UserPattern> _columnInclude;
-    private readonly IReadOnlyList<UserPattern> _columnExclude;
     private readonly IReadOnlyList<UserPattern> _rowState;
-    private readonly IReadOnlyList<(UserPattern Table, string[] Columns)> _keys;
     private readonly bool _viaRoot;
     private volatile ImmutableHashSet<string> _added = []; // one task adds, any reads
 
@@ -23,14 +20,21 @@ internal sealed class TableFilter
         _schemaExclude = config.Regexes("schema.exclude.list");
         _tableInclude = config.Regexes("table.include.list");
         _tableExclude = config.Regexes("table.exclude.list");
-        _columnInclude = config.Regexes("column.include.list");
-        _columnExclude = config.Regexes("column.exclude.list");
+        Columns = new ColumnRules(config);
         _viaRoot = config.Bool("publish.via.partition.root");
         _rowState = config.Regexes("row.state.include.list");
-        _keys = ParseKeys(config.String("message.key.columns"));
+        Keys = new RecordKeys(config);
+        NeedsOldRows = !config.List("skipped.operations").ToHashSet().IsSupersetOf(["u", "d"]);
         if (config.String("signal.data.collection") is { Length: > 0 } signals)
             Add(signals);
     }
+
+    public ColumnRules Columns { get; }
+
+    public RecordKeys Keys { get; }
+
+    /// <summary>Whether updates or deletes are captured.</summary>
+    public bool NeedsOldRows { get; }
 
     /// <summary>Captures one more table, whatever the lists say.</summary>
     public void Add(string table) => _added = _added.Add(table);
@@ -50,39 +54,13 @@ internal sealed class TableFilter
     /// <summary>Roots of partitions have one, or else the partitions, never both.</summary>
     public bool HasTopic(TableDescription table) => _viaRoot ? !table.IsPartition : table.Kind == 'r';
 
-    public bool IncludesColumn(string schema, string table, string column) =>
-        Passes($"{schema}.{table}.{column}", _columnInclude, _columnExclude);
-
     /// <summary>Whether the last version of each row of a table is kept.</summary>
     public bool KeepsRows(string schema, string table) =>
         _rowState.Count > 0 && _rowState.Any(e => e.IsMatch($"{schema}.{table}"));
 
-    /// <summary>The columns of message.key.columns for a table, or null.</summary>
-    public IReadOnlyList<string>? MessageKey(string schema, string table)
-    {
-        foreach (var (expression, columns) in _keys)
-        {
-            if (expression.IsMatch($"{schema}.{table}"))
-                return columns;
-        }
-        return null;
-    }
+    /// <summary>The same, also by a rule for one of its parents.</summary>
+    public bool KeepsRows(TableDescription table) => _rowState.Any(e => table.RuleNames.Any(e.IsMatch));
 
     private static bool Passes(string name, IReadOnlyList<UserPattern> include, IReadOnlyList<UserPattern> exclude) =>
         (include.Count == 0 || include.Any(e => e.IsMatch(name))) && !exclude.Any(e => e.IsMatch(name));
-
-    private static List<(UserPattern, string[])> ParseKeys(string text)
-    {
-        var keys = new List<(UserPattern, string[])>();
-        foreach (var part in text.Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
-        {
-            var colon = part.LastIndexOf(':');
-            var columns = part[(colon + 1)..].Split(',', StringSplitOptions.TrimEntries);
-            if (colon < 1 || columns.Any(c => c.Length == 0))
-                throw new ConfigException("message.key.columns", text,
-                    "must look like schema.table:col,col;schema.t2:col");
-            keys.Add((new UserPattern("message.key.columns", part[..colon], ignoreCase: true), columns));
-        }
-        return keys;
-    }
 }

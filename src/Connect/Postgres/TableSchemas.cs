@@ -1,6 +1,8 @@
 using System.Text;
 using Millrace.Connect.Changes;
 using Millrace.Connect.Config;
+using Millrace.Connect.Converters;
+using Millrace.Connect.Data;
 using Millrace.Connect.Postgres.Types;
 using Millrace.Connect.Runtime;
 
@@ -15,42 +17,80 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
 {
     private readonly ValueModes _modes = config.ValueModes();
     private readonly ConverterSettings _converters = config.ConverterSettings();
-    private readonly ColumnRules _rules = new(config);
     private readonly NameAdjustment _schemaNames = new(config.String("schema.name.adjustment.mode"));
     private readonly NameAdjustment _fieldNames = new(config.String("field.name.adjustment.mode"));
-    private readonly string _prefix = config.String("topic.prefix");
-    private readonly string _delimiter = config.String("topic.delimiter");
+    private readonly TopicNaming _topics = new(config);
 
+    /// <param name="table">The table; with a relation, under the name that it has there.</param>
+    /// <param name="relation">The stream's description; null for rows that are read from the table.</param>
+    /// <param name="types">The types of its columns.</param>
     public TableSchema Build(TableDescription table, Relation? relation, IReadOnlyDictionary<uint, PgType> types)
     {
         var mapping = new TypeMapping(_modes, types);
-        var schema = relation?.Schema ?? table.Schema;
-        var name = relation?.Name ?? table.Name;
-        var all = new List<TableColumn>();
-        var captured = new List<TableColumn>();
+        var key = relation is null ? filter.Keys.Of(table) : filter.Keys.Of(table, relation);
+        var (all, plain, captured) = (new List<TableColumn>(), new List<TableColumn>(), new List<TableColumn>());
         foreach (var shape in relation is null ? FromCatalog(table) : FromStream(table, relation))
         {
             var column = Column(shape, all.Count, mapping);
             all.Add(column);
-            if (!shape.Generated && filter.IncludesColumn(schema, name, shape.Name))
-                captured.Add(_rules.Apply($"{schema}.{name}", column, shape, mapping.NameOf(shape.TypeOid)));
+            if (shape.Generated)
+                continue; // It may be in the key, but values leave it out on every server version.
+            plain.Add(column);
+            if (filter.Columns.Includes(table, shape))
+                captured.Add(filter.Columns.Apply(table, column, shape, mapping.NameOf(shape.TypeOid)));
         }
         if (all.DistinctBy(c => c.FieldName).Count() < all.Count)
-            throw new ConnectorException($"two columns of {schema}.{name} get one name in records",
+            throw new ConnectorException($"two columns of {table.FullName} get one name in records",
                 "set field.name.adjustment.mode=avro_unicode, which keeps them apart, or none");
-        var keys = KeysOf(table, relation, schema, name)
-            .Select(key => all.Find(c => c.Name == key)).OfType<TableColumn>().ToList();
-        var topic = TopicOf(schema, name);
-        return new TableSchema(new TableNames(schema, name, topic, _schemaNames.Schema(topic)), captured, keys,
-            _converters)
+        var topic = TopicOf(table.Schema, table.Name);
+        var names = new TableNames(table.Schema, table.Name, topic, _schemaNames.Schema(topic));
+        var leaves = table.Partitions.Where(p => p.Kind == 'r').ToList();
+        return new TableSchema(names, captured, Whole(key, all) ?? [], _converters, KeyConstant(table))
         {
-            Identity = table.KeyColumns.Count == 0 ? all
-                : [.. table.KeyColumns.Select(key => all.Find(c => c.Name == key)).OfType<TableColumn>()],
+            Identity = Whole(table.KeyColumns, all) ?? plain,
             Row = all,
-            OldKey = table.Kind != 'r' || (relation?.ReplicaIdentity ?? table.ReplicaIdentity) is not ('d' or 'i') ? []
-                : relation is not null ? [.. all.Where(c => relation.Columns[c.Index].InIdentity)]
-                : table.HasUsableIdentity ? [.. all.Where(c => table.KeyColumns.Contains(c.Name))] : [],
+            OldKey = OldKey(table, relation, all),
+            HasWholeOldRows = table.Kind == 'p' ? leaves.Count > 0 && leaves.All(p => p.ReplicaIdentity == 'f') : null,
         };
+    }
+
+    public string TopicOf(string schema, string table) => _topics.TopicOf(schema, table);
+
+    /// <summary>A column that the catalog no longer has may have been inherited, so the parents' rules apply.</summary>
+    public static IEnumerable<ColumnDescription> FromStream(TableDescription table, Relation relation) =>
+        relation.Columns.Select(column => table.Columns.FirstOrDefault(c => c.Name == column.Name) is { } known
+            ? known with { TypeOid = column.TypeOid, TypMod = column.TypMod }
+            : new ColumnDescription(column.Name, column.TypeOid, column.TypMod) { IsInherited = true });
+
+    /// <summary>A generated column is read only if it is part of a key and the stream has it too.</summary>
+    public static IEnumerable<ColumnDescription> FromCatalog(TableDescription table) =>
+        table.Columns.Where(c => !c.Generated || (c.IsStreamable && table.KeyColumns.Contains(c.Name)));
+
+    /// <summary>The named columns; null if there are none or one is missing, because a part of a key is the key of
+    /// other rows too.</summary>
+    private static List<TableColumn>? Whole(IReadOnlyList<string> names, List<TableColumn> all)
+    {
+        var found = names.Select(name => all.Find(c => c.Name == name)).OfType<TableColumn>().ToList();
+        return found.Count > 0 && found.Count == names.Count ? found : null;
+    }
+
+    private static List<TableColumn> OldKey(TableDescription table, Relation? relation, List<TableColumn> all)
+    {
+        if (table.Kind != 'r' || (relation?.ReplicaIdentity ?? table.ReplicaIdentity) is not ('d' or 'i')
+            || table.Columns.Any(c => !c.IsStreamable && table.KeyColumns.Contains(c.Name)))
+            return [];
+        return relation is not null ? all.FindAll(c => relation.Columns[c.Index].InIdentity)
+            : table.HasUsableIdentity ? all.FindAll(c => table.KeyColumns.Contains(c.Name)) : [];
+    }
+
+    private TableColumn? KeyConstant(TableDescription table)
+    {
+        if (_topics.KeyField is not { } field)
+            return null;
+        var value = new JsonOutput();
+        value.String(_topics.IdentifierOf(table.Schema, table.Name));
+        var type = new ColumnType(Schema.String, (text, output) => output.String(text), "\"\"", []);
+        return new TableColumn(field, field, -1, type, notNull: true).Hidden(Encoding.UTF8.GetString(value.Written));
     }
 
     private TableColumn Column(ColumnDescription shape, int index, TypeMapping mapping)
@@ -64,45 +104,5 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
             DefaultSince = shape.DefaultSince,
             MaxLength = SourceType.Length(mapping.NameOf(shape.TypeOid), shape.TypMod),
         };
-    }
-
-    public string TopicOf(string schema, string table) =>
-        Sanitised(string.Join(_delimiter, _prefix, schema, table));
-
-    /// <summary>Topic names allow letters, digits, '.', '_' and '-'.</summary>
-    public static string Sanitised(string name)
-    {
-        var topic = new StringBuilder(name);
-        for (var i = 0; i < topic.Length; i++)
-        {
-            if (!(char.IsAsciiLetterOrDigit(topic[i]) || topic[i] is '.' or '_' or '-'))
-                topic[i] = '_';
-        }
-        return topic.ToString();
-    }
-
-    /// <summary>Generated columns are in the stream from PostgreSQL 18 on, if at all: everything leaves them out.
-    /// </summary>
-    public static IEnumerable<ColumnDescription> FromCatalog(TableDescription table) =>
-        table.Columns.Where(c => !c.Generated);
-
-    private static IEnumerable<ColumnDescription> FromStream(TableDescription table, Relation relation) =>
-        relation.Columns.Select(column => table.Columns.FirstOrDefault(c => c.Name == column.Name) is { } known
-            ? known with { TypeOid = column.TypeOid, TypMod = column.TypMod }
-            : new ColumnDescription(column.Name, column.TypeOid, column.TypMod));
-
-    /// <summary>Under DEFAULT and USING INDEX the message itself says which columns are the key; their order and the
-    /// key under FULL come from the catalog. If that is younger than the message there is none: a part of it would be
-    /// the key of other rows too.</summary>
-    private IReadOnlyList<string> KeysOf(TableDescription table, Relation? relation, string schema, string name)
-    {
-        if (filter.MessageKey(schema, name) is { } configured)
-            return configured;
-        if (relation is null)
-            return table.KeyColumns;
-        var inBand = relation.Columns.Where(c => c.InIdentity).Select(c => c.Name).ToList();
-        if (inBand.Count == 0 || relation.ReplicaIdentity is 'f' or 'n')
-            return table.KeyIsYoungerThan(relation) ? [] : table.KeyColumns;
-        return inBand.ToHashSet(StringComparer.Ordinal).SetEquals(table.KeyColumns) ? table.KeyColumns : inBand;
     }
 }

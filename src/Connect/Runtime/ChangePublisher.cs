@@ -28,9 +28,7 @@ internal sealed class ChangePublisher
     private readonly HashSet<char> _skipped;
     private readonly bool _skipsUnchanged;
     private readonly string _server;
-    private readonly string _messageTopic;
-    private readonly string _transactionTopic;
-    private readonly string _heartbeatTopic;
+    private readonly TopicNaming _topics;
     private readonly string _failure;
     private readonly Action<Notice> _log;
 
@@ -57,11 +55,7 @@ internal sealed class ChangePublisher
         _tombstones = config.Bool("tombstones.on.delete");
         _skipped = [.. config.List("skipped.operations").Where(o => o.Length == 1).Select(o => o[0])];
         _skipsUnchanged = config.Bool("skip.messages.without.change");
-        var prefix = _server + config.String("topic.delimiter");
-        _messageTopic = TableSchemas.Sanitised(prefix + "message");
-        _transactionTopic = TableSchemas.Sanitised(prefix + config.String("topic.transaction"));
-        _heartbeatTopic = TableSchemas.Sanitised(config.String("topic.heartbeat.name") is { Length: > 0 } name ? name
-            : $"{config.String("topic.heartbeat.prefix")}.{_server}");
+        _topics = new TopicNaming(config);
         if (!config.Bool("extended.headers.enabled"))
             return;
         _context =
@@ -92,18 +86,19 @@ internal sealed class ChangePublisher
         table = table.For(change, position.CommitLsn);
         try
         {
-            if (change.Operation == Operation.Update && change.BeforeKind != BeforeKind.None
-                && table.Keys.Count > 0 && table.KeyDiffers(change.Before, change.After))
+            if (table.ChangesKey(change))
                 return PublishKeyChangeAsync(table, change, position, cancellation);
+            var isKeyKnown = change.Operation == Operation.Delete ? table.HasOldKey(change) : table.HasNewKey(change);
             var key = change.Operation switch
             {
+                _ when !isKeyKnown => default, // A part of the key would be the key of other rows too.
                 Operation.Truncate => default,
                 Operation.Delete => KeyOf(table, change.Before, change.BeforeKind, null),
                 _ => KeyOf(table, change.After, BeforeKind.None, change.Before),
             };
             var value = EventOf(table, change, change.Operation, position);
             var written = SendAsync(table.Topic, key, value, _context, cancellation);
-            return change.Operation == Operation.Delete && _tombstones
+            return change.Operation == Operation.Delete && _tombstones && isKeyKnown
                 ? TombstoneAsync(written, table.Topic, key, cancellation) : written;
         }
         catch (Exception e) when (e is FormatException or OverflowException)
@@ -121,34 +116,39 @@ internal sealed class ChangePublisher
 
     public bool Skips(Operation operation) => _skipped.Contains((char)operation);
 
-    /// <summary>Whether the change is an update that changed nothing of what is captured, and such are left out.
-    /// </summary>
-    public bool Skips(TableSchema table, RowChange change) => _skipsUnchanged && change.Operation == Operation.Update
-        && change.BeforeKind == BeforeKind.Full && !table.RowDiffers(change.Before, change.After);
+    /// <summary>How many events a change becomes; 0 if it is left out. skipped.operations applies to events, so a
+    /// changed key counts as a delete and a create, not as an update.</summary>
+    public int EventsOf(TableSchema table, RowChange change)
+    {
+        if (table.ChangesKey(change))
+            return (Skips(Operation.Delete) ? 0 : 1) + (Skips(Operation.Create) ? 0 : 1);
+        return Skips(change.Operation) || (_skipsUnchanged && change.Operation == Operation.Update
+            && change.BeforeKind == BeforeKind.Full && !table.RowDiffers(change.Before, change.After)) ? 0 : 1;
+    }
 
     public bool Captures(LogicalMessage message) => _messageFilter.Includes(message.Prefix);
 
     public ValueTask MessageAsync(LogicalMessage message, SourcePosition position,
-        CancellationToken cancellation) => SendAsync(_messageTopic,
+        CancellationToken cancellation) => SendAsync(_topics.Message,
             _messages.Key(message), _messages.Value(message, position), [], cancellation);
 
     public ValueTask HeartbeatAsync(CancellationToken cancellation)
     {
         var (key, value) = _control.Heartbeat(_server, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        return SendAsync(_heartbeatTopic, key, value, [], cancellation);
+        return SendAsync(_topics.Heartbeat, key, value, [], cancellation);
     }
 
     public ValueTask BeginAsync(SourcePosition position, CancellationToken cancellation)
     {
         var (key, value) = _control.Begin(position);
-        return SendAsync(_transactionTopic, key, value, [], cancellation);
+        return SendAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
     public ValueTask EndAsync(
         SourcePosition position, IReadOnlyDictionary<string, long> counts, CancellationToken cancellation)
     {
         var (key, value) = _control.End(position, counts);
-        return SendAsync(_transactionTopic, key, value, [], cancellation);
+        return SendAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
     private async ValueTask TombstoneAsync(ValueTask before, string topic, Payload key, CancellationToken cancellation)
@@ -166,21 +166,23 @@ internal sealed class ChangePublisher
         var newKey = KeyOf(table, change.After, BeforeKind.None, change.Before);
         var toNew = WithContext("__debezium.newkey", table, change.After, BeforeKind.None, change.Before);
         var toOld = WithContext("__debezium.oldkey", table, change.Before, change.BeforeKind, null);
-        var delete = EventOf(table, change, Operation.Delete, position);
-        if (position.TotalOrder > 0)
+        var delete = Skips(Operation.Delete) ? default : EventOf(table, change, Operation.Delete, position);
+        if (position.TotalOrder > 0 && !delete.IsNull)
         {
             position.TotalOrder++;
             position.CollectionOrder++;
         }
-        var create = EventOf(table, change, Operation.Create, position);
+        var create = Skips(Operation.Create) ? default : EventOf(table, change, Operation.Create, position);
         return SendBothAsync();
 
         async ValueTask SendBothAsync()
         {
-            await SendAsync(table.Topic, oldKey, delete, toNew, cancellation);
-            if (_tombstones)
+            if (!delete.IsNull)
+                await SendAsync(table.Topic, oldKey, delete, toNew, cancellation);
+            if (!delete.IsNull && _tombstones)
                 await SendAsync(table.Topic, oldKey, default, toNew, cancellation);
-            await SendAsync(table.Topic, newKey, create, toOld, cancellation);
+            if (!create.IsNull)
+                await SendAsync(table.Topic, newKey, create, toOld, cancellation);
         }
     }
 

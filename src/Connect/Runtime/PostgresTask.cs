@@ -107,7 +107,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             _sql, _endpoint, ApplicationName, _config.Int("database.query.timeout.ms") / 1000, cancellation);
         foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
             _filter.Add(added);
-        var publication = new PublicationStart(_sql, _config, _filter, _log);
+        var publication = new PublicationStart(_sql, _config, _filter, _progress.Findings, _log);
         var gaps = await publication.CheckAsync(stored.Offset is null ? null : stored.Publication, cancellation);
 
         await using var replication = await Opening.OpenAsync(_endpoint, ApplicationName, cancellation);
@@ -128,7 +128,12 @@ internal sealed class PostgresTask : IAsyncDisposable
             return;
         start = await ResyncAsync(start, plan.Resync, publication, cancellation);
         await ResumeRowsAsync(start, publication.Tables, cancellation);
-        await StreamAsync(replication.Connection, start, defaults, cancellation);
+        var history = new TableHistory(_config, _filter, publication.Tables, _progress.Findings, _log);
+        var tables = new TableCatalog(_sql, _filter, _schemas, defaults, history, _log)
+        {
+            Unchosen = NoteUnchosenAsync,
+        };
+        await StreamAsync(replication.Connection, start, tables, cancellation);
     }
 
     /// <summary>Returns where the stream begins.</summary>
@@ -163,10 +168,10 @@ internal sealed class PostgresTask : IAsyncDisposable
         return await new InitialSnapshot(_snapshots, source)
         {
             Rows = slots.ExportedSnapshot is null ? null : _rows,
-        }.RunAsync([.. tables.Where(t => chosen.Count == 0 || chosen.Any(c => c.IsMatch(t.FullName)))
+        }.RunAsync([.. tables.Where(t => chosen.Count == 0 || chosen.Any(c => t.RuleNames.Any(c.IsMatch)))
             .Select(t => new SnapshotTable(t, SnapshotSelect.Override(_config, t))
             {
-                IsKept = _filter.KeepsRows(t.Schema, t.Name),
+                IsKept = _filter.KeepsRows(t),
             })], start, cancellation);
     }
 
@@ -207,7 +212,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         var file = Path.Combine(_config.String("row.state.directory"), $"{Uri.EscapeDataString(_config.Name)}.rows");
         var rows = new RowState(
             file, $"{server.SystemId}/{_config.String("database.dbname")}/{_slot}", _sink.Writer);
-        rows.Retain(publication.Tables.Where(t => _filter.KeepsRows(t.Schema, t.Name)).Select(t => t.Oid).ToHashSet());
+        rows.Retain(publication.Tables.Where(t => _filter.KeepsRows(t)).Select(t => t.Oid).ToHashSet());
         var end = await ShapeQuery.EndAsync(_sql, cancellation);
         foreach (var table in publication.Tables.Where(
             t => gaps.Any(gap => gap.Concerns(t)) || publication.Added.Contains(t.FullName)))
@@ -226,7 +231,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         if (_rows.Position > start.End || _rows.Position < slot?.ConfirmedFlush)
             _rows.Reset(start.End);
         foreach (var table in tables.Where(t => t is { Kind: 'r', ReplicaIdentity: not 'f' }
-            && _filter.KeepsRows(t.Schema, t.Name) && !_rows.Knows(t.Oid)))
+            && _filter.KeepsRows(t) && !_rows.Knows(t.Oid)))
             _log($"no rows of {table.FullName.As("table_full_name")} are kept yet: until they are, events of old rows "
                 + $"lack what the server "
                 + $"does not send; to read them: millrace cdc snapshot {_config.Name.As("config_name")} "
@@ -234,7 +239,7 @@ internal sealed class PostgresTask : IAsyncDisposable
     }
 
     private async Task StreamAsync(
-        ReplicationConnection connection, SourceOffset start, DefaultDates defaults, CancellationToken cancellation)
+        ReplicationConnection connection, SourceOffset start, TableCatalog tables, CancellationToken cancellation)
     {
         var interval = _config.Int("status.update.interval.ms");
         await using var stream = await ReplicationStream.StartAsync(connection, RequestOf(start), cancellation);
@@ -247,7 +252,6 @@ internal sealed class PostgresTask : IAsyncDisposable
             () => hardStop.CancelAfter(FlushOnStop ? StopPatience : TimeSpan.Zero));
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
-        var tables = new TableCatalog(_sql, _filter, _schemas, defaults, _log) { Unchosen = NoteUnchosenAsync };
         var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!, _progress, _log);
         await using var snapshots = new StreamSnapshots(_snapshots, _sql, _filter, Signals, _progress, _log)
         {

@@ -13,7 +13,7 @@ namespace Millrace.Connect.Runtime;
 /// publication. It is looked at first: what it has lost since the connector last ran can't be seen once it is adapted.
 /// </summary>
 internal sealed class PublicationStart(
-    NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, Action<Notice> log)
+    NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, ConnectorFindings findings, Action<Notice> log)
 {
     private readonly Publication _publication = new(sql, config);
     private List<TableDescription> _unchosen = [];
@@ -28,9 +28,9 @@ internal sealed class PublicationStart(
     public async Task<List<Gap>> CheckAsync(PublicationState? before, CancellationToken cancellation)
     {
         var all = await new Catalog(sql).TablesAsync(null, cancellation);
-        Stop(await new Preflight(sql, config, filter).RunAsync(all, cancellation));
-        if (await _publication.LeftOutAsync(cancellation) is { } leftOut)
-            log($"{leftOut.Problem}; {leftOut.Cure}");
+        var found = await new Preflight(sql, config, filter).RunAsync(all, cancellation);
+        findings.Start(found, log);
+        Stop(found);
         if (await new ReplicaIdentities(config).SetAsync(
             sql, all.Where(t => filter.IncludesTable(t.Schema, t.Name)), cancellation))
             all = await new Catalog(sql).TablesAsync(null, cancellation);

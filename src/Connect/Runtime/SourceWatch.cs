@@ -24,11 +24,13 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config.Int("gap.check.interval.ms")));
         await using var sql = new NpgsqlConnection(endpoint.ConnectionString($"millrace {config.Name} watch", 30));
         await SqlSession.LogInAsync(sql, cancellation);
+        var rules = new RuleWatch(config, filter, progress.Findings, log);
         while (await timer.WaitForNextTickAsync(cancellation))
         {
             await CheckAsync(sql, cancellation);
             await TellNewTablesAsync(sql, cancellation);
             await TellRenamedTablesAsync(sql, cancellation);
+            await rules.CheckAsync(sql, cancellation);
         }
     }
 

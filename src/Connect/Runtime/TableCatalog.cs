@@ -12,13 +12,16 @@ namespace Millrace.Connect.Runtime;
 /// The tables of the stream by the server's identity, each in the shape that its last Relation message gave it. Owned
 /// by one task.
 /// </summary>
-internal sealed class TableCatalog(
-    NpgsqlConnection connection, TableFilter filter, TableSchemas schemas, DefaultDates defaults, Action<Notice> log)
+internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filter, TableSchemas schemas,
+    DefaultDates defaults, TableHistory history, Action<Notice> log)
 {
     private const int MostLabels = 10_000;
     private readonly Dictionary<uint, TableSchema?> _tables = [];
     private readonly Dictionary<uint, Relation> _relations = [];
     private readonly HashSet<(uint Relation, string Label)> _lookedUp = [];
+
+    /// <summary>The table that was described last. A root's description is followed by that of the partition.</summary>
+    private TableDescription? _last;
 
     /// <summary>Gets each table whose changes are left out, before they are.</summary>
     public Func<uint, CancellationToken, Task> Unchosen { get; init; } = (_, _) => Task.CompletedTask;
@@ -57,6 +60,12 @@ internal sealed class TableCatalog(
     public async Task DescribeAsync(Relation relation, RowState? rows, CancellationToken cancellation)
     {
         _relations[relation.Id] = relation;
+        var partition = _last?.Partitions.FirstOrDefault(p => p.Oid == relation.Id);
+        if (partition is not null && partition.As(relation) is var now
+            && (now.ReplicaIdentity != partition.ReplicaIdentity
+                || !now.KeyColumns.SequenceEqual(partition.KeyColumns)))
+            await DescribeAsync(_relations[_last!.Oid], rows, cancellation);
+        _last = null;
         if (!filter.IncludesTable(relation.Schema, relation.Name))
         {
             _tables[relation.Id] = null;
@@ -66,7 +75,14 @@ internal sealed class TableCatalog(
         }
         var catalog = new Catalog(connection);
         var found = await catalog.TablesAsync([relation.Id], cancellation);
-        var table = found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : Gone(relation);
+        var table = history.Complete(
+            found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : null, relation);
+        _last = table = table with
+        {
+            Partitions = [.. table.Partitions.Select(p => _relations.TryGetValue(p.Oid, out var r) ? p.As(r) : p)],
+        };
+        if (partition is null)
+            history.Check(table, relation);
         await catalog.LoadTypesAsync(relation.Columns.Select(c => c.TypeOid), cancellation);
         if (!table.HasUsableIdentity)
             log($"{table.FullName.As("table_full_name")} has no usable replica identity: PostgreSQL refuses UPDATE and "
@@ -74,19 +90,7 @@ internal sealed class TableCatalog(
                 + $" while it is published; run: ALTER TABLE {table.QuotedName.As("table_quoted_name")} REPLICA "
                 + $"IDENTITY FULL;");
         var schema = _tables[relation.Id] = schemas.Build(table, relation, catalog.Types);
-        if (schema.Keys.Count == 0 && table.KeyIsYoungerThan(relation))
-            log($"changes of {table.FullName.As("table_full_name")} lack a column of its present key "
-                + $"({string.Join(", ", table.KeyColumns)}),"
-                + $" and the server does not say which key they had: their records have no key");
-        rows?.Describe(relation.Id, schema, !filter.KeepsRows(relation.Schema, relation.Name) ? null
+        rows?.Describe(relation.Id, schema, !filter.KeepsRows(table) ? null
             : await ShapeQuery.RunAsync(connection, relation.Id, null, cancellation));
     }
-
-    /// <summary>A table dropped since: all that is known is in the message.</summary>
-    private static TableDescription Gone(Relation relation) =>
-        new(relation.Id, relation.Schema, relation.Name, 'r', relation.ReplicaIdentity, [])
-        {
-            HasPrimaryKey = relation.Columns.Any(c => c.InIdentity),
-            PrimaryKey = [.. relation.Columns.Where(c => c.InIdentity).Select(c => c.Name)],
-        };
 }

@@ -139,8 +139,8 @@ internal sealed class TransactionPublisher(
         if (!IsOpen)
             throw new InvalidDataException("pgoutput: a change outside of a transaction");
         Rows?.Apply(relation, change, new Lsn(_position.CommitLsn));
-        if (_isPublished || publisher.Skips(change.Operation) || tables.Find(relation) is not { } table
-            || publisher.Skips(table, change))
+        if (_isPublished || tables.Find(relation) is not { } table
+            || publisher.EventsOf(table, change) is not (> 0 and var events))
             return;
         if (table.UnknownLabel(change.After) is { } label)
             table = await tables.WithLabelAsync(table, relation, label, cancellation);
@@ -148,7 +148,7 @@ internal sealed class TransactionPublisher(
         _position.Lsn = start.Value;
         _position.CommitIndex++;
         if (withMetadata)
-            Count(table, change);
+            Count($"{table.Schema}.{table.Table}", events);
         IncrementalSnapshot?.Changed(table, change, _position.TransactionId);
         if (Complete is not null)
             await Complete(table, change, _position.TransactionId, cancellation);
@@ -177,14 +177,6 @@ internal sealed class TransactionPublisher(
         }, cancellation);
         if (!IsOpen)
             await AdvanceAsync(start < Offset.End ? Offset.End : start, cancellation);
-    }
-
-    /// <summary>A changed key counts as two events.</summary>
-    private void Count(TableSchema table, RowChange change)
-    {
-        var events = change.Operation == Operation.Update && change.BeforeKind != BeforeKind.None
-            && table.Keys.Count > 0 && table.KeyDiffers(change.Before, change.After) ? 2 : 1;
-        Count($"{table.Schema}.{table.Table}", events);
     }
 
     private void Count(string collection, int events)

@@ -121,8 +121,7 @@ public sealed class GapTests(Servers servers)
         Assert.Equal(["0", "1"], await ResumedAsync(connector, "gap_skipped"));
     }
 
-    /// <summary>What Kafka forbids in a name becomes '_': two tables may have one topic without any transform.
-    /// </summary>
+    /// <summary>A router sends both tables to one topic.</summary>
     [Fact]
     public async Task ResyncLeavesTheRowsOfAnotherTableInItsTopic()
     {
@@ -131,6 +130,8 @@ public sealed class GapTests(Servers servers)
         var properties = await CreateAsync(Name);
         properties["gap.policy"] = "resync";
         properties["key.converter.schemas.enable"] = "false";
+        (properties["transforms"], properties["transforms.r.type"]) = ("r", "RegexRouter");
+        (properties["transforms.r.regex"], properties["transforms.r.replacement"]) = (@"(.*)\.public\..*", "$1.all");
         await servers.Postgres.SqlAsync(Name, "INSERT INTO a VALUES (0); INSERT INTO b VALUES (7); "
             + "ALTER TABLE a RENAME TO ä; ALTER TABLE b RENAME TO ö");
         await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
@@ -141,7 +142,7 @@ public sealed class GapTests(Servers servers)
         await again.LoggedAsync("incremental snapshot of public.ä: SUCCEEDED");
         await again.CaughtUpAsync(servers.Postgres, Name);
         Assert.Equal(["""{"id":0}"""],
-            TopicReader.Read(servers.Bootstrap, [$"{Name}.public._"]).Where(r => r.Value is null).Select(r => r.Key));
+            TopicReader.Read(servers.Bootstrap, [$"{Name}.all"]).Where(r => r.Value is null).Select(r => r.Key));
     }
 
     [Fact]

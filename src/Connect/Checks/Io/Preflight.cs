@@ -36,6 +36,8 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         found.AddRange(await publication.ObstaclesAsync(captured, cancellation));
         if (await publication.LeftOutAsync(cancellation) is { } leftOut)
             found.Add(leftOut);
+        found.AddRange((await new RecordChecks(sql, config, filter).RunAsync(all, captured, cancellation))
+            .Where(f => f.Severity == Severity.Hint));
         found.AddRange(await ToastAsync(captured, cancellation));
         return found;
     }
@@ -51,7 +53,8 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         var byHand = await publication.PublishedByHandAsync(cancellation);
         return
         [
-            .. TableChecks.OfTables(captured, filter, needsIdentity),
+            .. TableChecks.OfTables(captured, filter),
+            .. await new RecordChecks(sql, config, filter).ErrorsAsync(captured, cancellation),
             .. await SelectAsync(captured, cancellation),
             .. await RowSecurityAsync(captured, cancellation),
             .. TableChecks.OfIdentity(identified.Where(t => !byHand.Contains(t.FullName))),
@@ -74,8 +77,7 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         });
         var partitions = (uint[])(await command.ExecuteScalarAsync(cancellation))!;
         var identities = new ReplicaIdentities(config);
-        return (await new Catalog(sql).TablesAsync(partitions, cancellation))
-            .Select(t => filter.IncludesTable(t.Schema, t.Name) ? identities.Planned(t) : t);
+        return (await new Catalog(sql).TablesAsync(partitions, cancellation)).Select(identities.Planned);
     }
 
     private async Task<List<Finding>> SelectAsync(

@@ -29,28 +29,50 @@ internal sealed partial class ReplicaIdentities
         }
     }
 
-    /// <summary>The table as it will be when its identity is set. An index is taken to be the first unique one over
-    /// NOT NULL columns.</summary>
-    public TableDescription Planned(TableDescription table) =>
-        _rules.Find(rule => rule.Table.IsMatch(table.FullName)).Identity is { } identity
-        ? table with { ReplicaIdentity = char.ToLowerInvariant(identity[0]), IdentityIndex = table.PrimaryKey }
-        : table;
+    /// <summary>The table and its partitions as they will be when their identities are set.</summary>
+    public TableDescription Planned(TableDescription table)
+    {
+        if (_rules.Count == 0)
+            return table;
+        table = table with { Partitions = [.. PartitionsOf(table).Select(Planned)] };
+        if (ChangeOf(table) is not { } identity)
+            return table;
+        var index = identity.Split(' ', 2, StringSplitOptions.TrimEntries)[^1];
+        return table with
+        {
+            ReplicaIdentity = char.ToLowerInvariant(identity[0]),
+            IdentityIndex = table.IdentityCandidates.FirstOrDefault(i => i.Name == index).Columns ?? [],
+        };
+    }
 
     /// <summary>Returns whether a table was changed.</summary>
     public async Task<bool> SetAsync(NpgsqlConnection connection, IEnumerable<TableDescription> tables,
         CancellationToken cancellation)
     {
         var changed = false;
-        foreach (var table in tables)
+        foreach (var table in tables.SelectMany(t => PartitionsOf(t).Prepend(t)).DistinctBy(t => t.Oid))
         {
-            var identity = _rules.Find(rule => rule.Table.IsMatch(table.FullName)).Identity;
-            if (identity is null || char.ToLowerInvariant(identity[0]) == table.ReplicaIdentity)
+            if (ChangeOf(table) is not { } identity)
                 continue;
             changed = true;
             await SetAsync(connection, table, identity, cancellation);
         }
         return changed;
     }
+
+    private static IEnumerable<TableDescription> PartitionsOf(TableDescription table) =>
+        table.Partitions.Select(partition => partition with { Parents = [.. table.RuleNames] });
+
+    /// <summary>The identity to set; null if the table has it. Of a parent's rules only FULL is passed on: an index
+    /// belongs to one table, and the others could take an identity away.</summary>
+    private string? ChangeOf(TableDescription table)
+    {
+        var identity = RuleOf(table.FullName) ?? table.Parents.Select(RuleOf)
+            .FirstOrDefault(rule => "FULL".Equals(rule, StringComparison.OrdinalIgnoreCase));
+        return identity is null || char.ToLowerInvariant(identity[0]) == table.ReplicaIdentity ? null : identity;
+    }
+
+    private string? RuleOf(string table) => _rules.Find(rule => rule.Table.IsMatch(table)).Identity;
 
     private static async Task SetAsync(
         NpgsqlConnection connection, TableDescription table, string identity, CancellationToken cancellation)

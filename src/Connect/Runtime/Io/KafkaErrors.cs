@@ -18,6 +18,9 @@ internal static class KafkaErrors
         ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed => new ConnectorException(
             $"the connector may not write{In(topic)}: {error.Reason}",
             "allow its principal to create and write the topics"),
+        ErrorCode.TopicException => new ConnectorException(
+            $"the broker refuses the topic name {topic}: {error.Reason}",
+            "change topic.naming.strategy, topic.delimiter or the router, or delete the topic that it collides with"),
         ErrorCode.InvalidReplicationFactor => new ConnectorException(
             $"topic {topic} cannot be created: {error.Reason}",
             "set topic.creation.default.replication.factor to at most the number of brokers"),

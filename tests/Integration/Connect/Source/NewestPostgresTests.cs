@@ -20,6 +20,7 @@ public sealed class NewestPostgresTests
             "types-temporal-adaptive",
         })
             await golden.WritesWhatDebeziumWrites(name);
+        await new RecordKeyTests(servers).AGeneratedKeyIsWholeAsync();
         await new GapTests(servers).GapWhileStoppedIsNamedAndClosed(
             "slot_dropped", "SELECT pg_drop_replication_slot('{slot}')");
         await new CrashTests(servers).KillOfPostgresLosesNothing();
