@@ -44,18 +44,18 @@ internal static class ValueModesConfig
 
     /// <summary>Whether records are something else than the events that are made of changes.</summary>
     public static bool ChangesRecords(this ConnectorConfig config) => config.List("transforms").Count > 0
-        || !(config.KeyConverter() is JsonConverter && config.ValueConverter() is JsonConverter);
+        || !(config.KeyConverter() is JsonConverter { IsNumeric: false }
+            && config.ValueConverter() is JsonConverter { IsNumeric: false });
 
     public static CompressionType Compression(this ConnectorConfig config) =>
         Enum.Parse<CompressionType>(config.String("compression.type"), ignoreCase: true);
 
-    public static IRecordConverter KeyConverter(this ConnectorConfig config) => Converter(
-        config.String("key.converter"),
-        new(config.Bool("key.converter.schemas.enable"), config.Bool("key.converter.replace.null.with.default")));
+    public static IRecordConverter KeyConverter(this ConnectorConfig config) => Converter(config, "key.converter");
 
-    public static IRecordConverter ValueConverter(this ConnectorConfig config) => Converter(
-        config.String("value.converter"),
-        new(config.Bool("value.converter.schemas.enable"), config.Bool("value.converter.replace.null.with.default")));
+    public static IRecordConverter ValueConverter(this ConnectorConfig config) => Converter(config, "value.converter");
+
+    public static IRecordConverter HeaderConverter(this ConnectorConfig config) =>
+        Converter(config, "header.converter");
 
     /// <summary>How events are written. Before transforms they are bare, because schemas and defaults come last.
     /// </summary>
@@ -67,9 +67,18 @@ internal static class ValueModesConfig
         config.Bool("key.converter.replace.null.with.default"),
         config.Bool("value.converter.replace.null.with.default"));
 
-    private static IRecordConverter Converter(string name, JsonConverter json) =>
-        name.EndsWith("StringConverter", StringComparison.Ordinal) ? new StringConverter()
-        : name.Contains("json", StringComparison.Ordinal) ? json : new BytesConverter(json);
+    private static IRecordConverter Converter(ConnectorConfig config, string property)
+    {
+        var name = config.String(property);
+        var json = new JsonConverter(
+            config.Bool(property + ".schemas.enable"), config.Bool(property + ".replace.null.with.default"))
+        {
+            IsNumeric = config.String(property + ".decimal.format") == "NUMERIC",
+        };
+        return name.EndsWith("StringConverter", StringComparison.Ordinal) ? new StringConverter()
+            : name.Contains("simple", StringComparison.OrdinalIgnoreCase) ? new SimpleHeaderConverter()
+            : name.Contains("json", StringComparison.Ordinal) ? json : new BytesConverter(json);
+    }
 
     private static byte[] Placeholder(string text)
     {

@@ -19,7 +19,7 @@ internal sealed class RecordPipeline
     private readonly bool _isWritten;
     private readonly IRecordConverter _keys;
     private readonly IRecordConverter _values;
-    private readonly HeaderConverter _headers;
+    private readonly IRecordConverter _headers;
     private (IReadOnlyList<RecordHeader> From, Headers Written) _last = ([], []);
 
     public RecordPipeline(ConnectorConfig config, Action<Notice> log)
@@ -30,8 +30,7 @@ internal sealed class RecordPipeline
         _isWritten = !config.ChangesRecords();
         _keys = config.KeyConverter();
         _values = config.ValueConverter();
-        _headers = new HeaderConverter(!config.String("header.converter").Contains("simple",
-            StringComparison.OrdinalIgnoreCase), config.Bool("header.converter.schemas.enable"));
+        _headers = config.HeaderConverter();
     }
 
     /// <summary>Hands the record to a writer, unless a transform drops it.</summary>
@@ -67,7 +66,7 @@ internal sealed class RecordPipeline
             return new SourceRecord(topic, key.Json, default);
         var row = new ConnectRecord(topic)
         {
-            KeySchema = key.Schema,
+            KeySchema = key.IsNull ? null : key.Schema,
             Key = key.IsNull ? default : JsonPayload.Open(key.Schema!, key.Json),
         };
         row = _transforms?.Locate(row, out obstacle) ?? row;
@@ -95,7 +94,7 @@ internal sealed class RecordPipeline
             return _last.Written;
         var written = new Headers();
         foreach (var header in headers)
-            written.Add(header.Name, _headers.Write(header));
+            written.Add(header.Name, _headers.Write(header.Schema, header.Value));
         _last = (headers, written);
         return written;
     }

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Transforms.Kafka;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Transforms;
@@ -21,21 +22,33 @@ internal sealed class TransformChain
     private static readonly Dictionary<string, Func<TransformOptions, ITransform>> Transforms = new()
     {
         ["ByLogicalTableRouter"] = options => new ByLogicalTableRouter(options),
+        ["Cast"] = options => new Cast(options),
         ["ContentBasedRouter"] = options => new ContentBasedRouter(options),
         ["DecodeLogicalDecodingMessageContent"] = options => new DecodeLogicalDecodingMessageContent(options),
+        ["DropHeaders"] = options => new DropHeaders(options),
         ["EventRouter"] = options => new EventRouter(options),
         ["ExtractChangedRecordState"] = options => new ExtractChangedRecordState(options),
+        ["ExtractField"] = options => new ExtractField(options),
         ["ExtractNewRecordState"] = options => new ExtractNewRecordState(options),
         ["Filter"] = options => new Filter(options),
         [KafkaFilter] = _ => new DropRecords(),
+        ["Flatten"] = options => new Flatten(options),
+        ["HeaderFrom"] = options => new HeaderFrom(options),
         ["HeaderToValue"] = options => new HeaderToValue(options),
+        ["HoistField"] = options => new HoistField(options),
+        ["InsertField"] = options => new InsertField(options),
+        ["InsertHeader"] = options => new InsertHeader(options),
         ["MaskField"] = options => new MaskField(options),
         ["PartitionRouting"] = options => new PartitionRouting(options),
         ["RegexRouter"] = options => new RegexRouter(options),
         ["ReplaceField"] = options => new ReplaceField(options),
+        ["SetSchemaMetadata"] = options => new SetSchemaMetadata(options),
+        ["TimestampConverter"] = options => new TimestampConverter(options),
+        ["TimestampRouter"] = options => new TimestampRouter(options),
         ["TimezoneConverter"] = options => new TimezoneConverter(options),
         ["ToLogicalTopicRouter"] = options => new ByLogicalTableRouter(options),
         ["UnwrapFromEnvelope"] = options => new ExtractNewRecordState(options),
+        ["ValueToKey"] = options => new ValueToKey(options),
     };
 
     private readonly List<Step> _steps = [];

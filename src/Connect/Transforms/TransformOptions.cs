@@ -1,5 +1,7 @@
 using System.Globalization;
 using Millrace.Connect.Config;
+using Millrace.Connect.Converters;
+using Millrace.Connect.Runtime;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Transforms;
@@ -38,6 +40,9 @@ internal sealed class TransformOptions(
     private readonly ConfigReport _report = report ?? new ConfigReport();
 
     public Action<Notice> Log { get; } = log;
+
+    /// <summary>How the properties name it, such as transforms.unwrap.</summary>
+    public string Name => prefix[..^1];
 
     /// <summary>The part after '$' in the type: Key or Value.</summary>
     public string Part { get; init; } = "";
@@ -101,6 +106,24 @@ internal sealed class TransformOptions(
     /// <summary>An expression that a whole text must match.</summary>
     public UserPattern Pattern(string name, string? standard = null) =>
         new(prefix + name, standard is null ? Required(name) : Text(name, standard));
+
+    public JavaDateFormat DateFormat(string name, string standard)
+    {
+        try
+        {
+            return new JavaDateFormat(Text(name, standard));
+        }
+        catch (FormatException wrong)
+        {
+            Refuse(name, $"is not a pattern of Java's SimpleDateFormat: {wrong.Message}");
+            return new JavaDateFormat(standard);
+        }
+    }
+
+    /// <summary>The error for a record that cannot be transformed. It quotes none of the record's values.</summary>
+    public ConnectorException Failure(ConnectRecord record, string why, string remedy) => new(
+        $"{Name} failed on a record for {record.Topic}: {why}",
+        $"{remedy}; or give {Name} a predicate that leaves such records out");
 
     public ConfigException Wrong(string name, string remedy) =>
         new(prefix + name, values.GetValueOrDefault(prefix + name), remedy);

@@ -1,0 +1,47 @@
+using System.Globalization;
+using System.Numerics;
+using Millrace.Connect.Converters;
+using Millrace.Connect.Data;
+
+namespace Millrace.Connect.Transforms.Kafka;
+
+/// <summary>Kafka Connect's MaskField: fields of the key or value become empty, zero, false, or a given text.</summary>
+internal sealed class MaskField(TransformOptions options) : PartTransform(options)
+{
+    private readonly IReadOnlyList<string> _fields = options.RequiredList("fields");
+    private readonly string? _replacement = options.Optional("replacement");
+
+    protected override (Schema?, Value) Change(ConnectRecord record, Schema? schema, Value value)
+    {
+        if (value.Struct is not { Schema.Fields: { } fields } row)
+            return (schema, value);
+        WarnIfNested(record, _fields);
+        return Made(row.Schema, Read(row).Select((field, i) =>
+            _fields.Contains(fields[i].Name) && !field.IsNull ? Masked(fields[i].Schema) : field));
+    }
+
+    /// <summary>Where Kafka fails, because the replacement does not fit the type, the field is masked without it.
+    /// </summary>
+    private Value Masked(Schema schema)
+    {
+        if (_replacement is not null && schema.Type == "string")
+            return Value.Of(_replacement);
+        _ = decimal.TryParse(_replacement, NumberStyles.Float, CultureInfo.InvariantCulture, out var number);
+        return schema.Type switch
+        {
+            "struct" => default,
+            "boolean" => Value.OfJson("false"),
+            "array" => Value.OfJson("[]"),
+            "map" => Value.OfJson("{}"),
+            "bytes" when LogicalTypes.IsDecimal(schema) => Value.Of(Convert.ToBase64String(
+                (new BigInteger(number) * BigInteger.Pow(10, Math.Max(0, LogicalTypes.ScaleOf(schema)))
+                    + new BigInteger(number % 1 * (decimal)Math.Pow(10, Math.Min(LogicalTypes.ScaleOf(schema), 28))))
+                .ToByteArray(isBigEndian: true))),
+            "string" or "bytes" => Value.Of(""),
+            "float" or "double" => Casts.Convert(Schema.String, Value.Of(Invariant(number)), schema.Type),
+            _ => Value.OfJson(Invariant(decimal.Truncate(number))),
+        };
+    }
+
+    private static string Invariant(decimal number) => number.ToString(CultureInfo.InvariantCulture);
+}
