@@ -8,7 +8,11 @@ namespace Millrace;
 /// <summary>A connector as it is stored.</summary>
 /// <param name="Properties">As they were given.</param>
 /// <param name="Target">Whether it shall run.</param>
-internal sealed record StoredConnector(IReadOnlyDictionary<string, string> Properties, TargetState Target);
+internal sealed record StoredConnector(IReadOnlyDictionary<string, string> Properties, TargetState Target)
+{
+    /// <summary>It was stored by a version that took references to secrets as plain text.</summary>
+    public bool IsFromOlderVersion { get; init; }
+}
 
 /// <summary>
 /// The connectors that were made while the server ran, in the compacted topic and the form of Kafka Connect's workers:
@@ -18,6 +22,15 @@ internal sealed class ConnectorConfigs(KafkaCluster cluster)
 {
     private const string Connector = "connector-";
     private const string Target = "target-state-";
+    private const string ResolvesReferences = "references";
+
+    /// <summary>Kafka's clients send at most 1,000,000 bytes in a record, with its key and framing.</summary>
+    public const int MaxBytes = 990_000;
+
+    /// <summary>The value of a connector's record.</summary>
+    public static byte[] Serialize(IReadOnlyDictionary<string, string> properties) =>
+        JsonSerializer.SerializeToUtf8Bytes(
+            new Dictionary<string, object> { ["properties"] = properties, [ResolvesReferences] = true });
 
     public async Task<Dictionary<string, StoredConnector>> ReadAsync(CancellationToken cancellation)
     {
@@ -31,7 +44,10 @@ internal sealed class ConnectorConfigs(KafkaCluster cluster)
             {
                 connectors.Remove(connector);
                 if (value?.RootElement.GetProperty("properties").Deserialize<Dictionary<string, string>>() is { } given)
-                    connectors[connector] = new StoredConnector(given, default);
+                    connectors[connector] = new StoredConnector(given, default)
+                    {
+                        IsFromOlderVersion = !value.RootElement.TryGetProperty(ResolvesReferences, out _),
+                    };
             }
             else if (Name(key, Target) is { } target)
             {
@@ -45,16 +61,17 @@ internal sealed class ConnectorConfigs(KafkaCluster cluster)
     public async Task WriteAsync(string name, StoredConnector connector)
     {
         await EnsureTopicAsync();
-        await AppendAsync(Connector + name, new { properties = connector.Properties });
+        await AppendAsync(Connector + name, Serialize(connector.Properties));
         await WriteAsync(name, connector.Target);
     }
 
     /// <summary>Workers before 3.5 know no STOPPED, and take state for state.v2.</summary>
-    public Task WriteAsync(string name, TargetState target) => AppendAsync(Target + name, new Dictionary<string, string>
-    {
-        ["state"] = target == TargetState.Started ? "STARTED" : "PAUSED",
-        ["state.v2"] = target.ToString().ToUpperInvariant(),
-    });
+    public Task WriteAsync(string name, TargetState target) => AppendAsync(Target + name,
+        JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, string>
+        {
+            ["state"] = target == TargetState.Started ? "STARTED" : "PAUSED",
+            ["state.v2"] = target.ToString().ToUpperInvariant(),
+        }));
 
     public async Task DeleteAsync(string name)
     {
@@ -69,8 +86,8 @@ internal sealed class ConnectorConfigs(KafkaCluster cluster)
         Enum.TryParse<TargetState>((value.TryGetProperty("state.v2", out var state) ? state
             : value.GetProperty("state")).GetString(), ignoreCase: true, out var target) ? target : default;
 
-    private Task AppendAsync(string key, object? value) => cluster.Records.ProduceAsync(IConnectors.Topic, 0,
-        System.Text.Encoding.UTF8.GetBytes(key), value is null ? null : JsonSerializer.SerializeToUtf8Bytes(value), []);
+    private Task AppendAsync(string key, byte[]? value) => cluster.Records.ProduceAsync(IConnectors.Topic, 0,
+        System.Text.Encoding.UTF8.GetBytes(key), value, []);
 
     private async Task EnsureTopicAsync()
     {

@@ -17,8 +17,10 @@ namespace Millrace;
 /// </summary>
 internal sealed class Connectors : IConnectors, IAsyncDisposable
 {
+    private const int MaxNameLength = 255;
     private static readonly TimeSpan DropPatience = TimeSpan.FromSeconds(20);
     private readonly string _bootstrap;
+    private readonly ConfigProviders _providers;
     private readonly Lazy<KafkaCluster> _cluster;
     private readonly SemaphoreSlim _turn = new(1);
     private readonly CancellationTokenSource _stop = new();
@@ -27,9 +29,10 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
 
     /// <param name="configs">Those of the command line.</param>
     /// <param name="bootstrap">The broker of this server.</param>
-    public Connectors(IEnumerable<ConnectorConfig> configs, string bootstrap)
+    /// <param name="providers">Resolves references for the connectors that come over HTTP.</param>
+    public Connectors(IEnumerable<ConnectorConfig> configs, string bootstrap, ConfigProviders providers)
     {
-        _bootstrap = bootstrap;
+        (_bootstrap, _providers) = (bootstrap, providers);
         _cluster = new Lazy<KafkaCluster>(() => new KafkaCluster(bootstrap));
         _all = configs.ToImmutableSortedDictionary(config => config.Name,
             config => new HostedConnector(config.Name, config.Given, bootstrap), StringComparer.Ordinal);
@@ -65,19 +68,42 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
     }
 
     public Task<(int Code, string Message)?> PutAsync(string connector, IReadOnlyDictionary<string, string> properties,
-        TargetState? target) => ChangeAsync(async () =>
+        TargetState? target, IReadOnlyList<string>? warnings = null) => ChangeAsync(() => StoreAsync(connector,
+        Secrets.Restore(_all.GetValueOrDefault(connector)?.Properties, properties), target, warnings ?? []));
+
+    public Task<(int Code, string Message)?> PatchAsync(string connector, IReadOnlyDictionary<string, string?> changes,
+        IReadOnlyList<string> warnings) => ChangeAsync(async () =>
+    {
+        if (_all.GetValueOrDefault(connector)?.Properties is not { } before)
+            return NotFound(connector);
+        var removed = changes.Where(change => change.Value is null).Select(change => change.Key).ToHashSet();
+        var given = before.Where(p => !removed.Contains(p.Key) && !removed.Contains(Secrets.ShownKey(p.Key)))
+            .ToDictionary();
+        var changed = changes.Where(change => change.Value is not null).ToDictionary(c => c.Key, c => c.Value!);
+        foreach (var (key, value) in Secrets.Restore(before, changed))
+            given[key] = value;
+        return await StoreAsync(connector, given, null, warnings);
+    });
+
+    public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties) => _providers.Resolve(properties);
+
+    private async Task<(int Code, string Message)?> StoreAsync(
+        string connector, Dictionary<string, string> given, TargetState? target, IReadOnlyList<string> warnings)
     {
         var before = _all.GetValueOrDefault(connector);
+        if (before is null && (connector.Length > MaxNameLength || connector.Any(char.IsControl)))
+            return (400, $"name: the limit is {MaxNameLength} characters, and none may be a control character");
         if (before is { IsStored: false })
             return IsInFile(connector);
-        var given = Secrets.Restore(before?.Properties, properties);
         if (given.TryGetValue("name", out var name) && name != connector)
             return (400, $"name: is {name}, but the connector is called {connector}; leave it out or make it the same");
         given["name"] = connector;
-        _ = ConnectorConfig.Of(given);
+        if (ConnectorConfigs.Serialize(given).Length > ConnectorConfigs.MaxBytes)
+            return (413, $"The configuration as stored is larger than the limit of {ConnectorConfigs.MaxBytes} bytes");
+        _ = Resolve(given);
         var after = new HostedConnector(connector, given, _bootstrap)
         {
-            IsStored = true,
+            Providers = _providers,
             Target = target ?? before?.Target ?? TargetState.Started,
         };
         await Stored.WriteAsync(connector, new StoredConnector(given, after.Target));
@@ -86,8 +112,10 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         _all = _all.SetItem(connector, after);
         after.Start();
         Log.Line(Notice.Audit($"connector {connector.As("connector")} was {(before is null ? "created" : "changed")}"));
+        foreach (var warning in warnings)
+            Log.Line($"connector {connector.As("connector")}, request body, {warning.As("warning")}");
         return null;
-    });
+    }
 
     public Task<(int Code, string Message)?> DeleteAsync(string connector, bool dropSlot) => ChangeAsync(async () =>
     {
@@ -149,7 +177,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
 
     public async Task<long> VerifyAsync(string connector, Action<string> report, CancellationToken cancellation)
     {
-        var config = ConnectorConfig.Of(_all[connector].Properties);
+        var config = _all[connector].Config();
         var wrong = 0L;
         var verification = new PostgresVerification(config, config.BootstrapServers ?? _bootstrap) { Differs = report };
         await foreach (var table in verification.RunAsync([], PostgresVerification.UsualChunk, cancellation))
@@ -233,7 +261,8 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
 
             var connector = new HostedConnector(name, stored.Properties, _bootstrap)
             {
-                IsStored = true,
+                Providers = _providers,
+                IsFromOlderVersion = stored.IsFromOlderVersion,
                 Target = stored.Target,
             };
             _all = _all.Add(name, connector);
@@ -253,7 +282,8 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
             ConnectorState.Retrying => "RESTARTING",
             _ => "RUNNING",
         };
-        return new Web.ConnectorState(connector.Name, state, status.Message.Length == 0 ? null : status.Message)
+        return new Web.ConnectorState(
+            connector.Name, state, status.Message.Length == 0 ? null : connector.Redact(status.Message))
         {
             IsStored = connector.IsStored,
             Snapshot = status.Snapshot.Length == 0 ? null : status.Snapshot,

@@ -2,6 +2,7 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Snapshots;
+using Millrace.Protocol;
 using Millrace.Web;
 
 namespace Millrace;
@@ -17,13 +18,21 @@ internal sealed class HostedConnector(
     private CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
     private string? _mistake;
+    private ResolvedConfig? _resolved;
 
     public string Name { get; } = name;
 
     public IReadOnlyDictionary<string, string> Properties { get; } = properties;
 
     /// <summary>It is in the topic of connectors, and so can be changed; the others are in files.</summary>
-    public bool IsStored { get; init; }
+    public bool IsStored => Providers is not null;
+
+    /// <summary>Resolves the references of a stored connector; those of a file were resolved when it was read.
+    /// </summary>
+    public ConfigProviders? Providers { get; init; }
+
+    /// <inheritdoc cref="StoredConnector.IsFromOlderVersion"/>
+    public bool IsFromOlderVersion { get; init; }
 
     public TargetState Target { get; set; }
 
@@ -38,6 +47,8 @@ internal sealed class HostedConnector(
         try
         {
             var connector = _connector = New();
+            foreach (var reason in _resolved?.Unresolved ?? [])
+                Log.Line($"connector {Name.As("connector")} uses a reference as plain text: {reason.As("reason")}");
             _stop = new CancellationTokenSource();
             if (Target == TargetState.Started)
                 _running = Task.Run(() => connector.RunAsync(_stop.Token));
@@ -48,6 +59,8 @@ internal sealed class HostedConnector(
         {
             // An older version took it, or a file that it names has gone.
             _mistake = Target == TargetState.Started ? wrong.Message : null;
+            if (_mistake is not null)
+                Log.Line(Notice.Error($"connector {Name.As("connector")} cannot start: {_mistake.As("reason")}"));
         }
     }
 
@@ -74,5 +87,24 @@ internal sealed class HostedConnector(
         await connector.ForgetAsync(cancellation);
     }
 
-    private PostgresConnector New() => new(ConnectorConfig.Of(Properties), bootstrap, Log.Line);
+    /// <summary>The configuration with the present values of its references.</summary>
+    /// <exception cref="ConfigException">It is wrong, or a reference cannot be resolved.</exception>
+    public ConnectorConfig Config() =>
+        (_resolved = Providers?.Resolve(Properties, IsFromOlderVersion))?.Config ?? ConnectorConfig.Of(Properties);
+
+    /// <summary>The message with references in place of their values.</summary>
+    public string Redact(string message) => _resolved?.Redact(message) ?? message;
+
+    private PostgresConnector New() => new(Config(), bootstrap, LogRedacted);
+
+    private void LogRedacted(Notice notice)
+    {
+        var text = Redact(notice.Text);
+        Log.Line(text == notice.Text ? notice : notice.Level switch
+        {
+            NoticeLevel.Error => Notice.Error(text),
+            NoticeLevel.Info => Notice.Info(text),
+            _ => text,
+        });
+    }
 }

@@ -1,8 +1,8 @@
-using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Millrace.Connect.Config;
+using static Millrace.Web.RestBodies;
 
 namespace Millrace.Web;
 
@@ -18,15 +18,15 @@ internal static class ConnectRest
     {
         MapReads(routes, connectors);
         MapChanges(routes, connectors);
-        routes.MapPost("/connectors/{name}/signals", async (string name, HttpRequest request) =>
-            await connectors.SendAsync(name, await new StreamReader(request.Body).ReadToEndAsync()) is { } problem
-                ? Refused(problem) : Results.Accepted());
+        routes.MapPost("/connectors/{name}/signals", (string name, HttpRequest request) => WithTextAsync(request,
+            async signal => Answer(await connectors.SendAsync(name, signal), StatusCodes.Status202Accepted)));
         routes.MapGet("/connector-plugins", () => new[]
         {
             new { @class = Plugin, type = "source", version = $"{typeof(ConnectRest).Assembly.GetName().Version}" },
         });
-        routes.MapPut("/connector-plugins/{plugin}/config/validate", async (HttpRequest request) =>
-            await ReadAsync(request) is { } properties ? Results.Json(Validate(properties)) : NoObject());
+        routes.MapPut("/connector-plugins/{plugin}/config/validate", (HttpRequest request) =>
+            WithConnectorAsync(request, json => System.Threading.Tasks.Task.FromResult(
+                Results.Json(ConfigValidation.Of(Plugin, connectors, Given(json))))));
     }
 
     private static void MapReads(IEndpointRouteBuilder routes, IConnectors connectors)
@@ -52,19 +52,14 @@ internal static class ConnectRest
 
     private static void MapChanges(IEndpointRouteBuilder routes, IConnectors connectors)
     {
-        routes.MapPost("/connectors", (HttpRequest request) => CreateAsync(connectors, request));
-        routes.MapPut("/connectors/{name}/config", async (string name, HttpRequest request) =>
-            await ReadAsync(request) is { } properties
-                ? await PutAsync(connectors, name, Given(properties), null) : NoObject());
-        routes.MapPatch("/connectors/{name}/config", async (string name, HttpRequest request) =>
-        {
-            if (await ReadAsync(request) is not { } changes)
-                return NoObject();
-            if (connectors.Properties(name) is not { } before)
-                return NotFound(name);
-            return await PutAsync(connectors, name,
-                Given(before.ToDictionary(p => p.Key, p => (string?)p.Value).Concat(changes)), null);
-        });
+        routes.MapPost("/connectors", (HttpRequest request) =>
+            WithConnectorAsync(request, json => CreateAsync(connectors, json)));
+        routes.MapPut("/connectors/{name}/config", (string name, HttpRequest request) =>
+            WithConnectorAsync(request, json => PutAsync(connectors, name, json, null)));
+        routes.MapPatch("/connectors/{name}/config", (string name, HttpRequest request) =>
+            WithConnectorAsync(request, async json => connectors.Properties(name) is null ? NotFound(name)
+                : await connectors.PatchAsync(name, json.Properties, json.Warnings) is { } problem ? Refused(problem)
+                : Results.Json(Info(connectors, name))));
         routes.MapDelete("/connectors/{name}", async (string name) =>
             Answer(await connectors.DeleteAsync(name, dropSlot: false), StatusCodes.Status204NoContent));
         foreach (var (verb, target, code) in new[]
@@ -79,75 +74,31 @@ internal static class ConnectRest
                 Answer(await connectors.RestartAsync(name), StatusCodes.Status204NoContent));
     }
 
-    private static async Task<IResult> CreateAsync(IConnectors connectors, HttpRequest request)
+    private static async Task<IResult> CreateAsync(IConnectors connectors, ConnectorJson json)
     {
-        try
-        {
-            using var body = await JsonDocument.ParseAsync(request.Body);
-            if (body.RootElement.ValueKind != JsonValueKind.Object
-                || !body.RootElement.TryGetProperty("name", out var name) || name.GetString() is not { Length: > 0 } id
-                || !body.RootElement.TryGetProperty("config", out var config) || Read(config) is not { } properties)
-                return Refused((400, "A connector looks like {\"name\":\"shop\",\"config\":{...}}"));
-            if (connectors.Properties(id) is not null)
-                return Refused((409, $"Connector {id} already exists"));
-            var target = TargetState.Started;
-            if (body.RootElement.TryGetProperty("initial_state", out var state) && state.GetString() is { } word
-                && word != "RUNNING" && !(Enum.TryParse(word, ignoreCase: true, out target) && Enum.IsDefined(target)))
-                return Refused((400, $"initial_state: is {word}; there are RUNNING, PAUSED and STOPPED"));
-            return await PutAsync(connectors, id, Given(properties), target);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            return NoObject();
-        }
+        if (json.Name is not { Length: > 0 } name || (!json.IsWrapped && json.Properties.Count == 1))
+            return Refused((400, "A connector looks like {\"name\":\"shop\",\"config\":{...}}"));
+        if (connectors.Properties(name) is not null)
+            return Refused((409, $"Connector {name} already exists"));
+        var target = TargetState.Started;
+        if (json.InitialState is { } word && word != "RUNNING"
+            && !(Enum.TryParse(word, ignoreCase: true, out target) && Enum.IsDefined(target)))
+            return Refused((400, $"initial_state: is {word}; there are RUNNING, PAUSED and STOPPED"));
+        return await PutAsync(connectors, name, json, target);
     }
 
-    private static async Task<IResult> PutAsync(IConnectors connectors, string name,
-        IReadOnlyDictionary<string, string> properties, TargetState? target)
+    private static async Task<IResult> PutAsync(
+        IConnectors connectors, string name, ConnectorJson json, TargetState? target)
     {
         var isNew = connectors.Properties(name) is null;
-        return await connectors.PutAsync(name, properties, target) is { } problem ? Refused(problem)
+        return await connectors.PutAsync(name, Given(json), target, json.Warnings) is { } problem ? Refused(problem)
             : isNew ? Results.Created($"/connectors/{Uri.EscapeDataString(name)}", Info(connectors, name))
             : Results.Json(Info(connectors, name));
     }
 
-    /// <summary>The last value of each name counts; null takes it away.</summary>
-    private static Dictionary<string, string> Given(IEnumerable<KeyValuePair<string, string?>> properties)
-    {
-        var given = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, value) in properties)
-        {
-            if (value is null)
-                given.Remove(name);
-            else
-                given[name] = value;
-        }
-
-        return given;
-    }
-
-    /// <summary>Null where the body is no JSON object.</summary>
-    private static async Task<Dictionary<string, string?>?> ReadAsync(HttpRequest request)
-    {
-        try
-        {
-            using var body = await JsonDocument.ParseAsync(request.Body);
-            return Read(body.RootElement);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
-
-    /// <summary>Numbers and flags may stand there as such.</summary>
-    private static Dictionary<string, string?>? Read(JsonElement json) => json.ValueKind != JsonValueKind.Object ? null
-        : json.EnumerateObject().DistinctBy(p => p.Name).ToDictionary(p => p.Name, p => p.Value.ValueKind switch
-        {
-            JsonValueKind.Null => null,
-            JsonValueKind.String => p.Value.GetString(),
-            _ => p.Value.GetRawText(),
-        });
+    /// <summary>A property that is null is not set.</summary>
+    private static Dictionary<string, string> Given(ConnectorJson json) =>
+        json.Properties.Where(p => p.Value is not null).ToDictionary(p => p.Key, p => p.Value!);
 
     private static IResult Of(IConnectors connectors, string name, Func<ConnectorState, object> answer) =>
         connectors.States.FirstOrDefault(connector => connector.Name == name) is { } found
@@ -157,11 +108,6 @@ internal static class ConnectRest
         problem is { } refused ? Refused(refused) : Results.StatusCode(code);
 
     private static IResult NotFound(string name) => Refused((404, $"No status found for connector {name}"));
-
-    private static IResult NoObject() => Refused((400, "The body must be a JSON object"));
-
-    private static IResult Refused((int Code, string Message) problem) =>
-        Results.Json(new { error_code = problem.Code, message = problem.Message }, statusCode: problem.Code);
 
     private static object Info(IConnectors connectors, string name) => new
     {
@@ -186,44 +132,4 @@ internal static class ConnectRest
         gaps = connector.Gaps,
         findings = connector.Findings.Select(f => new { name = f.Name, problem = f.Problem, cure = f.Cure }),
     };
-
-    private static object Validate(Dictionary<string, string?> properties)
-    {
-        ConfigException? wrong = null;
-        try
-        {
-            _ = ConnectorConfig.Of(Given(properties));
-        }
-        catch (ConfigException e)
-        {
-            wrong = e;
-        }
-
-        return new
-        {
-            name = Plugin,
-            error_count = wrong is null ? 0 : 1,
-            groups = Array.Empty<string>(),
-            configs = ConnectorConfig.Properties.Select(property => new
-            {
-                definition = new
-                {
-                    name = property.Name,
-                    type = "STRING",
-                    required = false,
-                    importance = "MEDIUM",
-                    documentation = property.Documentation,
-                    display_name = property.Name,
-                },
-                value = new
-                {
-                    name = property.Name,
-                    value = properties.GetValueOrDefault(property.Name),
-                    recommended_values = Array.Empty<string>(),
-                    errors = wrong?.Key == property.Name ? [wrong.Message] : Array.Empty<string>(),
-                    visible = true,
-                },
-            }),
-        };
-    }
 }

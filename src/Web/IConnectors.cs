@@ -1,4 +1,5 @@
 using Millrace.Connect.Checks;
+using Millrace.Connect.Config;
 
 namespace Millrace.Web;
 
@@ -24,8 +25,18 @@ public interface IConnectors
     /// <param name="connector">Its name.</param>
     /// <param name="properties">A hidden password stands for the one that it has.</param>
     /// <param name="target">Null: as it is, and a new one runs.</param>
-    Task<(int Code, string Message)?> PutAsync(
-        string connector, IReadOnlyDictionary<string, string> properties, TargetState? target);
+    /// <param name="warnings">Findings about the request, for the log.</param>
+    Task<(int Code, string Message)?> PutAsync(string connector, IReadOnlyDictionary<string, string> properties,
+        TargetState? target, IReadOnlyList<string>? warnings = null);
+
+    /// <summary>Changes some of a connector's properties; null removes one.</summary>
+    Task<(int Code, string Message)?> PatchAsync(
+        string connector, IReadOnlyDictionary<string, string?> changes, IReadOnlyList<string> warnings);
+
+    /// <summary>Checks properties as <see cref="PutAsync"/> does, with the references that the operator allows.
+    /// </summary>
+    /// <exception cref="ConfigException">It names everything that is wrong.</exception>
+    ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties);
 
     /// <param name="connector">Its name.</param>
     /// <param name="dropSlot">The database need not keep its log for it, and its position is forgotten.</param>

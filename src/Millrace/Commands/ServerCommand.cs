@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting.Systemd;
 using Millrace.Broker;
 using Millrace.Broker.Io;
 using Millrace.Configuration;
+using Millrace.Connect.Config;
 using Millrace.Protocol;
 using Millrace.Web;
 using Millrace.Web.Ui;
@@ -34,7 +35,7 @@ internal static class ServerCommand
                     Log.Line(notice);
                 return Serve(settings);
             }
-            catch (Exception wrong) when (wrong is UsageException or DataDirectoryException)
+            catch (Exception wrong) when (wrong is UsageException or DataDirectoryException or ConfigException)
             {
                 return Failure.Usage(wrong.Message);
             }
@@ -74,7 +75,8 @@ internal static class ServerCommand
     private static async Task<int> ServeAsync(Node node, ServerSettings settings, StopSignal stop)
     {
         var (http, data) = (settings.Http, settings.Broker.Text("log.dirs"));
-        await using var connectors = new Connectors(settings.Connectors, Reachable(node.Address));
+        var providers = new ConfigProviders(settings.Given.Select(value => (value.Key, value.Text)));
+        await using var connectors = new Connectors(settings.Connectors, Reachable(node.Address), providers);
         WebServer web;
         try
         {

@@ -63,10 +63,10 @@ internal sealed partial class ConnectorForm
     public static Dictionary<string, string> Lines(string text)
     {
         var properties = new Dictionary<string, string>();
-        foreach (var line in text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        foreach (var (index, line) in text.Split('\n').Index().Where(line => line.Item.Trim().Length > 0))
         {
             if (line.Split('=', 2) is not [var name, var value])
-                throw new FormatException($"{line}: a property is written as name=value.");
+                throw new FormatException($"Line {index + 1}: a property is written as name=value.");
             properties[name.Trim()] = value.Trim();
         }
 

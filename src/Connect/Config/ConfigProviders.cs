@@ -1,0 +1,149 @@
+using System.Text.RegularExpressions;
+
+namespace Millrace.Connect.Config;
+
+/// <summary>
+/// Resolves references in the properties of connectors that come over HTTP. That port has no login, so only the
+/// variables and files that the operator lists are read, and by default none. The settings have Kafka's names.
+/// </summary>
+public sealed partial class ConfigProviders
+{
+    private const string Setting = "config.providers";
+    private const int MaxLinks = 40;
+    private readonly Dictionary<string, string> _settings;
+    private readonly Dictionary<string, UserPattern> _variables;
+
+    /// <param name="settings">The server's settings; those of config providers are used.</param>
+    /// <exception cref="ConfigException">An allowlist.pattern is not a regular expression.</exception>
+    public ConfigProviders(IEnumerable<(string Key, string Value)> settings)
+    {
+        _settings = settings.Where(s => s.Key.StartsWith(Setting, StringComparison.Ordinal))
+            .ToDictionary(s => s.Key, s => s.Value.Trim(), StringComparer.Ordinal);
+        _variables = _settings.Where(s => s.Key.EndsWith(".param.allowlist.pattern", StringComparison.Ordinal))
+            .ToDictionary(s => s.Key, s => new UserPattern(s.Key, s.Value), StringComparer.Ordinal);
+    }
+
+    /// <summary>Resolves and checks properties. Errors quote the references, not their values.</summary>
+    /// <param name="properties">The properties as they are stored.</param>
+    /// <param name="isFromOlderVersion">
+    /// They were stored when references were plain text. One that cannot be resolved stays so.
+    /// </param>
+    /// <exception cref="ConfigException">It names everything that is wrong.</exception>
+    public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties, bool isFromOlderVersion = false)
+    {
+        var report = new ConfigReport();
+        var resolved = new Dictionary<string, string>(properties, StringComparer.Ordinal);
+        var references = new Dictionary<string, string>(StringComparer.Ordinal);
+        var refusals = new List<ConfigException>();
+        foreach (var (key, text) in properties.Where(p => p.Value.Contains("${", StringComparison.Ordinal)))
+        {
+            try
+            {
+                resolved[key] = Reference().Replace(text, found => Remembered(key, found, references));
+            }
+            catch (ConfigException refused) when (isFromOlderVersion)
+            {
+                refusals.Add(refused);
+            }
+            catch (ConfigException refused)
+            {
+                report.Add(refused);
+            }
+        }
+        ConnectorConfig? config = null;
+        try
+        {
+            config = ConnectorConfig.Of(resolved);
+        }
+        catch (ConfigException wrong)
+        {
+            foreach (var problem in wrong.Problems)
+                report.Add(Quoting(problem, properties, resolved, references));
+        }
+        report.ThrowIfWrong();
+        return new ResolvedConfig(config!, references) { Unresolved = [.. refusals.Select(r => r.Message)] };
+    }
+
+    private static ConfigException Quoting(ConfigException problem, IReadOnlyDictionary<string, string> given,
+        Dictionary<string, string> resolved, Dictionary<string, string> references)
+    {
+        var isResolved = given.TryGetValue(problem.Key, out var text) && text != resolved[problem.Key];
+        return new ConfigException(problem.Key,
+            problem.Value is null ? null : isResolved ? text : ResolvedConfig.Redact(problem.Value, references),
+            isResolved ? ResolvedConfig.Redact(problem.Remedy, references) : problem.Remedy);
+    }
+
+    private string Remembered(string key, Match reference, Dictionary<string, string> references)
+    {
+        var value = ValueOf(key, reference);
+        // No message prints a secret property. Replacing its value would reveal that it equals another text.
+        if (!Secrets.IsSecret(key) && value != reference.Value && value.Trim().Length > 0)
+            references[value.Trim()] = reference.Value;
+        return value;
+    }
+
+    private string ValueOf(string key, Match reference)
+    {
+        var (provider, name) = (reference.Groups["provider"].Value, reference.Groups["name"].Value);
+        var type = _settings.GetValueOrDefault($"{Setting}.{provider}.class", "");
+        var isVariable = type.Length == 0 ? provider == "env" : type.Contains("EnvVar", StringComparison.Ordinal);
+        if (!isVariable && provider != "file" && !type.EndsWith(".FileConfigProvider", StringComparison.Ordinal))
+            return reference.Value;
+        var allowList = $"{Setting}.{provider}.param.{(isVariable ? "allowlist.pattern" : "allowed.paths")}";
+        var path = isVariable ? null : RealPath(name);
+        var isAllowed = isVariable ? _variables.GetValueOrDefault(allowList)?.IsMatch(name) == true
+            : path is not null && List(allowList).Select(RealPath).Any(allowed => allowed is not null
+                && (path == allowed || path.StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal)));
+        // Inside a password, text that only looks like a reference is part of the secret.
+        var shown = Secrets.IsSecret(key) && reference.Length != reference.Result("$_").Length ? "its reference"
+            : reference.Value;
+        if (!isAllowed || (_settings.ContainsKey(Setting) && !List(Setting).Contains(provider)))
+            throw new ConfigException(key, null, $"{shown} is not allowed over HTTP. To allow it, set "
+                + $"{Setting}={provider} and {allowList} in the server's settings");
+        return (isVariable ? Environment.GetEnvironmentVariable(name) : Read(path!, reference.Groups["key"]))
+            ?? throw new ConfigException(key, null, $"{shown} names "
+                + (isVariable ? "a variable that the server does not have" : "a file or key that cannot be read"));
+    }
+
+    private string[] List(string setting) => _settings.GetValueOrDefault(setting, "")
+        .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    private static string? Read(string path, Group key)
+    {
+        try
+        {
+            var text = PropertiesFile.Read(path);
+            return key.Success ? PropertiesFile.Parse(text).GetValueOrDefault(key.Value) : text.TrimEnd('\r', '\n');
+        }
+        catch (ConfigException)
+        {
+            return null; // The message may quote the file's content.
+        }
+    }
+
+    /// <summary>The absolute path without ".." and symbolic links; null for a loop of links.</summary>
+    private static string? RealPath(string path)
+    {
+        var real = "/";
+        var rest = new Stack<string>(Path.Combine(Environment.CurrentDirectory, path).Split('/').Reverse());
+        for (var links = 0; rest.TryPop(out var name);)
+        {
+            var next = name == ".." ? Path.GetDirectoryName(real) ?? real : name is "" or "." ? real
+                : Path.Join(real, name);
+            if (!Path.Exists(next) || new FileInfo(next).LinkTarget is not { } target)
+            {
+                real = next;
+                continue;
+            }
+            if (++links > MaxLinks)
+                return null;
+            real = Path.IsPathRooted(target) ? "/" : real;
+            foreach (var part in target.Split('/').Reverse())
+                rest.Push(part);
+        }
+        return real;
+    }
+
+    [GeneratedRegex(@"\$\{(?<provider>[\w-]{1,64}):(?<name>[^}:\0]{1,1024})(:(?<key>[^}]{1,256}))?\}")]
+    private static partial Regex Reference();
+}
