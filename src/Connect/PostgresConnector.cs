@@ -159,6 +159,8 @@ public sealed class PostgresConnector : IAsyncDisposable
     {
         if (!PostgresErrors.IsUndefined(error))
             return false;
+        _progress.Starts.LackedPublication = error.Message.Contains(
+            $"\"{_config.String("publication.name")}\"", StringComparison.Ordinal);
         var before = _gapsWhenUndefined;
         _gapsWhenUndefined = Status.Gaps.Values.Sum();
         return before == _gapsWhenUndefined;
@@ -234,5 +236,9 @@ public sealed class PostgresConnector : IAsyncDisposable
         _config.Int("errors.max.retries") is var most and >= 0 && retries >= most;
 
     private static bool IsRetriable(Exception error) =>
-        error is KafkaException || PostgresErrors.IsRetriable(error);
+        error is KafkaException || PostgresErrors.IsRetriable(error) || IsMissingDatabase(error.InnerException);
+
+    /// <summary>Services start in any order, so the database may yet be created.</summary>
+    private static bool IsMissingDatabase(Exception? error) =>
+        error is Npgsql.PostgresException { SqlState: "3D000" } or PostgresServerException { SqlState: "3D000" };
 }

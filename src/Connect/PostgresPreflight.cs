@@ -33,7 +33,9 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             foreach (var added in SnapshotQueue.FromJson(stored?.Offset?.IncrementalSnapshot).AddedTables)
                 filter.Add(added);
             var tables = await new Catalog(sql).TablesAsync(null, cancellation);
-            found.InsertRange(0, await new Preflight(sql, config, filter).RunAsync(tables, cancellation));
+            var (checks, selected) = await new Preflight(sql, config, filter)
+                .RunAsync(tables, stored?.Offset is null ? null : stored.Publication, cancellation);
+            found.InsertRange(0, checks);
             if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
                 found.AddRange(await Task.Run(() => TopicCollisions(filter.Captured(tables)), cancellation));
             var isNew = stored is null ? slot is null : stored.Offset is not { SnapshotCompleted: true };
@@ -46,7 +48,7 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             await using var replication = await ReplicateAsync(server, slot, cancellation);
             if (stored is not null && replication is not null)
                 found.AddRange(
-                    await PositionAsync(sql, replication.Server, slot, stored, filter, tables, cancellation));
+                    await PositionAsync(sql, replication.Server, slot, stored, selected, cancellation));
         }
         catch (Exception e) when (e is not (OperationCanceledException or ConfigException))
         {
@@ -91,20 +93,36 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
 
     /// <summary>Compares the slot and the publication with what the connector last stored.</summary>
     private async Task<List<Finding>> PositionAsync(NpgsqlConnection sql, ServerIdentity server, ReplicationSlot? slot,
-        StoredState stored, TableFilter filter, IEnumerable<TableDescription> tables, CancellationToken cancellation)
+        StoredState stored, SelectedTables selected, CancellationToken cancellation)
     {
         if (stored.Offset is null)
-            return slot is not null && SlotStart.Unknown(config) is { } unknown ? [unknown] : [];
+            return slot is null ? [] : await OfForeignSlotAsync(sql, slot, cancellation);
         if (!stored.Offset.SnapshotCompleted || config.String("snapshot.mode") == "initial_only")
             return [];
         var gaps = new List<Gap>();
         if (Gaps.OfSlot(stored.Offset, slot, server, _slot) is { } lost)
             gaps.Add(lost);
-        var publication = new Publication(sql, config);
-        if (stored.Publication is { } before)
-            gaps.AddRange(Gaps.OfPublication(before, await publication.StateAsync(cancellation),
-                filter.Captured(tables), publication.Operations, config.String("publication.name")));
+        gaps.AddRange(selected.GapsOf(config));
+        if (slot is { Active: false } && gaps.TrueForAll(gap => gap.IsWarning(config.String("gap.policy")))
+            && selected is { Before: { } before, Now: { } now } && (before.IsRecreated || before.Oid != now.Oid)
+            && await SlotPeek.LacksPublicationAsync(sql, config, cancellation))
+            gaps = [Gaps.Recreated(config.String("publication.name"))];
         return [.. gaps.Select(gap => SlotStart.Missing(config, gap))];
+    }
+
+    /// <summary>With snapshot.mode=no_data the connector streams from a slot that it has not made.</summary>
+    private async Task<List<Finding>> OfForeignSlotAsync(
+        NpgsqlConnection sql, ReplicationSlot slot, CancellationToken cancellation)
+    {
+        if (SlotStart.Unknown(config) is { } unknown)
+            return [unknown];
+        return config.String("snapshot.mode") != "no_data" || slot.Active
+            || !await SlotPeek.LacksPublicationAsync(sql, config, cancellation) ? [] :
+        [
+            new Finding("slot_older_than_publication", $"replication slot {_slot} holds changes that were made "
+                + $"while publication {config.String("publication.name")} did not exist, and cannot send them",
+                $"SELECT pg_drop_replication_slot('{_slot}'); or name the publication that the slot was read with"),
+        ];
     }
 
     /// <summary>Null if nobody says what is stored.</summary>

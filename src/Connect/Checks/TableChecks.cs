@@ -16,7 +16,11 @@ internal static class TableChecks
             + "create the tables first";
         if (captured.Count == 0)
         {
-            yield return new Finding("no_table", "no table matches the include and exclude lists", Cure);
+            // A connector that only takes a snapshot is a batch job, which must end.
+            yield return new Finding("no_table", "no table matches the include and exclude lists", Cure)
+            {
+                Severity = config.String("snapshot.mode") == "initial_only" ? Severity.Error : Severity.Wait,
+            };
             yield break;
         }
         foreach (var (list, name) in new (string, Func<TableDescription, string>)[]

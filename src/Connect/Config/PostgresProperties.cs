@@ -105,7 +105,8 @@ internal static class PostgresProperties
         new("slot.max.retries", Int, "6", "Without effect: a slot that is active elsewhere is tried without end"),
         new("slot.retry.delay.ms", Int, "10000", "Without effect: see errors.retry.delay.*") { Min = 0 },
         new("publication.name", Text, "dbz_publication", "Name of the publication"),
-        new("publication.autocreate.mode", Choice, "filtered", "How the publication is made")
+        new("publication.autocreate.mode", Choice, "filtered",
+            "How the publication is made; tables are dropped from it only if filtered is set explicitly")
         {
             Choices = ["filtered", "disabled", "all_tables", "no_tables"],
         },
@@ -119,9 +120,10 @@ internal static class PostgresProperties
             ],
         },
         new("snapshot.fetch.size", Int, "10240", "Without effect: snapshots use COPY") { Min = 1 },
-        new("gap.policy", Choice, "fail", "When changes are missing: fail, or read the tables concerned again")
+        new("gap.policy", Choice, "fail",
+            "When changes are missing: fail, read the tables again (resync), or fail only if that is certain (warn)")
         {
-            Choices = ["fail", "resync"],
+            Choices = ["fail", "resync", "warn"],
         },
         new("gap.check.interval.ms", Int, "10000", "Interval of looks for changes of the publication and new tables")
         {

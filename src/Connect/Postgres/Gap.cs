@@ -1,17 +1,35 @@
 namespace Millrace.Connect.Postgres;
 
-/// <summary>Changes that the connector can't get any more, or perhaps can't.</summary>
+/// <summary>Changes that the connector cannot get any more, or perhaps cannot.</summary>
 /// <param name="Name">What happened, in the words of logs and metrics: slot_dropped, table_readded ...</param>
 /// <param name="Missing">What happened and what is missing, in a sentence.</param>
 internal sealed record Gap(string Name, string Missing)
 {
-    /// <summary>The identities of the tables that are concerned; null for all.</summary>
+    /// <summary>The OIDs of the tables that are concerned; null for all.</summary>
     public IReadOnlyList<uint>? Tables { get; init; }
 
-    /// <summary>The slot can't continue: only a new one can.</summary>
+    /// <summary>The slot cannot continue: only a new one can.</summary>
     public bool NeedsSlot { get; init; }
+
+    public GapRisk Risk { get; init; }
 
     public bool Concerns(TableDescription table) => Tables?.Contains(table.Oid) ?? true;
 
+    /// <summary>Whether the gap is only reported under that gap.policy: the stream goes on, and nothing is read again.
+    /// </summary>
+    public bool IsWarning(string policy) => Risk == GapRisk.Unlikely || (Risk == GapRisk.Possible && policy == "warn");
+
     public override string ToString() => $"{Name}: {Missing}";
+}
+
+internal enum GapRisk
+{
+    /// <summary>The slot or the publication still lacks something.</summary>
+    Certain,
+
+    /// <summary>The publication is as before, but lacked something for an unknown time.</summary>
+    Possible,
+
+    /// <summary>The publication is as before, and nothing shows that a change was left out.</summary>
+    Unlikely,
 }

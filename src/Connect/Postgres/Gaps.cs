@@ -46,64 +46,91 @@ internal static class Gaps
     /// <param name="tables">What is to be captured now. What was dropped has no gap.</param>
     /// <param name="operations">Those that are wanted: of others nothing is missing.</param>
     /// <param name="name">For the texts.</param>
-    public static IEnumerable<Gap> OfPublication(
+    public static List<Gap> OfPublication(
         PublicationState before, PublicationState? now, IReadOnlyList<TableDescription> tables,
         IReadOnlyList<string> operations, string name)
     {
-        if (now?.Oid != before.Oid)
-        {
-            yield return now is null
-                ? Lost("publication_dropped", $"publication {name} is gone: changes since are not recorded for it")
-                : Lost("publication_recreated", $"publication {name} was dropped and created again: changes between "
-                    + "were not recorded for it");
-            yield break;
-        }
-        var lost = before.Operations.Split(", ").Except(now.Operations.Split(", ")).Intersect(operations).ToList();
+        if (now is null)
+            return [Lost("publication_dropped", $"publication {name} is gone: changes since are not recorded for it")];
+        List<Gap> gaps = [.. OfOperations(before, now, operations, name), .. OfMembers(before, now, tables, name)];
+        if (now.Oid != before.Oid)
+            return [Recreated(name) with { Risk = RiskOfRecreation(before, now, gaps) }];
+        if (now.Row == before.Row && now.Xmin != before.Xmin)
+            gaps.Add(new Gap("publication_altered", $"publication {name} was altered and is as before: changes are "
+                + "missing only if it left out operations in between") { Risk = GapRisk.Unlikely });
+        return gaps;
+    }
+
+    public static Gap Recreated(string name) => Lost("publication_recreated",
+        $"publication {name} was dropped and created again: changes in between, if any, were not recorded for it");
+
+    /// <summary>Where the stream fails at any change made without the publication, its going on proves that none is
+    /// missing, provided that the new publication had its members from the start.</summary>
+    private static GapRisk RiskOfRecreation(PublicationState before, PublicationState now, List<Gap> differences)
+    {
+        if (differences.Exists(gap => gap.Risk == GapRisk.Certain) || (before.AllTables && !now.AllTables)
+            || before.ViaRoot != now.ViaRoot)
+            return GapRisk.Certain;
+        return now.IsRequiredByStream && now.Members.All(m => m.Xmin == now.Xmin) ? GapRisk.Unlikely : GapRisk.Possible;
+    }
+
+    private static IEnumerable<Gap> OfOperations(
+        PublicationState before, PublicationState now, IReadOnlyList<string> operations, string name)
+    {
+        var lost = before.OperationList.Except(now.OperationList).Intersect(operations).ToList();
         if (lost.Count > 0)
             yield return new Gap("operations_removed",
                 $"publication {name} no longer has {string.Join(", ", lost)}: such changes are missing since");
-        var late = now.Operations.Split(", ").Except(before.Operations.Split(", "))
+        var late = now.OperationList.Except(before.OperationList)
             .Intersect(before.Wanted.Split(", ")).Intersect(operations).ToList();
         if (late.Count > 0)
             yield return new Gap("operations_added",
                 $"publication {name} has {string.Join(", ", late)} only now: such changes are missing until then");
-        if (now.Row == before.Row && now.Xmin != before.Xmin)
-            yield return new Gap("publication_altered", $"publication {name} was altered and is as before: if it "
-                + "left out operations between, such changes are missing");
-        var changed = before.Members.Except(now.Members);
-        foreach (var gap in changed.Select(m => OfMember(m, now, tables, name)).OfType<Gap>())
-            yield return gap;
-        var named = before.Members.ToLookup(m => m.Table);
-        foreach (var table in tables.Where(t => named[t.FullName].Any(m => m.Relation != t.Oid)))
-            yield return OfTables("table_replaced", [table],
-                $"{table.FullName} is another table than the one that was captured: its topic has the former's rows");
     }
 
-    private static Gap? OfMember(
-        PublicationMember was, PublicationState now, IReadOnlyList<TableDescription> tables, string name)
+    private static IEnumerable<Gap> OfMembers(
+        PublicationState before, PublicationState now, IReadOnlyList<TableDescription> tables, string name)
     {
-        var member = now.Members.FirstOrDefault(m => m.Oid == was.Oid)
-            ?? now.Members.FirstOrDefault(m => was.Relation == 0 ? m.Table == was.Table : m.Relation == was.Relation);
-        if (!tables.Any(was.Brings))
-            return null;
-        if (member is null)
+        var (byOid, byKey) = (now.Members.ToLookup(m => m.Oid), now.Members.ToLookup(m => m.Key));
+        var published = new PublishedTables(now);
+        var captured = before.Coverage is null ? tables : tables.IntersectBy(before.Coverage.Tables, t => t.Oid);
+        var brought = captured.SelectMany(t => MemberKey.Above(t).Distinct(), (table, key) => (table, key))
+            .ToLookup(pair => pair.key, pair => pair.table);
+        foreach (var was in before.Members.Where(m => brought.Contains(m.Key)))
+        {
+            var member = byOid[was.Oid].FirstOrDefault() ?? byKey[was.Key].FirstOrDefault();
+            if (OfMember(was, member, member is not null || brought[was.Key].All(published.Names), name) is { } gap)
+                yield return gap with { Tables = [.. brought[was.Key].Select(t => t.Oid)] };
+        }
+        var named = before.Members.ToLookup(m => m.Table);
+        foreach (var table in tables.Where(t => named[t.FullName].Any(m => m.Relation != t.Oid)))
+            yield return new Gap("table_replaced",
+                $"{table.FullName} is another table than the one that was captured: its topic has the former's rows")
+            {
+                Tables = [table.Oid],
+            };
+    }
+
+    private static Gap? OfMember(PublicationMember was, PublicationMember? member, bool isPublished, string name)
+    {
+        if (!isPublished)
             return Of("table_removed", $"was taken out of publication {name}: its changes are missing since");
-        if (member.Filter != was.Filter)
-            return Of("row_filter_changed", $"has another row filter in publication {name} ({Printed(member.Filter)}, "
+        if ((member?.Filter ?? "") is var filter && filter != was.Filter)
+            return Of("row_filter_changed", $"has another row filter in publication {name} ({Printed(filter)}, "
                 + $"was {Printed(was.Filter)}): rows of before are missing or too many");
-        if (member.Columns != was.Columns)
+        if ((member?.Columns ?? "") != was.Columns)
             return Of("column_list_changed",
                 $"has another column list in publication {name}: values of before are missing");
-        return member.Oid == was.Oid ? null
-            : Of("table_readded", $"was taken out of publication {name} and put back: its changes between are missing");
+        return member?.Oid == was.Oid ? null : Of("table_readded",
+            $"was taken out of publication {name} and put back: its changes in between, if any, are missing") with
+        {
+            Risk = GapRisk.Possible,
+        };
 
-        Gap Of(string gap, string missing) => OfTables(gap, tables.Where(was.Brings), $"{was.Table} {missing}");
+        Gap Of(string gap, string missing) => new(gap, $"{was.Table} {missing}");
     }
 
     private static Gap Lost(string name, string missing) => new(name, missing) { NeedsSlot = true };
-
-    private static Gap OfTables(string name, IEnumerable<TableDescription> tables, string missing) =>
-        new(name, missing) { Tables = [.. tables.Select(t => t.Oid)] };
 
     private static string Printed(string filter) => filter.Length == 0 ? "none" : filter;
 }

@@ -1,12 +1,13 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// What a publication lets through, as the server had it when it was read. A table that was taken out and put back is
-/// another member, with another identity.
+/// A publication as it was when it was read, and which of its tables the connector has captured. It is stored beside
+/// the position. A table that was taken out and put back is another member, with another OID.
 /// </summary>
-/// <param name="Oid">The server's identity of the publication.</param>
+/// <param name="Oid">The OID of the publication.</param>
 /// <param name="Operations">The published operations, of "insert, update, delete, truncate".</param>
 internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyList<PublicationMember> Members)
 {
@@ -19,28 +20,38 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
     /// <summary>The transaction that wrote the row.</summary>
     public uint Xmin { get; init; }
 
-    /// <summary>Tables of which it has let changes through, or may have, that the connector left out: its lists did
-    /// not choose them, by the names that they had then.</summary>
+    public bool AllTables { get; init; }
+
+    /// <summary>The option publish_via_partition_root.</summary>
+    public bool ViaRoot { get; init; }
+
+    /// <summary>False where PostgreSQL 18 or later leaves out stored generated columns.</summary>
+    public bool Generated { get; init; } = true;
+
+    /// <summary>The connector went on with its slot after the publication was dropped and created again.</summary>
+    public bool IsRecreated { get; init; }
+
+    /// <summary>Before version 18 the stream fails at a change that was made while the publication did not exist.
+    /// </summary>
+    [JsonIgnore]
+    public bool IsRequiredByStream { get; init; }
+
+    /// <summary>Published tables whose changes the connector has left out. They need a snapshot once they are chosen.
+    /// </summary>
     public IReadOnlyList<uint> Unchosen { get; init; } = [];
+
+    /// <summary>Null in a state that was just read from the server, or stored by an earlier release.</summary>
+    public Coverage? Coverage { get; init; }
+
+    [JsonIgnore]
+    public string[] OperationList => Operations.Split(", ", StringSplitOptions.RemoveEmptyEntries);
 
     public static byte[] Key(string connector, string server) =>
         JsonSerializer.SerializeToUtf8Bytes(new object[] { connector, new { server, publication = true } });
 
     public byte[] ToJson() => JsonSerializer.SerializeToUtf8Bytes(this);
 
-    /// <summary>The state once tables were added that are going to be read. What somebody else has published meanwhile
-    /// stays new for the next start.</summary>
-    public PublicationState WithAdded(IReadOnlyList<TableDescription> tables, PublicationState now) => now with
-    {
-        Members = [.. now.Members.Where(m => Has(m) || tables.Any(t => t.Oid == m.Relation))],
-        Unchosen = [.. Unchosen.Except(tables.Select(t => t.Oid))],
-    };
-
-    /// <summary>Whether it has a member for the same table or schema.</summary>
-    public bool Has(PublicationMember member) =>
-        Members.Any(m => m.Relation == member.Relation && (m.Relation != 0 || m.Table == member.Table));
-
-    /// <summary>Null for what cannot be read: the state is then taken anew.</summary>
+    /// <summary>Null for what cannot be read: the state is then taken from the server again.</summary>
     public static PublicationState? FromJson(ReadOnlySpan<byte> json)
     {
         try
@@ -54,14 +65,31 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
     }
 }
 
-/// <param name="Oid">The server's identity of the membership.</param>
-/// <param name="Relation">The table's own identity; 0 for a schema.</param>
+/// <param name="Oid">The OID of the membership.</param>
+/// <param name="Relation">The OID of the table; 0 for a schema.</param>
 /// <param name="Table">schema.table, or schema.* for all tables of a schema.</param>
 /// <param name="Filter">The row filter as the server prints it; empty for all rows.</param>
 /// <param name="Columns">Numbers of the published columns; empty for all.</param>
 internal sealed record PublicationMember(uint Oid, uint Relation, string Table, string Filter, string Columns)
 {
-    /// <summary>Whether the changes of a table come by it, whatever the table is called by now.</summary>
-    public bool Brings(TableDescription table) =>
-        Relation == 0 ? Table == $"{table.Schema}.*" : Relation == table.Oid || table.Ancestors.Contains(Relation);
+    /// <summary>The transaction that added it.</summary>
+    [JsonIgnore]
+    public uint Xmin { get; init; }
+
+    /// <summary>Identifies the table or schema, whichever membership it has.</summary>
+    [JsonIgnore]
+    public MemberKey Key => new(Relation, Relation == 0 ? Table[..^".*".Length] : "");
+}
+
+/// <summary>A table by its OID, or a schema by its name.</summary>
+internal readonly record struct MemberKey(uint Relation, string Schema)
+{
+    /// <summary>The members that would publish a table: itself, its partitioned ancestors and their schemas.</summary>
+    public static IEnumerable<MemberKey> Above(TableDescription table) =>
+        Of(table.Oid, table.Schema).Concat(OfAncestors(table));
+
+    public static IEnumerable<MemberKey> OfAncestors(TableDescription table) =>
+        table.IsPartition ? table.Lineage.SelectMany(a => Of(a.Oid, a.Schema)) : [];
+
+    private static MemberKey[] Of(uint table, string schema) => [new(table, ""), new(0, schema)];
 }

@@ -14,8 +14,13 @@ internal sealed record TableDescription(
 
     public bool IsPartition => Ancestors.Count > 0;
 
-    /// <summary>schema.table of its partitioned ancestors or INHERITS parents at all levels, nearest first. Like the
-    /// columns, it is empty in a description that has names only.</summary>
+    /// <summary>Its partitioned ancestors or INHERITS parents at all levels, nearest first.</summary>
+    public IReadOnlyList<ParentTable> Lineage { get; init; } = [];
+
+    /// <summary>The transaction that attached it to its parent.</summary>
+    public uint AttachedBy { get; init; }
+
+    /// <summary>schema.table of its partitioned ancestors or INHERITS parents at all levels, nearest first.</summary>
     public IReadOnlyList<string> Parents { get; init; } = [];
 
     /// <summary>The partitions at all levels of a partitioned table, with their keys but without columns.</summary>
@@ -53,6 +58,9 @@ internal sealed record TableDescription(
         _ => false,
     };
 
+    /// <summary>Whether its old row has generated columns, which PostgreSQL 18 then requires to be published.</summary>
+    public bool NeedsGeneratedColumns => ReplicaIdentity == 'f' && Columns.Any(c => c.Generated);
+
     /// <summary>
     /// The columns of the record key: what the server sends of an old row must contain them, so the index of
     /// REPLICA IDENTITY USING INDEX goes before the primary key.
@@ -72,6 +80,11 @@ internal sealed record TableDescription(
             IdentityIndex = marked,
         };
     }
+}
+
+internal readonly record struct ParentTable(uint Oid, string Schema, string Name)
+{
+    public string FullName => $"{Schema}.{Name}";
 }
 
 internal sealed record ColumnDescription(string Name, uint TypeOid, int TypMod)

@@ -26,6 +26,8 @@ internal sealed class ConnectorProgress
 
     public ConnectorFindings Findings { get; } = new();
 
+    public StartHistory Starts { get; } = new();
+
     public ConnectorStatus Status
     {
         get

@@ -107,7 +107,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             _sql, _endpoint, ApplicationName, _config.Int("database.query.timeout.ms") / 1000, cancellation);
         foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
             _filter.Add(added);
-        var publication = new PublicationStart(_sql, _config, _filter, _progress.Findings, _log);
+        var publication = new PublicationStart(_sql, _config, _filter, _progress, _log);
         var gaps = await publication.CheckAsync(stored.Offset is null ? null : stored.Publication, cancellation);
 
         await using var replication = await Opening.OpenAsync(_endpoint, ApplicationName, cancellation);
@@ -116,13 +116,13 @@ internal sealed class PostgresTask : IAsyncDisposable
         // What is missing is stored first: once the publication is mended nothing may show it any more.
         if (plan is { Start: { } known, Resync.Count: > 0 })
             plan = plan with { Start = await ResyncAsync(known, plan.Resync, publication, cancellation) };
-        _sink.Publication = await publication.EnsureAsync(stored.Publication, cancellation);
+        _sink.Publication = await publication.EnsureAsync(cancellation);
         _progress.Capture(TopicsOf(publication.Tables), _sink.Writer.Pending);
         _rows = await OpenRowsAsync(publication, plan.Resync, replication.Server, cancellation);
         var defaults = new DefaultDates(_sql, _slot);
         await defaults.LookAsync(publication.Tables, cancellation);
         var start = plan.Snapshot is { } snapshot
-            ? await SnapshotAsync(snapshot, publication.Tables, plan.Start, slots, replication.Server, cancellation)
+            ? await SnapshotAsync(snapshot, publication, plan.Start, slots, replication.Server, cancellation)
             : plan.Start;
         if (start is null || _config.String("snapshot.mode") == "initial_only")
             return;
@@ -132,20 +132,23 @@ internal sealed class PostgresTask : IAsyncDisposable
         var tables = new TableCatalog(_sql, _filter, _schemas, defaults, history, _log)
         {
             Unchosen = NoteUnchosenAsync,
+            WasInherited = table => _sink.Publication!.Coverage!.Inherited.ContainsKey(table),
         };
         await StreamAsync(replication.Connection, start, tables, cancellation);
     }
 
     /// <summary>Returns where the stream begins.</summary>
-    private async Task<SourceOffset> SnapshotAsync(SnapshotPlan plan, IReadOnlyList<TableDescription> tables,
+    private async Task<SourceOffset> SnapshotAsync(SnapshotPlan plan, PublicationStart publication,
         SourceOffset? start, SlotStart slots, ServerIdentity server, CancellationToken cancellation)
     {
+        var tables = publication.Tables;
         _progress.Enter(ConnectorState.Snapshot);
         if (plan.ReplacesSlot)
         {
             start = await slots.CreateAsync(
                 plan.Resyncs ? [.. tables.Select(t => t.FullName)] : [], _sink.Writer, server, cancellation);
             _rows?.Reset(start.End);
+            _sink.Publication = await publication.SlotCreatedAsync(_sink.Publication!, cancellation);
         }
         if (!plan.Rows)
         {
@@ -182,10 +185,11 @@ internal sealed class PostgresTask : IAsyncDisposable
     private async Task<SourceOffset> ResyncAsync(SourceOffset start, IReadOnlyList<Gap> gaps,
         PublicationStart publication, CancellationToken cancellation)
     {
-        var queue = SnapshotQueue.FromJson(start.IncrementalSnapshot).Add(publication.Tables
-            .Where(t => start.Resync.Contains(t.FullName) || gaps.Any(gap => gap.Concerns(t))
-                || publication.Added.Contains(t.FullName))
-            .Select(t => new TableSnapshot(t.FullName, "resync") { IsResync = true }));
+        var resync = start.Resync.ToHashSet(StringComparer.Ordinal);
+        var queue = NewTables.Queued(SnapshotQueue.FromJson(start.IncrementalSnapshot), [.. publication.Tables
+            .Where(t => resync.Contains(t.FullName) || gaps.Any(gap => gap.Concerns(t)))
+            .Select(t => new UnreadTable(t)).Concat(publication.Unread)
+            .DistinctBy(u => (u.Table.Oid, u.Partition?.Oid))]);
         start = start with
         {
             Resync = [],
@@ -214,8 +218,8 @@ internal sealed class PostgresTask : IAsyncDisposable
             file, $"{server.SystemId}/{_config.String("database.dbname")}/{_slot}", _sink.Writer);
         rows.Retain(publication.Tables.Where(t => _filter.KeepsRows(t)).Select(t => t.Oid).ToHashSet());
         var end = await ShapeQuery.EndAsync(_sql, cancellation);
-        foreach (var table in publication.Tables.Where(
-            t => gaps.Any(gap => gap.Concerns(t)) || publication.Added.Contains(t.FullName)))
+        foreach (var table in publication.Tables.Where(t => gaps.Any(gap => gap.Concerns(t)))
+            .Concat(publication.Unread.Select(u => u.Table)))
             rows.Forget(table.Oid, end);
         rows.Store();
         return rows;
@@ -252,16 +256,11 @@ internal sealed class PostgresTask : IAsyncDisposable
             () => hardStop.CancelAfter(FlushOnStop ? StopPatience : TimeSpan.Zero));
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
-        var source = new SourceWatch(_endpoint, _config, _filter, () => _sink.Publication!, _progress, _log);
+        var newTables = NewTablesOf(tables);
+        var source = new SourceWatch(_endpoint, _config, _filter, newTables, Signals, _progress, _log);
         await using var snapshots = new StreamSnapshots(_snapshots, _sql, _filter, Signals, _progress, _log)
         {
-            CheckPublication = token => source.CheckAsync(_sql, token),
-            PublicationChanged = (added, now) => _sink.Publication = _sink.Publication!.WithAdded(added, now),
-            TablesAdded = (added, token) =>
-            {
-                _progress.Capture(TopicsOf(added));
-                return tables.CaptureAsync(_rows, token);
-            },
+            NewTables = newTables,
             Rows = _rows,
         };
         var transactions = new TransactionPublisher(
@@ -297,6 +296,15 @@ internal sealed class PostgresTask : IAsyncDisposable
                 await FlushAsync(stream, transactions.Offset, hardStop.Token);
         }
     }
+
+    private NewTables NewTablesOf(TableCatalog tables) => new(_sql, _config, _filter, _sink, _progress, _log)
+    {
+        Added = (added, token) =>
+        {
+            _progress.Capture(TopicsOf(added));
+            return tables.CaptureAsync(_rows, token);
+        },
+    };
 
     /// <summary>Now and then those are forgotten that were dropped: tables may come and go without end.</summary>
     private async Task NoteUnchosenAsync(uint table, CancellationToken cancellation)

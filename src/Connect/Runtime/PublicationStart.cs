@@ -13,80 +13,120 @@ namespace Millrace.Connect.Runtime;
 /// publication. It is looked at first: what it has lost since the connector last ran can't be seen once it is adapted.
 /// </summary>
 internal sealed class PublicationStart(
-    NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, ConnectorFindings findings, Action<Notice> log)
+    NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, ConnectorProgress progress, Action<Notice> log)
 {
     private readonly Publication _publication = new(sql, config);
-    private List<TableDescription> _unchosen = [];
+    private readonly StartHistory _history = progress.Starts;
+    private List<TableDescription> _all = [];
+    private PublicationState? _before;
+    private PublicationState? _found;
+    private List<Gap> _warnings = [];
 
     public IReadOnlyList<TableDescription> Tables { get; private set; } = [];
 
-    /// <summary>Tables that the publication or the lists did not have all the time: their topics lack rows.</summary>
-    public IReadOnlyList<string> Added { get; private set; } = [];
+    /// <summary>Rows that the publication or the lists did not have all the time, and that the topics lack.</summary>
+    public IReadOnlyList<UnreadTable> Unread { get; private set; } = [];
 
-    /// <param name="before">The publication as it was while the connector last ran; null if it never did.</param>
+    /// <summary>Returns the gaps that gap.policy decides about.</summary>
+    /// <param name="stored">The publication as it was while the connector last ran; null if it never did.</param>
     /// <param name="cancellation">Ends it in the middle.</param>
-    public async Task<List<Gap>> CheckAsync(PublicationState? before, CancellationToken cancellation)
+    public async Task<List<Gap>> CheckAsync(PublicationState? stored, CancellationToken cancellation)
     {
-        var all = await new Catalog(sql).TablesAsync(null, cancellation);
-        var found = await new Preflight(sql, config, filter).RunAsync(all, cancellation);
-        findings.Start(found, log);
+        await PublicationReaders.JoinAsync(sql, config, cancellation);
+        _all = await new Catalog(sql).TablesAsync(null, cancellation);
+        var (found, selected) = await new Preflight(sql, config, filter).RunAsync(_all, stored, cancellation);
+        progress.Findings.Start(found, log);
         Stop(found);
-        if (await new ReplicaIdentities(config).SetAsync(
-            sql, all.Where(t => filter.IncludesTable(t.Schema, t.Name)), cancellation))
-            all = await new Catalog(sql).TablesAsync(null, cancellation);
-        Tables = filter.Captured(all);
-        _unchosen = all.FindAll(t => !filter.IncludesTable(t.Schema, t.Name));
-        if (before is null)
-            return [];
-        return [.. Gaps.OfPublication(before, await _publication.StateAsync(cancellation), Tables,
-            _publication.Operations, config.String("publication.name"))];
+        (_before, _found, Tables) = (selected.Before, selected.Now, selected.Tables);
+        var captured = Tables.Select(t => t.Oid).ToHashSet();
+        if (await new ReplicaIdentities(config).SetAsync(sql, _all.Where(t => captured.Contains(t.Oid)), cancellation))
+            _all = await new Catalog(sql).TablesAsync(null, cancellation);
+        Tables = _all.FindAll(t => captured.Contains(t.Oid));
+        var gaps = selected.GapsOf(config);
+        if (_history.LackedPublication && _before is not null && _found is not null
+            && (_before.IsRecreated || _before.Oid != _found.Oid))
+            gaps = [Gaps.Recreated(config.String("publication.name"))];
+        _history.LackedPublication = false;
+        _warnings = gaps.FindAll(gap => gap.IsWarning(config.String("gap.policy")));
+        return [.. gaps.Except(_warnings)];
     }
 
-    /// <summary>Makes the publication what it has to be; returns what it is then.</summary>
-    public async Task<PublicationState> EnsureAsync(PublicationState? before, CancellationToken cancellation)
+    /// <summary>Creates or changes the publication as far as it may; returns the state to store.</summary>
+    public async Task<PublicationState> EnsureAsync(CancellationToken cancellation)
     {
-        if (config.Int("guardrail.collections.max") is var most and > 0 && Tables.Count > most)
+        var changes = await _publication.ChangeAsync(() => PlanAsync(cancellation), cancellation);
+        if (_found is not null && changes.Count > 0)
+            log.Info($"changed the publication: {string.Join("; ", changes).As("changed")}");
+        var now = await _publication.StateAsync(cancellation)
+            ?? throw new IOException($"publication {config.String("publication.name")} was dropped a moment ago");
+        foreach (var gap in _warnings)
+            NewTables.Warn(gap, config, progress, log);
+        var published = Tables.Where(new PublishedTables(now).Names).ToList();
+        await FindUnreadAsync(now, published, cancellation);
+        _history.AwaitsMigration = false;
+        return await new CoverageUpdate(sql, config, filter).NextAsync(_before, now, _all, published, cancellation);
+    }
+
+    /// <summary>A table that was created while the slot was has rows that neither the snapshot nor the stream brings.
+    /// Returns the state with such tables marked as unread.</summary>
+    public async Task<PublicationState> SlotCreatedAsync(PublicationState state, CancellationToken cancellation)
+    {
+        var covered = state.Coverage!.Tables.ToHashSet();
+        var late = (await new Catalog(sql).NamesAsync(null, cancellation)).ExceptBy(_all.Select(t => t.Oid), t => t.Oid)
+            .Where(t => !t.Ancestors.Any(covered.Contains)).Select(t => t.Oid);
+        return state with { IsRecreated = false, Unchosen = [.. state.Unchosen, .. late] };
+    }
+
+    /// <summary>Plans again under the lock: another connector may have changed the publication since the checks.
+    /// </summary>
+    private async Task<PublicationPlan> PlanAsync(CancellationToken cancellation)
+    {
+        var planner = await _publication.PlannerAsync(_all, filter.Captured(_all), cancellation);
+        if (planner.ViaRoot != filter.ViaRoot)
+            throw new IOException($"another reader of publication {config.String("publication.name")} has just "
+                + "decided how it names partitions");
+        var plan = planner.ForStart(Tables, _before);
+        Stop(await new PublicationPreflight(sql, config, planner).RunAsync(plan, Tables, cancellation));
+        return plan;
+    }
+
+    private async Task FindUnreadAsync(
+        PublicationState now, List<TableDescription> published, CancellationToken cancellation)
+    {
+        var isNoData = config.String("snapshot.mode") == "no_data";
+        if (_before is null)
         {
-            var problem = $"{Tables.Count} tables are captured, more than guardrail.collections.max={most}";
-            if (config.String("guardrail.collections.limit.action") == "fail")
-                throw new ConnectorException(problem, "choose fewer with table.include.list, or raise the limit");
-            log(problem);
-        }
-        var changed = await _publication.EnsureAsync(Tables, before, cancellation);
-        if (changed is not null)
-            log.Info($"the publication was not what it has to be: {changed}");
-        var state = await _publication.StateAsync(cancellation)
-            ?? throw new ConnectorException("the publication was dropped a moment ago", "start the connector again");
-        if (before is not null)
-            FindAdded(before, state, changed);
-        var brought = _unchosen.Where(t => state.Members.Count == 0 || state.Members.Any(m => m.Brings(t)));
-        return state with { Unchosen = [.. brought.Select(t => t.Oid)] };
-    }
-
-    private void FindAdded(PublicationState before, PublicationState now, string? changed)
-    {
-        var members = now.Members.Where(m => before.Members.Count > 0 && !before.Has(m));
-
-        // Changes of partitions come into other topics from now on, which lack what was before.
-        var turned = changed?.Contains("publish_via_partition_root =", StringComparison.Ordinal) == true
-            ? Tables.Where(t => t.Kind == 'p' || t.IsPartition) : [];
-        var added = members.SelectMany(m => Tables.Where(m.Brings)).Concat(turned)
-            .Concat(Tables.IntersectBy(before.Unchosen, t => t.Oid)).Select(t => t.FullName).Distinct().ToList();
-        if (added.Count == 0)
+            Unread = isNoData && _history.AwaitsTables ? published.ConvertAll(t => new UnreadTable(t)) : [];
             return;
-        if (config.String("snapshot.mode") != "no_data")
-            Added = added;
-        log.Info($"captured anew{(Added.Count == 0 ? ", and not read (snapshot.mode=no_data)" : "")}: "
-            + string.Join(", ", added));
+        }
+        _history.AwaitsTables = false;
+
+        // While the option was the other way round, the changes of partitions went to other topics.
+        var turned = _found?.ViaRoot == now.ViaRoot ? [] : published.Where(t => t.Kind == 'p' || t.IsPartition);
+        var before = _before with { Unchosen = [.. _before.Unchosen, .. turned.Select(t => t.Oid)] };
+        var unread = await new UnreadTables(sql).FindAsync(before, _all, published, cancellation);
+        if (unread.Count == 0)
+            return;
+
+        // With the same lists as before these tables are new, and their rows are changes, which no_data wants too.
+        if (!isNoData || _before.Coverage!.Lists == filter.Lists)
+            Unread = unread;
+        var names = TableChecks.Names(unread.Select(u => (u.Partition ?? u.Table).FullName));
+        var reading = Unread.Count == 0 ? "not read (snapshot.mode=no_data)" : "read in an incremental snapshot";
+        log.Info($"now capturing {names.As("tables")}; the existing rows are {reading}");
     }
 
     /// <summary>Ends the start, or this attempt of it, if something stands in its way.</summary>
-    private static void Stop(List<Finding> found)
+    private void Stop(List<Finding> found)
     {
-        var errors = found.FindAll(f => f.Severity == Severity.Error);
+        var errors = found.FindAll(f => f.Severity == Severity.Error && !(_history.AwaitsMigration
+            && f.Name is "select_privilege" or "replica_identity" or "publication_privilege" or "no_columns"));
         if (errors.Count > 0)
             throw new ConnectorException(errors);
-        if (found.Find(f => f.Severity == Severity.Wait) is { } busy)
-            throw new IOException(busy.Problem);
+        if (found.Find(f => f.Severity != Severity.Hint) is not { } awaited)
+            return;
+        _history.AwaitsTables |= awaited.Name == "no_table";
+        _history.AwaitsMigration |= awaited.Name is "no_table" or "publication" or "publication_lacks_tables";
+        throw new IOException($"{awaited.Problem}\n  Cure: {awaited.Cure}");
     }
 }

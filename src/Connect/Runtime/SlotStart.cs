@@ -41,13 +41,14 @@ internal sealed class SlotStart(
     }
 
     /// <summary>What a gap does to the start.</summary>
-    public static Finding Missing(ConnectorConfig config, Gap gap) =>
-        config.String("gap.policy") == "resync" || config.String("snapshot.mode") == "when_needed"
-            ? new Finding(gap.Name, gap.Missing, "none needed: the start reads again what is concerned")
-            {
-                Severity = Severity.Hint,
-            }
-            : new Finding(gap.Name, gap.Missing, GapCure);
+    public static Finding Missing(ConnectorConfig config, Gap gap)
+    {
+        var action = gap.IsWarning(config.String("gap.policy")) ? "the stream continues"
+            : config.String("gap.policy") == "resync" || config.String("snapshot.mode") == "when_needed"
+                ? "the start reads again what is concerned" : null;
+        return action is null ? new Finding(gap.Name, gap.Missing, CureOf([gap]))
+            : new Finding(gap.Name, gap.Missing, $"none needed: {action}") { Severity = Severity.Hint };
+    }
 
     /// <param name="stored">The position in the log; null if the connector is new.</param>
     /// <param name="server">Which server this is.</param>
@@ -146,7 +147,7 @@ internal sealed class SlotStart(
         var missing = string.Join("; ", gaps);
         var isResync = config.String("gap.policy") == "resync";
         if (!isResync && _mode != "when_needed")
-            throw new ConnectorException(missing, GapCure);
+            throw new ConnectorException(missing, CureOf(gaps));
         log($"{missing.As("missing")}: reading {(isResync ? "what is concerned" : "the tables")} again");
         if (isResync && !gaps.Any(gap => gap.NeedsSlot))
             return new StartPlan(stored.On(server), null)
@@ -156,6 +157,9 @@ internal sealed class SlotStart(
         await DropAsync(slot, cancellation);
         return new StartPlan(null, new SnapshotPlan(ReplacesSlot: true) { Rows = !isResync, Resyncs = isResync });
     }
+
+    private static string CureOf(List<Gap> gaps) => gaps.Exists(gap => gap.Risk == GapRisk.Certain) ? GapCure
+        : $"if nothing was written in between, start with gap.policy=warn to continue; otherwise {GapCure}";
 
     private bool FailsOver()
     {

@@ -1,87 +1,124 @@
+using System.Diagnostics;
 using Millrace.Connect.Checks;
+using Millrace.Connect.Checks.Io;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
+using Millrace.Connect.Snapshots;
 using Millrace.Protocol;
 using Npgsql;
 
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Looks now and then, beside the stream, whether the publication still gives everything. A gap ends the attempt; the
-/// next start finds it again and does what gap.policy says. A new table that the lists choose is told, and the others
-/// go on: to publish it would wait for its locks. Owned by one task; has a connection of its own.
+/// Watches the publication and the tables on a connection of its own, so that the stream never waits for their locks.
+/// A gap ends the attempt; the next start finds it again and does what gap.policy says. A new table that the lists
+/// choose is published here and handed to <see cref="NewTables"/>, or reported with the reason why it cannot be.
 /// </summary>
 internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig config, TableFilter filter,
-    Func<PublicationState> publication, ConnectorProgress progress, Action<Notice> log)
+    NewTables tables, SignalQueue signals, ConnectorProgress progress, Action<Notice> log)
 {
-    private readonly HashSet<uint> _toldRenamed = [];
-    private HashSet<uint> _told = [];
+    /// <summary>Postponed tables are checked again only after a pause this many times as long as their check.</summary>
+    private const int PausePerCheck = 10;
+
+    private const int FirstWithSchemas = 15;
+
+    /// <summary>Every DDL statement that matters here writes or deletes one of these catalog rows.</summary>
+    private const string VersionSql = """
+        SELECT count(*) || ':' || coalesce(sum(hashtextextended(id || ':' || xmin::text, 0)), 0) FROM (
+            SELECT oid AS id, xmin FROM pg_class WHERE relkind IN ('r', 'p', 'f', 'v', 'm') AND relpersistence <> 't'
+            UNION ALL SELECT inhrelid, xmin FROM pg_inherits UNION ALL SELECT oid, xmin FROM pg_namespace
+            UNION ALL SELECT oid, xmin FROM pg_publication UNION ALL SELECT oid, xmin FROM pg_publication_rel
+        """;
+
+    private HashSet<uint> _postponed = [];
+    private long _retryAt;
 
     /// <summary>Runs until cancelled, or until something is missing: <see cref="GapFoundException"/>.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config.Int("gap.check.interval.ms")));
-        await using var sql = new NpgsqlConnection(endpoint.ConnectionString($"millrace {config.Name} watch", 30));
-        await SqlSession.LogInAsync(sql, cancellation);
+        await using var sql = await SqlSession.OpenAsync(endpoint, $"millrace {config.Name} watch", 30, cancellation);
+        var schemas = sql.PostgreSqlVersion.Major >= FirstWithSchemas
+            ? " UNION ALL SELECT oid, xmin FROM pg_publication_namespace" : "";
+        (string?, PublicationState?) seen = default;
         var rules = new RuleWatch(config, filter, progress.Findings, log);
         while (await timer.WaitForNextTickAsync(cancellation))
         {
-            await CheckAsync(sql, cancellation);
-            await TellNewTablesAsync(sql, cancellation);
-            await TellRenamedTablesAsync(sql, cancellation);
             await rules.CheckAsync(sql, cancellation);
+            await using var version = new NpgsqlCommand($"{VersionSql}{schemas}) catalogs", sql);
+            var now = ((string?)await version.ExecuteScalarAsync(cancellation), tables.State);
+            if (now == seen && (_postponed.Count == 0 || Stopwatch.GetTimestamp() < _retryAt))
+                continue;
+            var begun = Stopwatch.GetTimestamp();
+            await CheckAsync(sql, now != seen, cancellation);
+            (seen, _retryAt) = (now, begun + (PausePerCheck * (Stopwatch.GetTimestamp() - begun)));
         }
     }
 
-    /// <summary>Fails with <see cref="GapFoundException"/> if the publication gives less than it did.</summary>
-    public async Task CheckAsync(NpgsqlConnection sql, CancellationToken cancellation)
+    private async Task CheckAsync(NpgsqlConnection sql, bool isChanged, CancellationToken cancellation)
     {
-        var before = publication(); // First: a table that is added meanwhile is no gap.
-        var watched = new Publication(sql, config);
-        var now = await watched.StateAsync(cancellation);
-        if (now is not null && now.ToJson().AsSpan().SequenceEqual((before with { Unchosen = [] }).ToJson()))
-            return;
-        var captured = filter.Captured(await new Catalog(sql).NamesAsync(null, cancellation));
-        var gaps = Gaps.OfPublication(before, now, captured, watched.Operations, config.String("publication.name"));
-        if (gaps.FirstOrDefault() is { } gap)
-            throw new GapFoundException(gap);
+        var (publication, all, chosen, _) = await tables.LookAsync(sql, cancellation);
+        var published = new PublishedTables(publication);
+        if (config.String("publication.autocreate.mode") == "no_tables")
+            chosen = [.. chosen.Where(published.Names)]; // The publication says which tables are captured.
+        var selection = new TableSelection(sql, config, filter);
+        var found = new List<Finding>();
+        var fresh = await DescribeAsync(
+            sql, Uncovered(chosen).UnionBy(chosen.Where(t => !published.Names(t)), t => t.Oid), cancellation);
+        var ready = fresh.Count == 0 ? [] : await selection.CapturableAsync(
+            fresh, await selection.PlannerAsync(all, fresh, cancellation), cancellation);
+        if (ready.FindAll(t => !published.Names(t)) is { Count: > 0 } unpublished)
+            found.AddRange(await PublishAsync(sql, all, unpublished, cancellation));
+        if (isChanged || ready.Count > 0)
+        {
+            var done = new TaskCompletionSource<SignalRefusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            signals.Add(new Signal("watch", Signal.TablesChanged, []) { Answer = done });
+            await done.Task.WaitAsync(cancellation);
+        }
+        var left = await DescribeAsync(sql, Uncovered(chosen), cancellation);
+        if (left.Count > 0)
+            found.AddRange(await selection.ObstaclesAsync(
+                left, await selection.PlannerAsync(all, left, cancellation), isRequested: false, cancellation));
+        if (found.Count > 0 && left.Exists(t => !_postponed.Contains(t.Oid)))
+            progress.Found(new Gap(TableSelection.Postponed, found[0].Problem));
+        _postponed = [.. left.Select(t => t.Oid)];
+        var choice = await new ChoiceChecks(sql, config, filter).RunAsync(all, cancellation);
+        progress.Findings.Replace(f => f.Name == TableSelection.Postponed || ChoiceChecks.Reports(f),
+            [.. TableSelection.Hints(found), .. choice], log);
     }
 
-    /// <summary>Also those that somebody else has published since: what was in them then is in no topic.</summary>
-    private async Task TellNewTablesAsync(NpgsqlConnection sql, CancellationToken cancellation)
-    {
-        if (publication().Members.Count == 0 || config.String("publication.autocreate.mode") == "no_tables")
-            return; // It has all tables, or says itself which are captured.
-        var captured = filter.Captured(await new Catalog(sql).NamesAsync(null, cancellation));
-        var members = publication().Members; // Last: a table that is added meanwhile is not new.
-        var unpublished = captured.ExceptBy(members.Select(m => m.Relation), t => t.Oid)
-            .Where(t => !members.Any(m => m.Brings(t))).ToList();
-        var names = unpublished.ExceptBy(_told, t => t.Oid).Select(t => t.FullName).ToList();
-        _told = [.. unpublished.Select(t => t.Oid)];
-        if (names.Count == 0)
-            return;
-        var gap = new Gap("table_new", $"the lists choose {TableChecks.Names(names)}, not there at the start: rows may "
-            + $"be missing until 'millrace cdc add {config.Name} {names[0]}'");
-        Tell(gap);
-    }
+    private IEnumerable<TableDescription> Uncovered(IEnumerable<TableDescription> chosen) =>
+        chosen.ExceptBy(tables.State.Coverage!.Tables, t => t.Oid);
 
-    private async Task TellRenamedTablesAsync(NpgsqlConnection sql, CancellationToken cancellation)
-    {
-        if (publication().Unchosen is not { Count: > 0 } unchosen)
-            return;
-        var captured = filter.Captured(await new Catalog(sql).NamesAsync([.. unchosen], cancellation));
-        var names = captured.IntersectBy(publication().Unchosen, t => t.Oid) // Anew: one may have been added meanwhile.
-            .Where(t => _toldRenamed.Add(t.Oid)).Select(t => t.FullName).ToList();
-        if (names.Count > 0)
-            Tell(new Gap("table_renamed", $"{TableChecks.Names(names)} had a name that the lists do not choose: "
-                + "changes of that time are missing until the connector starts again and reads the table"));
-    }
+    /// <summary>The tables with their columns, and with the replica identities that the connector is to set.</summary>
+    private async Task<List<TableDescription>> DescribeAsync(
+        NpgsqlConnection sql, IEnumerable<TableDescription> names, CancellationToken cancellation) =>
+        names.Select(t => t.Oid).ToArray() is not { Length: > 0 } oids ? []
+            : (await new Catalog(sql).TablesAsync(oids, cancellation))
+                .ConvertAll(new ReplicaIdentities(config).Planned);
 
-    private void Tell(Gap gap)
+    /// <summary>Returns why it has failed, if it has; the next check tries again.</summary>
+    private async Task<List<Finding>> PublishAsync(NpgsqlConnection sql, IReadOnlyList<TableDescription> all,
+        List<TableDescription> added, CancellationToken cancellation)
     {
-        progress.Found(gap);
-        log($"{gap}");
+        try
+        {
+            var described = await new Catalog(sql).TablesAsync([.. added.Select(t => t.Oid)], cancellation);
+            await new ReplicaIdentities(config).SetAsync(sql, described, cancellation);
+            await new TableSelection(sql, config, filter).PublishAsync(all, added, isRequested: false, cancellation);
+            return [];
+        }
+        catch (Exception e) when (e is ConnectorException or IOException or PostgresException { SqlState: "55P03" })
+        {
+            var names = TableChecks.Names(added.Select(t => t.FullName));
+            var refused = e as ConnectorException;
+            return
+            [
+                new Finding("publication", $"{names} could not be published: {refused?.Problem ?? e.Message}",
+                    refused?.Remedy ?? "wait: the connector tries again"),
+            ];
+        }
     }
 }
 

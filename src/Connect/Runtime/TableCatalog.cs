@@ -26,6 +26,9 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     /// <summary>Gets each table whose changes are left out, before they are.</summary>
     public Func<uint, CancellationToken, Task> Unchosen { get; init; } = (_, _) => Task.CompletedTask;
 
+    /// <summary>Whether a table was chosen through a parent from which it has been dropped or detached since.</summary>
+    public Predicate<uint> WasInherited { get; init; } = _ => false;
+
     /// <summary>The table's shape; null if it is not captured.</summary>
     public TableSchema? Find(uint relation) => _tables.TryGetValue(relation, out var table)
         ? table
@@ -66,7 +69,7 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
                 || !now.KeyColumns.SequenceEqual(partition.KeyColumns)))
             await DescribeAsync(_relations[_last!.Oid], rows, cancellation);
         _last = null;
-        if (!filter.IncludesTable(relation.Schema, relation.Name))
+        if (!await IsChosenAsync(relation, cancellation))
         {
             _tables[relation.Id] = null;
             rows?.Drop(relation.Id);
@@ -92,5 +95,16 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         var schema = _tables[relation.Id] = schemas.Build(table, relation, catalog.Types);
         rows?.Describe(relation.Id, schema, !filter.KeepsRows(table) ? null
             : await ShapeQuery.RunAsync(connection, relation.Id, null, cancellation));
+    }
+
+    /// <summary>The name counts as the stream has it; the parents are known only from the catalog.</summary>
+    private async Task<bool> IsChosenAsync(Relation relation, CancellationToken cancellation)
+    {
+        var isListed = filter.IsListed(relation.Schema, relation.Name);
+        if (isListed && !filter.ViaRoot)
+            return true;
+        return await new Catalog(connection).NamesAsync([relation.Id], cancellation) is [{ Lineage.Count: > 0 } table]
+            ? filter.Includes(table with { Schema = relation.Schema, Name = relation.Name })
+            : isListed || WasInherited(relation.Id);
     }
 }

@@ -22,6 +22,9 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
     /// <summary>Tells only from where on the signal topic counts.</summary>
     internal const string TopicFound = "signal-topic-found";
 
+    /// <summary>The publication or the tables have changed, and new ones may need a snapshot.</summary>
+    internal const string TablesChanged = "tables-changed";
+
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
     /// <summary>Reads a signal's data, which may be text; null if it is not an object.</summary>

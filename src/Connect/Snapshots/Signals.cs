@@ -1,6 +1,7 @@
 using System.Text;
 using Millrace.Connect.Changes;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Snapshots.Io;
 using Millrace.Protocol;
@@ -9,7 +10,8 @@ namespace Millrace.Connect.Snapshots;
 
 /// <summary>What signals do to the queue of snapshots. Owned by the task that streams.</summary>
 internal sealed class Signals(
-    ConnectorConfig config, SignalQueue arrived, CapturedTables tables, SnapshotNotices notices, Action<Notice> log)
+    ConnectorConfig config, SignalQueue arrived, CapturedTables tables, NewTables newTables, SnapshotNotices notices,
+    Action<Notice> log)
 {
     private readonly string _table = config.List("signal.enabled.channels").Contains("source")
         ? config.String("signal.data.collection") : "";
@@ -65,7 +67,9 @@ internal sealed class Signals(
             case "execute-snapshot":
                 return await ExecuteAsync(signal, queue, cancellation);
             case "add-table":
-                return await AddAsync(signal, queue, cancellation);
+                return await AddAsync(signal, queue, position, cancellation);
+            case Signal.TablesChanged:
+                return await CaptureAsync(queue, position, [], cancellation);
             case "stop-snapshot":
                 return await StopAsync(signal, queue, cancellation);
             case "pause-snapshot" when !queue.IsPaused:
@@ -108,23 +112,39 @@ internal sealed class Signals(
         }));
     }
 
-    private async Task<SnapshotQueue> AddAsync(Signal signal, SnapshotQueue queue, CancellationToken cancellation)
+    private async Task<SnapshotQueue> AddAsync(
+        Signal signal, SnapshotQueue queue, SourceOffset position, CancellationToken cancellation)
     {
-        IReadOnlyList<string> names;
+        await newTables.CheckAsync(cancellation);
+        (IReadOnlyList<TableDescription> Tables, IReadOnlyList<string> Names) added;
         try
         {
-            (names, AddedSince) = await tables.AddAsync(signal.DataCollections, cancellation);
+            added = await tables.AddAsync(signal.DataCollections, cancellation);
         }
-        catch (Exception e) when (e is UnreadableTableException or ConnectorException or ConfigException)
+        catch (Exception e) when (e is UnreadableTableException or ConnectorException or ConfigException
+            or IOException { InnerException: Npgsql.PostgresException })
         {
             Refuse(signal, e);
             return queue;
         }
+        var names = added.Tables.Select(t => t.FullName).ToList();
         await notices.StartedAsync(signal.Id, names, cancellation);
-        return queue.Add(names.Select(name => new TableSnapshot(name, signal.Id))) with
+        queue = queue.Add(names.Select(name => new TableSnapshot(name, signal.Id))) with
         {
-            AddedTables = [.. queue.AddedTables.Union(names)],
+            AddedTables = [.. queue.AddedTables.Union(added.Names)],
         };
+        return await CaptureAsync(queue, position, added.Tables, cancellation);
+    }
+
+    /// <summary>What older transactions wrote to newly published tables may be missing from the stream, so those must
+    /// have ended before the tables are read.</summary>
+    private async Task<SnapshotQueue> CaptureAsync(SnapshotQueue queue, SourceOffset position,
+        IReadOnlyList<TableDescription> requested, CancellationToken cancellation)
+    {
+        var next = await newTables.CaptureAsync(queue, position, requested, cancellation);
+        if (next != queue)
+            AddedSince = await newTables.NextTransactionAsync(cancellation);
+        return next;
     }
 
     private void Refuse(Signal signal, Exception why)

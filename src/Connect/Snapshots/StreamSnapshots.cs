@@ -25,15 +25,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     private IncrementalSnapshot? _snapshot;
     private Task _asking = Task.CompletedTask;
 
-    /// <summary>Called before the publication is changed: what another took out of it must not go unseen.</summary>
-    public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
-
-    /// <summary>Gets tables that were added, and what the publication lets through then.</summary>
-    public Action<IReadOnlyList<TableDescription>, PublicationState> PublicationChanged { get; init; } = (_, _) => { };
-
-    /// <summary>Called when tables were added, before their changes come.</summary>
-    public Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesAdded { get; init; } =
-        (_, _) => Task.CompletedTask;
+    public required NewTables NewTables { get; init; }
 
     public RowState? Rows { get; init; }
 
@@ -51,13 +43,8 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
         var notices = new SnapshotNotices(new Notifications(config, context.Writer, log), context.Writer,
             progress, log);
         notices.Show(queue);
-        var tables = new CapturedTables(sql, config, filter)
-        {
-            CheckPublication = CheckPublication,
-            PublicationChanged = PublicationChanged,
-            TablesAdded = TablesAdded,
-        };
-        var signals = new Signals(config, arrived, tables, notices, log)
+        var tables = new CapturedTables(sql, config, filter);
+        var signals = new Signals(config, arrived, tables, NewTables, notices, log)
         {
             Block = BlockAsync,
         };

@@ -19,7 +19,7 @@ public sealed class GapTests(Servers servers)
         + "SELECT pg_create_logical_replication_slot('{slot}', 'pgoutput')")]
     [InlineData("slot_advanced", "SELECT pg_replication_slot_advance('{slot}', pg_current_wal_lsn())")]
     [InlineData("publication_dropped", "DROP PUBLICATION {publication}")]
-    [InlineData("publication_recreated", "DROP PUBLICATION {publication}; "
+    [InlineData("publication_recreated", "DROP PUBLICATION {publication}; INSERT INTO a VALUES (5); "
         + "CREATE PUBLICATION {publication} FOR TABLE a, b")]
     [InlineData("table_removed", "ALTER PUBLICATION {publication} DROP TABLE a")]
     [InlineData("table_readded", "ALTER PUBLICATION {publication} DROP TABLE a; "
@@ -31,6 +31,8 @@ public sealed class GapTests(Servers servers)
         servers.Require();
         var database = $"gap_{name}";
         var properties = await CreateAsync(database);
+        if (name == "row_filter_changed")
+            properties["publication.autocreate.mode"] = "filtered"; // Otherwise the new filter stays.
         await servers.Postgres.SqlAsync(database, "INSERT INTO a VALUES (0)");
         await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
             await first.CaughtUpAsync(servers.Postgres, database);

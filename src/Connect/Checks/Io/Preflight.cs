@@ -15,31 +15,29 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
     private readonly string _user = PostgresEndpoint.Quoted(config.String("database.user"));
 
     /// <param name="tables">All tables as they are.</param>
+    /// <param name="stored">The publication as it was while the connector last ran; null if it never did.</param>
     /// <param name="cancellation">Ends it in the middle.</param>
-    public async Task<List<Finding>> RunAsync(
-        IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
+    public async Task<(List<Finding> Found, SelectedTables Selected)> RunAsync(
+        IReadOnlyList<TableDescription> tables, PublicationState? stored, CancellationToken cancellation)
     {
         var identities = new ReplicaIdentities(config);
         List<TableDescription> all =
-            [.. tables.Select(t => filter.IncludesTable(t.Schema, t.Name) ? identities.Planned(t) : t)];
-        var captured = filter.Captured(all);
+            [.. tables.Select(t => filter.Includes(t) ? identities.Planned(t) : t)];
+        var selected = await new TableSelection(sql, config, filter).SelectAsync(all, stored, cancellation);
+        var captured = selected.Tables;
         List<Finding> found =
         [
             .. await new ServerChecks(sql, config).RunAsync(cancellation),
             .. TableChecks.OfChoice(config, all, captured),
         ];
         if (captured.Count == 0)
-            return found;
-        var publication = new Publication(sql, config);
+            return ([.. found, .. selected.Findings], selected);
         found.AddRange(await TablesAsync(captured, cancellation));
-        found.AddRange(await publication.RefusalsAsync([.. all.Except(captured)], cancellation));
-        found.AddRange(await publication.ObstaclesAsync(captured, cancellation));
-        if (await publication.LeftOutAsync(cancellation) is { } leftOut)
-            found.Add(leftOut);
+        found.AddRange(selected.Findings);
         found.AddRange((await new RecordChecks(sql, config, filter).RunAsync(all, captured, cancellation))
             .Where(f => f.Severity == Severity.Hint));
         found.AddRange(await ToastAsync(captured, cancellation));
-        return found;
+        return (found, selected);
     }
 
     /// <summary>What tables lack that are to be captured.</summary>

@@ -61,7 +61,6 @@ internal sealed class Catalog(NpgsqlConnection connection)
         var tables = await NamesAsync(oids, cancellation);
         var ids = tables.Select(t => t.Oid).ToArray();
         var columns = await ColumnsAsync(ids, cancellation);
-        var parents = await Inheritance.ParentsAsync(connection, ids, cancellation);
         var roots = tables.Where(t => t.Kind == 'p').Select(t => t.Oid).ToArray();
         var below = roots.Length == 0 ? []
             : await NamesAsync(await Inheritance.DescendantsAsync(connection, roots, cancellation), cancellation);
@@ -73,7 +72,6 @@ internal sealed class Catalog(NpgsqlConnection connection)
             .. tables.Select(t => WithIndexes(t, [.. indexes[t.Oid]]) with
             {
                 Columns = [.. columns[t.Oid]],
-                Parents = [.. parents[t.Oid].Distinct()],
                 Partitions = [.. partitions[t.Oid]],
             }),
         ];
@@ -94,7 +92,8 @@ internal sealed class Catalog(NpgsqlConnection connection)
                 Ancestors = reader.GetFieldValue<uint[]>(5),
             });
         }
-        return tables;
+        await reader.CloseAsync();
+        return await Inheritance.WithLineageAsync(connection, tables, cancellation);
     }
 
     /// <summary>Reads the types, and those they consist of, anew.</summary>

@@ -7,10 +7,11 @@ namespace Millrace.Connect.Postgres.Io;
 internal static class Inheritance
 {
     private const string ParentsSql = """
-        WITH RECURSIVE up(child, parent, depth) AS (
-            SELECT inhrelid, inhparent, 1 FROM pg_inherits WHERE inhrelid = ANY ($1)
-            UNION SELECT up.child, i.inhparent, up.depth + 1 FROM up JOIN pg_inherits i ON i.inhrelid = up.parent)
-        SELECT up.child, n.nspname || '.' || c.relname
+        WITH RECURSIVE up(child, parent, depth, attached) AS (
+            SELECT inhrelid, inhparent, 1, xmin::text FROM pg_inherits WHERE inhrelid = ANY ($1)
+            UNION SELECT up.child, i.inhparent, up.depth + 1, up.attached
+                  FROM up JOIN pg_inherits i ON i.inhrelid = up.parent)
+        SELECT up.child, up.parent, n.nspname, c.relname, up.attached::xid
         FROM up JOIN pg_class c ON c.oid = up.parent JOIN pg_namespace n ON n.oid = c.relnamespace
         ORDER BY up.depth, up.parent
         """;
@@ -22,16 +23,24 @@ internal static class Inheritance
         SELECT ARRAY(SELECT child FROM down)
         """;
 
-    /// <summary>The names of each table's parents at all levels, nearest first.</summary>
-    public static async Task<ILookup<uint, string>> ParentsAsync(
-        NpgsqlConnection sql, uint[] tables, CancellationToken cancellation)
+    /// <summary>The tables with their parents at all levels, nearest first.</summary>
+    public static async Task<List<TableDescription>> WithLineageAsync(
+        NpgsqlConnection sql, List<TableDescription> tables, CancellationToken cancellation)
     {
-        var parents = new List<(uint Child, string Parent)>();
-        await using var command = Command(sql, ParentsSql, tables);
+        var links = new List<(uint Child, ParentTable Parent, uint AttachedBy)>();
+        await using var command = Command(sql, ParentsSql, [.. tables.Select(t => t.Oid)]);
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         while (await reader.ReadAsync(cancellation))
-            parents.Add((reader.GetFieldValue<uint>(0), reader.GetString(1)));
-        return parents.ToLookup(p => p.Child, p => p.Parent);
+            links.Add((reader.GetFieldValue<uint>(0),
+                new ParentTable(reader.GetFieldValue<uint>(1), reader.GetString(2), reader.GetString(3)),
+                reader.GetFieldValue<uint>(4)));
+        var byChild = links.ToLookup(link => link.Child);
+        return tables.ConvertAll(t => !byChild.Contains(t.Oid) ? t : t with
+        {
+            Lineage = [.. byChild[t.Oid].Select(link => link.Parent).Distinct()],
+            Parents = [.. byChild[t.Oid].Select(link => link.Parent.FullName).Distinct()],
+            AttachedBy = byChild[t.Oid].First().AttachedBy,
+        });
     }
 
     /// <summary>The OIDs of the tables' partitions and children at all levels.</summary>

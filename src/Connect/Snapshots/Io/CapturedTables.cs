@@ -2,37 +2,25 @@ using Millrace.Connect.Checks.Io;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
-using Millrace.Connect.Runtime;
 using Npgsql;
 
 namespace Millrace.Connect.Snapshots.Io;
 
-/// <summary>The tables that the connector captures; more can be added while it streams. Owned by the task that streams.
-/// </summary>
+/// <summary>Finds the captured tables that a signal or command names, and publishes those that it adds.</summary>
 internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
-    /// <summary>Called before the publication is changed: what another took out of it must not go unseen.</summary>
-    public Func<CancellationToken, Task> CheckPublication { get; init; } = _ => Task.CompletedTask;
-
-    /// <summary>Gets tables that were added, and what the publication lets through then.</summary>
-    public Action<IReadOnlyList<TableDescription>, PublicationState> PublicationChanged { get; init; } = (_, _) => { };
-
-    /// <summary>Called when tables were added, before their changes come.</summary>
-    public Func<IReadOnlyList<TableDescription>, CancellationToken, Task> TablesAdded { get; init; } =
-        (_, _) => Task.CompletedTask;
-
     /// <summary>The captured tables that the expressions match, in the order of the expressions. One that matches none
-    /// stands for itself, and a partitioned table for its partitions.</summary>
+    /// stands for itself, a parent for its partitions or children, and a partition without a topic for its root.
+    /// </summary>
     public async Task<IReadOnlyList<string>> MatchAsync(
         IReadOnlyList<string> expressions, CancellationToken cancellation)
     {
-        var all = (await new Catalog(sql).TablesAsync(null, cancellation))
-            .Where(t => filter.IncludesTable(t.Schema, t.Name)).ToList();
+        var all = await TablesAsync(cancellation);
+        var captured = filter.Captured(all);
         var found = new List<string>();
         foreach (var expression in expressions)
         {
-            var matches = await WithTopicsAsync(
-                all, all.Where(t => Signal.Matches(expression, t.FullName)), cancellation);
+            var matches = Related(captured, all.FindAll(t => Signal.Matches(expression, t.FullName)));
             found.AddRange(matches.Count > 0 ? matches.Select(t => t.FullName) : [expression]);
         }
         return [.. found.Distinct()];
@@ -42,40 +30,33 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
     public async Task<UnreadableTableException?> FindUnknownAsync(
         IReadOnlyList<string> expressions, CancellationToken cancellation)
     {
-        var all = await new Catalog(sql).TablesAsync(null, cancellation);
-        var captured = all.Where(t => filter.IncludesTable(t.Schema, t.Name)).ToList();
-        var unknown = expressions.FirstOrDefault(e => !captured.Exists(t => Signal.Matches(e, t.FullName)));
-        if (unknown is null)
-            return null;
-        return all.Find(t => Signal.Matches(unknown, t.FullName)) is not { FullName: var name } ? NoTable(unknown)
-            : new UnreadableTableException("UNKNOWN_SCHEMA", $"connector {config.Name} does not capture {name}",
-                $"'millrace cdc add {config.Name} {name}' captures it, with what is in it");
+        var all = await TablesAsync(cancellation);
+        var captured = filter.Captured(all);
+        foreach (var expression in expressions)
+        {
+            var matches = all.FindAll(t => Signal.Matches(expression, t.FullName));
+            if (Related(captured, matches).Count == 0)
+                return matches is not [{ FullName: var name }, ..] ? NoTable(expression) : new UnreadableTableException(
+                    "UNKNOWN_SCHEMA", $"connector {config.Name} does not capture {name}",
+                    $"'millrace cdc add {config.Name} {name}' captures it, with what is in it");
+        }
+        return null;
     }
 
-    /// <summary>
-    /// Captures more tables. Returns their names, and the first transaction from whose beginning on the stream has
-    /// their changes: what older ones wrote may be missing there, so they must have ended before the tables are read.
-    /// </summary>
-    public async Task<(IReadOnlyList<string> Names, uint Since)> AddAsync(
+    /// <summary>Publishes more tables and adds them to the filter.</summary>
+    /// <returns>The tables that get topics, and the names that choose them from now on.</returns>
+    public async Task<(IReadOnlyList<TableDescription> Tables, IReadOnlyList<string> Names)> AddAsync(
         IReadOnlyList<string> names, CancellationToken cancellation)
     {
         var all = await new Catalog(sql).TablesAsync(null, cancellation);
-        var tables = all.Where(t => names.Contains(t.FullName)).ToList();
-        if (names.FirstOrDefault(n => tables.All(t => t.FullName != n)) is { } unknown)
+        var named = all.FindAll(t => names.Contains(t.FullName));
+        if (names.Except(named.Select(t => t.FullName)).FirstOrDefault() is { } unknown)
             throw NoTable(unknown);
-        tables = await WithTopicsAsync(all, tables, cancellation);
-        var publication = new Publication(sql, config);
-        var found = await new Preflight(sql, config, filter).TablesAsync(tables, cancellation);
-        if (found.Count > 0)
-            throw new ConnectorException(found);
-        await CheckPublication(cancellation);
-        await publication.AddAsync(tables, cancellation);
-        if (await publication.StateAsync(cancellation) is { } state)
-            PublicationChanged(tables, state);
-        foreach (var table in tables)
-            filter.Add(table.FullName);
-        await TablesAdded(tables, cancellation);
-        return ([.. tables.Select(t => t.FullName)], await NextTransactionAsync(sql, cancellation));
+        var tables = Related([.. all.Where(t => filter.ViaRoot ? !t.IsPartition : t.Kind == 'r')], named);
+        await new TableSelection(sql, config, filter).PublishAsync(all, tables, isRequested: true, cancellation);
+        var chosen = tables.Concat(filter.ViaRoot ? [] : named).Select(t => t.FullName).Distinct().ToList();
+        chosen.ForEach(filter.Add);
+        return (tables, chosen);
     }
 
     /// <summary>The identity that the next transaction will have.</summary>
@@ -86,26 +67,23 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
         return TransactionSnapshot.Parse(text).Next;
     }
 
+    /// <summary>Those of the tables with topics that have rows of the named ones.</summary>
+    private static List<TableDescription> Related(IReadOnlyList<TableDescription> topics, List<TableDescription> named)
+    {
+        var oids = named.Select(t => t.Oid).ToHashSet();
+        var roots = named.SelectMany(t => t.Ancestors).ToHashSet();
+        return [.. topics.Where(
+            t => oids.Contains(t.Oid) || roots.Contains(t.Oid) || t.Lineage.Any(parent => oids.Contains(parent.Oid)))];
+    }
+
+    /// <summary>All tables. The publication decides how partitions are named, also where no connector has started.
+    /// </summary>
+    private async Task<List<TableDescription>> TablesAsync(CancellationToken cancellation)
+    {
+        filter.ViaRoot = await new Publication(sql, config).ViaRootAsync(cancellation) ?? filter.ViaRoot;
+        return await new Catalog(sql).NamesAsync(null, cancellation);
+    }
+
     private UnreadableTableException NoTable(string name) => new("UNKNOWN_SCHEMA",
         $"there is no table {name} in database {config.String("database.dbname")}", "name it as schema.table");
-
-    /// <summary>The same tables as the topics have them: a root as its partitions, a partition as its root.</summary>
-    private async Task<List<TableDescription>> WithTopicsAsync(
-        IReadOnlyList<TableDescription> all, IEnumerable<TableDescription> tables, CancellationToken cancellation)
-    {
-        var found = new List<TableDescription>();
-        foreach (var table in tables)
-        {
-            if (filter.HasTopic(table))
-            {
-                found.Add(table);
-                continue;
-            }
-            await using var command = new NpgsqlCommand($"SELECT array(SELECT relid::oid FROM pg_partition_tree("
-                + $"{table.Oid}) UNION SELECT pg_partition_root({table.Oid})::oid)", sql);
-            var family = (uint[])(await command.ExecuteScalarAsync(cancellation))!;
-            found.AddRange(all.Where(t => family.Contains(t.Oid) && filter.HasTopic(t)));
-        }
-        return [.. found.Distinct()];
-    }
 }

@@ -49,7 +49,10 @@ internal sealed partial class GoldenCase(string name)
                 properties["value.converter.schemas.enable"] = "false";
             }
             if (NeedsAllTables)
+            {
                 properties["publication.autocreate.mode"] = "all_tables";
+                properties["gap.check.interval.ms"] = "3600000"; // Debezium takes no snapshot of a detached partition.
+            }
             return properties;
         }
     }

@@ -57,9 +57,16 @@ public sealed class PreflightTests(Servers servers)
         await servers.Postgres.SqlAsync(database, cause
             .Replace("{slot}", $"s_{database}", StringComparison.Ordinal)
             .Replace("{publication}", $"p_{database}", StringComparison.Ordinal));
-        var error = Assert.Single(await FindingsAsync(properties), f => f.Severity == Severity.Error);
+        var error = Assert.Single(await FindingsAsync(properties), f => f.Severity != Severity.Hint);
         Assert.Equal(name, error.Name);
+        Assert.Equal(
+            name.StartsWith("slot", StringComparison.Ordinal) ? Severity.Error : Severity.Wait, error.Severity);
         await using var failed = new ConnectorUnderTest(properties, servers.Bootstrap);
+        if (error.Severity == Severity.Wait)
+        {
+            await failed.LoggedAsync(error.Problem);
+            return;
+        }
         var told = await Assert.ThrowsAsync<ConnectorException>(() => failed.Run);
         Assert.Contains(error.Problem, told.Message, StringComparison.Ordinal);
     }

@@ -4,7 +4,7 @@ using Millrace.Connect.Runtime;
 
 namespace Millrace.Integration.Connect.Source;
 
-/// <summary>A publication that is there already becomes what the properties want, and no more than that.</summary>
+/// <summary>With publication.autocreate.mode=filtered a publication becomes what the properties want.</summary>
 public sealed class PublicationTests(Servers servers)
 {
     private const string Default = "publish = 'insert, update, delete'";
@@ -170,6 +170,7 @@ public sealed class PublicationTests(Servers servers)
         const string Name = "publish_turned";
         var properties = await CreateAsync(Name, "CREATE TABLE r (id int PRIMARY KEY) PARTITION BY RANGE (id); "
             + "CREATE TABLE r_1 PARTITION OF r FOR VALUES FROM (0) TO (10)");
+        properties.Remove("publication.autocreate.mode"); // The connector has created it, and is its only reader.
         foreach (var (rows, viaRoot, table) in new[] { (1, "false", "r_1"), (2, "true", "r"), (3, "false", "r_1") })
         {
             properties["publish.via.partition.root"] = viaRoot;
@@ -207,8 +208,6 @@ public sealed class PublicationTests(Servers servers)
     [InlineData("table_readded", "r_1",
         "ALTER PUBLICATION p DROP TABLE r; UPDATE r SET id = 2; ALTER PUBLICATION p ADD TABLE r")]
     [InlineData("table_removed", "b", "ALTER TABLE a RENAME TO b; ALTER PUBLICATION p DROP TABLE b; UPDATE b SET id=2")]
-    [InlineData("publication_altered", "a",
-        $"ALTER PUBLICATION p SET (publish = 'insert'); UPDATE a SET id = 2; ALTER PUBLICATION p SET ({Default})")]
     public async Task WhatWasNotPublishedIsNamedAndReadAgain(string gap, string table, string meanwhile)
     {
         servers.Require();
@@ -233,14 +232,15 @@ public sealed class PublicationTests(Servers servers)
     {
         servers.Require();
         const string Name = "publish_new";
-        var properties = await CreateAsync(Name, Partitioned);
+        var properties = await CreateAsync(Name, $"{Partitioned}CREATE PUBLICATION p_{Name} FOR TABLE a, r_1");
+        properties["publication.autocreate.mode"] = "disabled";
         properties["gap.check.interval.ms"] = "100";
         await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
         await connector.CaughtUpAsync(servers.Postgres, Name);
 
         await servers.Postgres.SqlAsync(
             Name, "CREATE TABLE r_2 PARTITION OF r FOR VALUES FROM (10) TO (20); UPDATE r SET id = 12");
-        await connector.LoggedAsync($"millrace cdc add {Name} public.r_2");
+        await connector.LoggedAsync("ADD TABLE ONLY \"public\".\"r_2\"");
         Assert.Null(await connector.AskAsync("add-table", "public.r_2"));
         await connector.CaughtUpAsync(servers.Postgres, Name);
 
@@ -273,6 +273,7 @@ public sealed class PublicationTests(Servers servers)
         await servers.Postgres.SqlAsync(database, sql);
         var properties = ConnectorUnderTest.Properties(servers.Postgres, database, $"s_{database}");
         properties["publication.name"] = $"p_{database}";
+        properties["publication.autocreate.mode"] = "filtered";
         properties["value.converter.schemas.enable"] = "false";
         return properties;
     }

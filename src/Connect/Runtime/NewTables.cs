@@ -1,0 +1,150 @@
+using Millrace.Connect.Checks;
+using Millrace.Connect.Checks.Io;
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres;
+using Millrace.Connect.Postgres.Io;
+using Millrace.Connect.Runtime.Io;
+using Millrace.Connect.Snapshots;
+using Millrace.Connect.Snapshots.Io;
+using Millrace.Protocol;
+using Npgsql;
+
+namespace Millrace.Connect.Runtime;
+
+/// <summary>
+/// Takes up the tables and partitions that have come to be published since the start. Owned by the task that streams,
+/// which alone changes the stored state. The position with their snapshots is committed before that state.
+/// </summary>
+internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, RecordSink sink,
+    ConnectorProgress progress, Action<Notice> log)
+{
+    private readonly HashSet<uint> _membersAtStart = [.. sink.Publication!.Members.Select(m => m.Oid)];
+
+    /// <summary>Called for tables that are captured from now on, before their changes come.</summary>
+    public required Func<IReadOnlyList<TableDescription>, CancellationToken, Task> Added { get; init; }
+
+    public PublicationState State => sink.Publication!;
+
+    /// <summary>Adds the snapshots of unread rows to a queue.</summary>
+    public static SnapshotQueue Queued(SnapshotQueue queue, IReadOnlyList<UnreadTable> unread)
+    {
+        queue = queue.Add(unread.Where(u => u.Partition is null)
+            .Select(u => new TableSnapshot(u.Table.FullName, "resync") { IsResync = true }));
+
+        // The snapshot of one partition must not replace another snapshot of the same table.
+        var partitions = unread.Where(u => u.Partition is not null)
+            .Select(u => new TableSnapshot(u.Table.FullName, "attach") { Filter = u.Condition });
+        return queue with { Tables = [.. queue.Tables.Union(partitions)] };
+    }
+
+    /// <summary>Called before the publication is changed: what another session took out must not go unseen.</summary>
+    public Task CheckAsync(CancellationToken cancellation) => LookAsync(sql, cancellation);
+
+    public Task<uint> NextTransactionAsync(CancellationToken cancellation) =>
+        CapturedTables.NextTransactionAsync(sql, cancellation);
+
+    /// <summary>Reads the publication and the tables on any connection, and compares them with the stored state.
+    /// </summary>
+    /// <exception cref="IOException">The attempt must end; the next one decides what is done.</exception>
+    public async Task<SourceTables> LookAsync(NpgsqlConnection connection, CancellationToken cancellation)
+    {
+        var before = State; // First: a table that is added meanwhile is no gap.
+        var now = await new Publication(connection, config).StateAsync(cancellation);
+        var all = await new Catalog(connection).NamesAsync(null, cancellation);
+        var chosen = filter.Captured(all);
+
+        // A table that came and went since the start is a scratch table, and its successor is simply new.
+        var existing = all.Select(t => t.Oid).ToHashSet();
+        var members = before.Members.Where(m => m.Relation == 0 || existing.Contains(m.Relation) || IsFromStart(m));
+        var name = config.String("publication.name");
+        var gaps = Gaps.OfPublication(
+            before with { Members = [.. members] }, now, chosen, PublicationPlanner.OperationsOf(config), name);
+        if (gaps.Find(gap => !gap.IsWarning(config.String("gap.policy"))) is { } found)
+            throw new GapFoundException(found);
+        if (now!.ViaRoot != before.ViaRoot)
+            throw new IOException($"publish_via_partition_root of publication {name} has been changed");
+        return new SourceTables(now, all, chosen, gaps);
+    }
+
+    /// <summary>Queues a snapshot of whatever is published and unread, and stores that it is.</summary>
+    /// <param name="queue">The snapshots so far.</param>
+    /// <param name="position">Where the stream stands, between two transactions.</param>
+    /// <param name="requested">Tables whose snapshots the caller has queued.</param>
+    /// <param name="cancellation">Ends it in the middle.</param>
+    public async Task<SnapshotQueue> CaptureAsync(SnapshotQueue queue, SourceOffset position,
+        IReadOnlyList<TableDescription> requested, CancellationToken cancellation)
+    {
+        var (now, all, chosen, warnings) = await LookAsync(sql, cancellation);
+        var before = State;
+        var published = chosen.Where(new PublishedTables(now).Names).ToList();
+        var unread = (await new UnreadTables(sql).FindAsync(before, all, published, cancellation))
+            .FindAll(u => requested.All(t => t.Oid != u.Table.Oid));
+        var rejected = await RejectedAsync(unread, all, cancellation);
+        unread.RemoveAll(u => rejected.Contains(u.Table.Oid));
+        published.RemoveAll(t => rejected.Contains(t.Oid));
+        if (unread.Count + requested.Count > 0)
+        {
+            queue = Queued(queue, unread);
+            await sink.Writer.CommitAsync(position with { IncrementalSnapshot = queue.ToJson() }, cancellation);
+        }
+        var next = await new CoverageUpdate(sql, config, filter).NextAsync(before, now, all, published, cancellation);
+
+        // The member of a dropped table stays, so that another table of its name is reported as table_replaced.
+        var dropped = before.Members.Where(m => m.Relation != 0 && IsFromStart(m))
+            .ExceptBy(all.Select(t => t.Oid), m => m.Relation);
+        next = next with { Members = [.. next.Members, .. dropped] };
+        if (!next.ToJson().AsSpan().SequenceEqual(before.ToJson()))
+            sink.Publication = next;
+        foreach (var gap in warnings)
+            Warn(gap, config, progress, log);
+        Report(unread, before);
+        await Added([.. published.ExceptBy(before.Coverage!.Tables, t => t.Oid)], cancellation);
+        return queue;
+    }
+
+    /// <summary>Reports a gap that does not stop the stream.</summary>
+    public static void Warn(Gap gap, ConnectorConfig config, ConnectorProgress progress, Action<Notice> log)
+    {
+        progress.Found(gap);
+        log($"{gap.As("gap")}. The stream continues; 'millrace cdc verify {config.Name.As("config_name")}' compares "
+            + $"the topics with the tables");
+    }
+
+    private bool IsFromStart(PublicationMember member) => _membersAtStart.Contains(member.Oid);
+
+    private async Task<HashSet<uint>> RejectedAsync(
+        List<UnreadTable> unread, IReadOnlyList<TableDescription> all, CancellationToken cancellation)
+    {
+        var oids = unread.Where(u => u.Partition is null).Select(u => u.Table.Oid).ToArray();
+        if (oids.Length == 0)
+            return [];
+        var selection = new TableSelection(sql, config, filter);
+        var tables = await new Catalog(sql).TablesAsync(oids, cancellation);
+        var ready = await selection.CapturableAsync(
+            tables, await selection.PlannerAsync(all, tables, cancellation), cancellation);
+        return [.. oids.Except(ready.Select(t => t.Oid))];
+    }
+
+    private void Report(List<UnreadTable> unread, PublicationState before)
+    {
+        var renamed = unread.Select(u => u.Table).IntersectBy(before.Coverage!.Tables.Intersect(before.Unchosen),
+            t => t.Oid).Select(t => t.FullName).ToList();
+        if (renamed.Count > 0)
+        {
+            var gap = new Gap("table_renamed", $"{TableChecks.Names(renamed)} had a name that the lists do not "
+                + "choose, and changes of that time were left out");
+            progress.Found(gap);
+            log($"{gap.As("gap")}");
+        }
+        var names = TableChecks.Names(unread.Select(u => (u.Partition ?? u.Table).FullName));
+        if (unread.Count > 0)
+            log.Info($"now capturing {names.As("tables")}; the existing rows are read in an incremental snapshot");
+    }
+}
+
+/// <param name="Publication">The publication as it is.</param>
+/// <param name="All">All tables, without their columns.</param>
+/// <param name="Chosen">Those that are to have topics.</param>
+/// <param name="Warnings">The gaps that do not stop the stream.</param>
+internal sealed record SourceTables(PublicationState Publication, IReadOnlyList<TableDescription> All,
+    IReadOnlyList<TableDescription> Chosen, IReadOnlyList<Gap> Warnings);
