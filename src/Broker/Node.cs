@@ -125,7 +125,7 @@ public sealed class Node : IDisposable
     public static Node Start(string path, IPEndPoint address, BrokerSettings settings, Action<Notice> log,
         Action<Notice>? trace = null)
     {
-        var directory = DataDirectory.Open(path, settings.NodeId, Randomness.Machine);
+        var directory = DataDirectory.Open(path, settings.NodeId, Randomness.Machine, settings.Text("cluster.id"));
         Listener? listener = null;
         try
         {

@@ -1,3 +1,4 @@
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
@@ -24,6 +25,8 @@ internal static class AdministrativeChange
         ConfigRecord { Value: null } config => $"unset {config.Name} of {Named(config)}",
         ConfigRecord { ResourceType: TopicConfigs } config =>
             $"set {config.Name}={config.Value} of topic {config.ResourceName}",
+        ConfigRecord { ResourceType: (sbyte)ConfigResource.Broker } config when BrokerConfigs.Find(config.Name) is null
+            => $"set {config.Name} of {Named(config)} (it has no effect in Millrace)",
         ConfigRecord config => $"set {config.Name} of {Named(config)}", // the value may be secret
         UserScramCredentialRecord user => $"set the password of user {user.Name}",
         RemoveUserScramCredentialRecord user => $"removed the password of user {user.Name}",

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Millrace.Broker.Cluster;
 using Millrace.Broker.Io.Linux;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Io;
@@ -39,9 +39,14 @@ internal sealed class DataDirectory : IDisposable
     /// <summary>Whether the last process that held it closed its logs.</summary>
     public bool WasCleanlyShutDown { get; }
 
+    /// <summary>Kafka keeps the id's text as given, also where its last character is not canonical Base64.</summary>
+    public static bool IsClusterId(string? text) =>
+        text is { Length: 22 } && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+
+    /// <param name="newClusterId">The cluster id for a directory that has none; empty for a random one.</param>
     /// <exception cref="DataDirectoryException">It can't be made, is held by another process, or is another
     /// node's.</exception>
-    public static DataDirectory Open(string path, int nodeId, Randomness randomness)
+    public static DataDirectory Open(string path, int nodeId, Randomness randomness, string newClusterId = "")
     {
         if (File.Exists(path))
             throw new DataDirectoryException($"--data {path} is a file: give the name of a directory.");
@@ -50,7 +55,7 @@ internal sealed class DataDirectory : IDisposable
         {
             Directory.CreateDirectory(path);
             held = Hold(path);
-            var meta = ReadOrWriteMeta(path, nodeId, randomness);
+            var meta = ReadOrWriteMeta(path, nodeId, randomness, newClusterId);
             var marker = System.IO.Path.Combine(path, CleanShutdown);
             var wasClean = File.Exists(marker);
             File.Delete(marker);
@@ -108,10 +113,10 @@ internal sealed class DataDirectory : IDisposable
     /// What the directory says of itself. A new one gets ids; one of Kafka with ZooKeeper, or of Kafka before 3.7, gets
     /// those that it lacks.
     /// </summary>
-    private static MetaProperties ReadOrWriteMeta(string path, int nodeId, Randomness randomness)
+    private static MetaProperties ReadOrWriteMeta(string path, int nodeId, Randomness randomness, string newClusterId)
     {
         var file = System.IO.Path.Combine(path, MetaPropertiesName);
-        var properties = File.Exists(file) ? JavaProperties.Parse(File.ReadAllText(file)) : [];
+        var properties = File.Exists(file) ? JavaProperties.Parse(SettingsText.Decode(File.ReadAllBytes(file))) : [];
         var version = properties.GetValueOrDefault("version", "1");
         if (version is not ("0" or "1"))
         {
@@ -128,12 +133,12 @@ internal sealed class DataDirectory : IDisposable
         }
 
         var clusterId = properties.GetValueOrDefault("cluster.id");
-        if (version == "1" && properties.Count > 0 && !Uuid.TryParse(clusterId, out _))
+        if (version == "1" && properties.Count > 0 && !IsClusterId(clusterId))
             throw new DataDirectoryException($"{file} has no valid cluster.id: restore it from a copy.");
         var isComplete = Uuid.TryParse(properties.GetValueOrDefault("directory.id"), out var directoryId)
             && version == "1" && owner is not null;
-        var meta = new MetaProperties(
-            clusterId ?? randomness.NewUuid().ToString(), isComplete ? directoryId : randomness.NewUuid());
+        clusterId ??= IsClusterId(newClusterId) ? newClusterId : randomness.NewUuid().ToString();
+        var meta = new MetaProperties(clusterId, isComplete ? directoryId : randomness.NewUuid());
         if (!isComplete)
         {
             WriteDurably(path, MetaPropertiesName, string.Join('\n',

@@ -1,114 +1,58 @@
-using System.Globalization;
-using System.Text;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Config;
 
-/// <summary>Java's .properties format: comments, continuation lines, escapes; the last of equal keys counts.</summary>
+/// <summary>Files of settings on disk. <see cref="JavaProperties"/> has the rules of the format.</summary>
 public static class PropertiesFile
 {
-    /// <summary>What the file says, with what <see cref="ConfigReferences"/> name in their places.</summary>
-    /// <exception cref="ConfigException">The file can't be read, or an escape or reference in it is wrong.</exception>
-    public static Dictionary<string, string> Load(string path)
-    {
-        var properties = Parse(Read(path));
-        foreach (var (key, value) in properties)
-            properties[key] = ConfigReferences.Resolve(key, value);
-        return properties;
-    }
+    /// <summary>The maximum size of a file of settings or secrets.</summary>
+    public const int MaxBytes = 4 << 20;
 
-    /// <exception cref="ConfigException">The file can't be read.</exception>
-    public static string Read(string path)
+    /// <summary>The properties of the file, with their <see cref="ConfigReferences"/> resolved.</summary>
+    /// <exception cref="ConfigException">The file cannot be read, or has a wrong escape or reference.</exception>
+    public static Dictionary<string, string> Load(string path) => Parse(Read(path), path)
+        .ToDictionary(property => property.Key, property => ConfigReferences.Resolve(property.Key, property.Value));
+
+    /// <summary>The text of the file, in whichever encoding it was saved.</summary>
+    /// <exception cref="ConfigException">The file cannot be read.</exception>
+    public static string Read(string path) => SettingsText.Decode(ReadBytes(path));
+
+    /// <exception cref="ConfigException">The file cannot be read, or exceeds <see cref="MaxBytes"/>.</exception>
+    public static byte[] ReadBytes(string path)
     {
+        if (Directory.Exists(path))
+            throw new ConfigException(path, null, "cannot be read: it is a directory; give a file");
         try
         {
-            return File.ReadAllText(path);
+            // A pipe has no length, so the limit is checked while reading.
+            using var file = File.OpenRead(path);
+            using var bytes = new MemoryStream();
+            var chunk = new byte[16 << 10];
+            for (int count; bytes.Length <= MaxBytes && (count = file.Read(chunk)) > 0;)
+                bytes.Write(chunk, 0, count);
+            return bytes.Length <= MaxBytes ? bytes.ToArray()
+                : throw new ConfigException(path, null, $"exceeds {MaxBytes >> 20} MiB, the limit for settings");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new ConfigException(path, null, $"cannot be read: {e.Message}");
         }
     }
 
-    public static Dictionary<string, string> Parse(string text)
+    /// <summary>The values by key; of equal keys the last counts.</summary>
+    /// <param name="text">The text of a .properties file.</param>
+    /// <param name="path">The file, for the error.</param>
+    /// <exception cref="ConfigException">A line cannot be used. The message has no value in it.</exception>
+    public static Dictionary<string, string> Parse(string text, string? path = null)
     {
         var properties = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (_, key, value) in Lines(text))
-            properties[key] = value;
+        foreach (var line in JavaProperties.Read(text))
+        {
+            var place = path is null ? $"line {line.Line}" : $"{path}:{line.Line}";
+            properties[line.Key] = line.Error is null ? line.Value
+                : throw new ConfigException(line.HasSeparator ? $"{place}: {line.Key}" : place, null, line.Error);
+        }
+
         return properties;
     }
-
-    /// <summary>Each property in its order, with the number of the line where it begins.</summary>
-    public static IEnumerable<(int Line, string Key, string Value)> Lines(string text)
-    {
-        foreach (var (number, line) in LogicalLines(text))
-        {
-            var at = 0;
-            var key = Unescape(line, ref at, stopAtSeparator: true);
-            while (at < line.Length && IsBlank(line[at]))
-                at++;
-            if (at < line.Length && line[at] is '=' or ':')
-                at++;
-            while (at < line.Length && IsBlank(line[at]))
-                at++;
-            yield return (number, key, Unescape(line, ref at, stopAtSeparator: false));
-        }
-    }
-
-    /// <summary>Lines without leading blanks, comments and empty lines; those that end in an odd number of
-    /// backslashes joined with the next.</summary>
-    private static IEnumerable<(int Number, string Line)> LogicalLines(string text)
-    {
-        StringBuilder? joined = null;
-        var (number, begin) = (0, 0);
-        foreach (var raw in text.Split('\n'))
-        {
-            number++;
-            var line = raw.TrimEnd('\r').TrimStart(' ', '\t', '\f');
-            if (joined is null && (line.Length == 0 || line[0] is '#' or '!'))
-                continue;
-            var continues = (line.Length - line.AsSpan().TrimEnd('\\').Length) % 2 == 1;
-            if (joined is null)
-                (joined, begin) = (new StringBuilder(), number);
-            joined.Append(continues ? line[..^1] : line);
-            if (continues)
-                continue;
-            yield return (begin, joined.ToString());
-            joined = null;
-        }
-        if (joined is not null)
-            yield return (begin, joined.ToString());
-    }
-
-    private static string Unescape(string line, ref int at, bool stopAtSeparator)
-    {
-        var result = new StringBuilder();
-        for (; at < line.Length; at++)
-        {
-            var c = line[at];
-            if (stopAtSeparator && (c is '=' or ':' || IsBlank(c)))
-                break;
-            if (c == '\\' && at + 1 < line.Length)
-                c = Escape(line, ref at);
-            result.Append(c);
-        }
-        return result.ToString();
-    }
-
-    private static char Escape(string line, ref int at)
-    {
-        var c = line[++at];
-        if (c == 'u')
-        {
-            if (at + 4 < line.Length && ushort.TryParse(line.AsSpan(at + 1, 4), NumberStyles.AllowHexSpecifier,
-                CultureInfo.InvariantCulture, out var unit))
-            {
-                at += 4;
-                return (char)unit;
-            }
-            throw new ConfigException(line, null, "\\u must be followed by four hexadecimal digits");
-        }
-        return c switch { 't' => '\t', 'n' => '\n', 'r' => '\r', 'f' => '\f', _ => c };
-    }
-
-    private static bool IsBlank(char c) => c is ' ' or '\t' or '\f';
 }

@@ -10,6 +10,8 @@ internal static class BrokerConfigs
     private static readonly ConfigDefinition[] Own =
     [
         new("node.id", ConfigType.Int, "1", "This node's number in the cluster.", AtLeast(0)),
+        new("cluster.id", ConfigType.String, "",
+            "The cluster id of a new data directory; empty means a random one. CLUSTER_ID sets it too."),
         new("log.dirs", ConfigType.String, "millrace-data", "The data directory; it is made if it is not there.",
             OneDirectory),
         new("listeners", ConfigType.String, "127.0.0.1:9092",

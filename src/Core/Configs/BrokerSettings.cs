@@ -31,9 +31,16 @@ public sealed class BrokerSettings
     {
         if (BrokerConfigs.Find(key) is { } config)
             return config.WhatIsWrong(value);
-        var nearest = NearestName.Of(key, BrokerConfigs.All.Select(each => each.Name), changes: key.Length / 3);
+        if (TopicConfigs.Find(key)?.BrokerSynonym is { } synonym)
+            return $"no such setting; it is a topic's, and the broker's is {synonym}";
+        var nearest = NearestName.Of(
+            key.ToLowerInvariant(), BrokerConfigs.All.Concat(KafkaConfigs.All).Select(each => each.Name),
+            changes: key.Length / 3);
         return nearest is null ? "no such setting" : $"no such setting; the nearest is {nearest}";
     }
+
+    /// <summary>The given settings that only Kafka has. DescribeConfigs returns them.</summary>
+    internal IReadOnlyDictionary<string, string> WithoutEffect { get; init; } = new Dictionary<string, string>();
 
     internal int NodeId => Int("node.id");
 
@@ -72,14 +79,14 @@ public sealed class BrokerSettings
         foreach (var (coarser, unitMs) in InOtherUnits(topic.Name))
         {
             if (_given.TryGetValue(coarser, out text))
-                return text == "-1" ? text : (long.Parse(text) * unitMs).ToString();
+                return long.Parse(text) < 0 ? "-1" : (long.Parse(text) * unitMs).ToString();
         }
 
         source = ConfigSource.Default;
         return topic.Default!;
     }
 
-    private static (string Name, long UnitMs)[] InOtherUnits(string topicConfig) => topicConfig switch
+    internal static (string Name, long UnitMs)[] InOtherUnits(string topicConfig) => topicConfig switch
     {
         "retention.ms" => [("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)],
         "segment.ms" => [("log.roll.hours", 3_600_000)],

@@ -1,8 +1,11 @@
+using System.Globalization;
+
 namespace Millrace.Core.Configs;
 
 /// <summary>Kafka's types of configuration values, by their numbers in DescribeConfigs.</summary>
 internal enum ConfigType : sbyte
 {
+    Unknown = 0,
     Boolean = 1,
     String = 2,
     Int = 3,
@@ -53,7 +56,8 @@ internal sealed record ConfigDefinition(
             ConfigType.Int => int.TryParse(text, out _) ? null : "must be a whole number of 32 bits",
             ConfigType.Short => short.TryParse(text, out _) ? null : "must be a whole number of 16 bits",
             ConfigType.Long => long.TryParse(text, out _) ? null : "must be a whole number of 64 bits",
-            ConfigType.Double => double.TryParse(text, out _) ? null : "must be a number",
+            ConfigType.Double => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out _)
+                ? null : "must be a number",
             _ => null,
         };
         return problem ?? Rule?.WhatIsWrong(this, text);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using Millrace.Admin;
+using Millrace.Configuration;
 using Millrace.Connect.Config;
 
 namespace Millrace.Commands;
@@ -13,6 +14,7 @@ internal static class ClusterOptions
 {
     private const string Servers = "bootstrap.servers";
     private const string Registry = "schema.registry.url";
+    private const string Local = "127.0.0.1:9092";
     private const string OrdinaryProfile = "default";
 
     private static readonly Option<string?> Bootstrap = new("--bootstrap", "-b")
@@ -64,31 +66,29 @@ internal static class ClusterOptions
             command.Options.Add(Properties);
     }
 
-    /// <exception cref="ConfigException">A property can't be used as it is.</exception>
-    /// <exception cref="UsageException">There is no such profile.</exception>
-    public static KafkaCluster Connect(ParseResult result)
-    {
-        var properties = Read(result);
-        return new KafkaCluster(properties[Servers], properties);
-    }
+    /// <exception cref="UsageException">There is no such profile, or a property cannot be used.</exception>
+    public static KafkaCluster Connect(ParseResult result) =>
+        Given(result).Check(properties => new KafkaCluster(properties.GetValueOrDefault(Servers, Local), properties));
 
     /// <summary>The properties of a connector. Brokers that an option names go before its own; where nothing names any,
     /// they are those of the other commands.</summary>
-    /// <exception cref="ConfigException">Something in it is wrong.</exception>
-    /// <exception cref="UsageException">There is no such profile.</exception>
-    public static ConnectorConfig Connector(ParseResult result, Dictionary<string, string> properties)
+    /// <exception cref="UsageException">There is no such profile, or a property cannot be used.</exception>
+    public static ConnectorConfig Connector(ParseResult result, GivenProperties properties)
     {
         if (result.GetValue(Bootstrap) is { } named)
             properties[Servers] = named;
-        return ConnectorConfig.Of(ConnectorConfig.WithCluster(Read(result), properties));
+        var client = Read(result);
+        return properties.Check(own => ConnectorConfig.Of(ConnectorConfig.WithCluster(client, own)));
     }
 
     /// <summary>What a client of the cluster is set up with, <c>bootstrap.servers</c> always among it.</summary>
-    /// <exception cref="ConfigException">A file of properties can't be read.</exception>
-    /// <exception cref="UsageException">There is no such profile.</exception>
-    public static Dictionary<string, string> Read(ParseResult result)
+    /// <exception cref="UsageException">There is no such profile, or a file cannot be read.</exception>
+    public static Dictionary<string, string> Read(ParseResult result) =>
+        Given(result).Check(properties => new Dictionary<string, string>(properties));
+
+    private static GivenProperties Given(ParseResult result)
     {
-        var given = result.GetValue(ClientConfig) is { } file ? PropertiesFile.Load(file)
+        var given = result.GetValue(ClientConfig) is { } file ? Load(file)
             : result.GetValue(Profile) is { } profile ? OfProfile(profile) : null;
         var properties = given ?? FromEnvironment();
         var single = KeyValue.ParseAll("--property", result.GetValue(Properties));
@@ -96,7 +96,7 @@ internal static class ClusterOptions
             properties[key] = value;
         if (Find(Registry, SchemaRegistry, "MILLRACE_SCHEMA_REGISTRY_URL") is { } registry)
             properties[Registry] = registry;
-        properties[Servers] = Find(Servers, Bootstrap, "MILLRACE_BOOTSTRAP") ?? "127.0.0.1:9092";
+        properties[Servers] = Find(Servers, Bootstrap, "MILLRACE_BOOTSTRAP") ?? Local;
         return properties;
 
         string? Find(string property, Option<string?> option, string variable) =>
@@ -104,20 +104,22 @@ internal static class ClusterOptions
             ?? Variable(variable) ?? properties.GetValueOrDefault(property);
     }
 
-    private static Dictionary<string, string> FromEnvironment()
+    private static GivenProperties FromEnvironment()
     {
         if (Variable("MILLRACE_CLIENT_CONFIG") is { } file)
-            return PropertiesFile.Load(file);
+            return Load(file);
         if (Variable("MILLRACE_PROFILE") is { } profile)
             return OfProfile(profile);
         var ordinary = PathOf(OrdinaryProfile);
-        return File.Exists(ordinary) ? PropertiesFile.Load(ordinary) : [];
+        return File.Exists(ordinary) ? Load(ordinary) : new GivenProperties();
     }
 
-    private static Dictionary<string, string> OfProfile(string name) => File.Exists(PathOf(name))
-        ? PropertiesFile.Load(PathOf(name))
+    private static GivenProperties OfProfile(string name) => File.Exists(PathOf(name))
+        ? Load(PathOf(name))
         : throw new UsageException($"There is no profile {name}: {PathOf(name)} does not exist."
             + (Profiles().Any() ? $" There are: {string.Join(", ", Profiles())}." : ""));
+
+    private static GivenProperties Load(string path) => new GivenProperties().WithClientFile(path);
 
     private static string PathOf(string profile) => Path.Combine(Folder, $"{profile}.properties");
 

@@ -12,7 +12,7 @@ internal sealed class ServerOptions
 {
     private readonly Option<string?> _config = new("--config", "-c")
     {
-        Description = "A file of settings: YAML if its name ends in .yaml, otherwise Kafka's server.properties.",
+        Description = "A file of settings: YAML, or Kafka's server.properties.",
         HelpName = "FILE",
     };
 
@@ -24,7 +24,7 @@ internal sealed class ServerOptions
 
     private readonly Option<string[]> _connectors = new("--connector")
     {
-        Description = "A connector to run, as a file of Debezium's properties. Repeatable.",
+        Description = "A connector to run, as a .properties, JSON or YAML file of Debezium's properties. Repeatable.",
         HelpName = "FILE",
     };
 
@@ -51,15 +51,20 @@ internal sealed class ServerOptions
 
     /// <exception cref="UsageException">Something that was given can't be used: every problem that was found.
     /// </exception>
-    public ServerSettings Read(ParseResult result) =>
-        ServerSettings.Of(Given(result), result.GetValue(_connectors) ?? []);
+    public ServerSettings Read(ParseResult result)
+    {
+        var report = new SettingsReport();
+        var settings = ServerSettings.Of(Given(result, report), result.GetValue(_connectors) ?? [], report);
+        report.Warnings.AddRange(EnvironmentSettings.Unknown(Environment.GetEnvironmentVariables()));
+        return settings;
+    }
 
     /// <summary>What was given, the weakest first.</summary>
-    private List<GivenValue> Given(ParseResult result)
+    private List<GivenValue> Given(ParseResult result, SettingsReport report)
     {
         var given = new List<GivenValue>();
         if (result.GetValue(_config) is { } path)
-            given.AddRange(SettingsFile.Load(path));
+            given.AddRange(SettingsFile.OfServer(path, report));
         given.AddRange(EnvironmentSettings.Read(Environment.GetEnvironmentVariables()));
         foreach (var (key, value) in KeyValue.ParseAll("--set", result.GetValue(_set)))
             given.Add(new GivenValue(key, value, "--set"));

@@ -5,35 +5,71 @@ namespace Millrace.Configuration;
 
 /// <summary>
 /// Settings in the environment, by the names that Kafka's images give them: <c>KAFKA_LOG_RETENTION_HOURS</c> is
-/// log.retention.hours, two underscores are one, three a dash. <c>MILLRACE_</c> goes before <c>KAFKA_</c>.
+/// log.retention.hours, two underscores are one, three a dash. A variable that is meant for a broker and is not a
+/// setting is named in a warning.
 /// </summary>
 internal static class EnvironmentSettings
 {
-    private static readonly string[] Prefixes = ["KAFKA_", "MILLRACE_"];
+    /// <summary>The prefix of Bitnami's image.</summary>
+    public const string Bitnami = "KAFKA_CFG_";
+    public const string Own = "MILLRACE_";
+
+    /// <summary>The weakest first.</summary>
+    private static readonly string[] Prefixes = ["CLUSTER_ID", "KAFKA_", Bitnami, Own];
     private static readonly string[] OfClients = ["MILLRACE_BOOTSTRAP", "MILLRACE_CLIENT_CONFIG", "MILLRACE_PROFILE"];
 
     /// <summary>
-    /// Those that are settings, or nearly: a variable that resembles none belongs to somebody else, such as
-    /// <c>KAFKA_HEAP_OPTS</c> to Java.
+    /// The variables that are settings, the weakest first. One that nearly is a setting is included, to be refused as
+    /// misspelt.
     /// </summary>
     public static IEnumerable<GivenValue> Read(IDictionary environment) =>
-        from prefix in Prefixes
-        from variable in environment.Keys.Cast<string>().Order(StringComparer.Ordinal)
-        where variable.StartsWith(prefix, StringComparison.Ordinal)
-        let key = Key(variable[prefix.Length..])
-        where ServerSettings.IsKnown(key) || NearestName.Of(key, ServerSettings.Names, changes: 2) is not null
+        from variable in ForBrokers(environment)
+        let key = Key(variable)
+        where IsSetting(key)
+        orderby Array.IndexOf(Prefixes, PrefixOf(variable))
         select new GivenValue(key, (string)environment[variable]!, variable);
 
-    /// <summary>Ours by their names, but of no effect: what was meant is elsewhere at its default.</summary>
+    /// <summary>Warnings that name the other variables that are meant for a broker, one for each reason.</summary>
     public static IEnumerable<string> Unknown(IDictionary environment) =>
-        from variable in environment.Keys.Cast<string>().Order(StringComparer.Ordinal)
-        where variable.StartsWith("MILLRACE_", StringComparison.Ordinal) && !OfClients.Contains(variable)
-            && !ServerSettings.IsKnown(Key(variable["MILLRACE_".Length..]))
-        select $"{variable}: no effect, no setting is named so";
+        from variable in ForBrokers(environment)
+        where !IsSetting(Key(variable))
+        group variable by WhyIgnored(variable) into variables
+        select $"{string.Join(", ", variables)}: no effect, {variables.Key}";
 
-    private static string Key(string variable) => variable.ToLowerInvariant()
-        .Replace("___", "-", StringComparison.Ordinal)
-        .Replace("__", "\n", StringComparison.Ordinal)
-        .Replace('_', '.')
-        .Replace('\n', '_');
+    private static IEnumerable<string> ForBrokers(IDictionary environment) =>
+        from variable in environment.Keys.Cast<string>().Order(StringComparer.Ordinal)
+        where variable is "CLUSTER_ID" or "JMX_PORT" || Starts(variable, "KAFKA_") || Starts(variable, Own)
+            || Starts(variable, "CONFLUENT_SUPPORT_") || Starts(variable, "CONFLUENT_METRICS_")
+        where !OfClients.Contains(variable) && !IsServiceLink(variable, (string)environment[variable]!)
+        select variable;
+
+    /// <summary>Kubernetes and Docker set these for a service that is named kafka or millrace.</summary>
+    private static bool IsServiceLink(string variable, string value) =>
+        variable.Split('_') is [.., "SERVICE", "HOST" or "PORT"] or [_, "SERVICE", "PORT", ..]
+            or [.., "PORT", _, "TCP"] or [.., "PORT", _, "TCP", _]
+        || (variable.EndsWith("_PORT", StringComparison.Ordinal) && Starts(value, "tcp://"));
+
+    private static bool IsSetting(string key) =>
+        ServerSettings.IsKnown(key) || NearestName.Of(key, ServerSettings.Names, changes: 2) is not null;
+
+    private static string WhyIgnored(string variable) => variable.Split('_') switch
+    {
+        ["MILLRACE", ..] => "there is no such setting",
+        var words when words.Contains("LOG4J") => "logging.level and logging.format set up the log",
+        var words when words.Contains("JMX") => "metrics are at GET /metrics",
+        [.., "OPTS"] => "it is for a Java process",
+        ["KAFKA", "CREATE", "TOPICS"] => "create topics with 'millrace topic create'",
+        _ => "there is no such setting",
+    };
+
+    private static string? PrefixOf(string variable) => Array.FindLast(Prefixes, prefix => Starts(variable, prefix));
+
+    private static string Key(string variable) => variable is "CLUSTER_ID" or "KAFKA_KRAFT_CLUSTER_ID" ? "cluster.id"
+        : variable[(PrefixOf(variable)?.Length ?? 0)..].ToLowerInvariant()
+            .Replace("___", "-", StringComparison.Ordinal)
+            .Replace("__", "\n", StringComparison.Ordinal)
+            .Replace('_', '.')
+            .Replace('\n', '_');
+
+    private static bool Starts(string text, string prefix) => text.StartsWith(prefix, StringComparison.Ordinal);
 }

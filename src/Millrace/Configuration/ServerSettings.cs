@@ -8,33 +8,20 @@ namespace Millrace.Configuration;
 /// <summary>How a server is set up: what was given, checked, over the defaults. Immutable.</summary>
 internal sealed class ServerSettings
 {
-    private const string Connector = "connectors.";
+    private readonly SettingsReport _report;
+    private readonly GivenSettings _settings;
+    private readonly Dictionary<string, GivenValue> _given;
 
-    /// <summary>Other names of Kafka's for the same.</summary>
-    private static readonly Dictionary<string, string> Synonyms = new()
+    private ServerSettings(IEnumerable<GivenValue> given, IEnumerable<string> connectorFiles, SettingsReport report)
     {
-        ["broker.id"] = "node.id", ["log.dir"] = "log.dirs",
-    };
-
-    private readonly Dictionary<string, GivenValue> _given = [];
-    private readonly List<string> _problems = [];
-    private readonly List<string> _ignored = [];
-
-    private ServerSettings(IEnumerable<GivenValue> given, IEnumerable<string> connectorFiles)
-    {
-        foreach (var value in given)
-        {
-            var key = Synonyms.GetValueOrDefault(value.Key, value.Key);
-            _given[key] = value with { Key = key };
-        }
-
+        _report = report;
+        _settings = new GivenSettings([.. given], report);
+        _given = _settings.Chosen;
         Broker = OfBroker();
         Kafka = Address("listeners");
         Http = Address("http.listeners");
         CheckPlaces();
-        Connectors = [.. OfConnectors(), .. connectorFiles.Select(LoadConnector).OfType<ConnectorConfig>()];
-        if (Connectors.GroupBy(connector => connector.Name).FirstOrDefault(same => same.Count() > 1) is { } twice)
-            _problems.Add($"Two connectors are named {twice.Key}: give each a name and a slot.name of its own.");
+        Connectors = ServerConnectors.Read(_given.Values, connectorFiles, report);
     }
 
     /// <summary>Names of the settings that do something, for whoever misspelt one.</summary>
@@ -51,54 +38,43 @@ internal sealed class ServerSettings
     /// <summary>What was given, each setting once.</summary>
     public IReadOnlyCollection<GivenValue> Given => _given.Values;
 
-    /// <summary>What was given and does nothing: a line for each reason.</summary>
-    public IEnumerable<string> Notices => _ignored.GroupBy(key => KafkaOnlySettings.WhyIgnored(key)!)
-        .Select(keys => $"{string.Join(", ", keys.Order(StringComparer.Ordinal))}: no effect, {keys.Key}")
-        .Concat(EnvironmentSettings.Unknown(Environment.GetEnvironmentVariables()));
+    /// <summary>Warnings, and the settings without effect: a line for each reason.</summary>
+    public IEnumerable<string> Notices => _report.Warnings.Distinct().Concat(
+        from key in _settings.WithoutEffect.Keys.Order(StringComparer.Ordinal)
+        group key by KafkaOnlySettings.WhyIgnored(key) into keys
+        where keys.Key is not null
+        select $"{string.Join(", ", keys)}: no effect, {keys.Key}");
 
     /// <param name="given">What was given; what comes later goes before the same key earlier.</param>
     /// <param name="connectorFiles">Files of a connector's properties.</param>
+    /// <param name="report">What was found while <paramref name="given"/> was read.</param>
     /// <exception cref="UsageException">It can't be used: every problem that was found.</exception>
-    public static ServerSettings Of(IEnumerable<GivenValue> given, IEnumerable<string> connectorFiles)
+    public static ServerSettings Of(
+        IEnumerable<GivenValue> given, IEnumerable<string> connectorFiles, SettingsReport? report = null)
     {
-        var settings = new ServerSettings(given, connectorFiles);
-        return settings._problems.Count == 0
-            ? settings
-            : throw new UsageException(string.Join('\n', settings._problems));
+        var settings = new ServerSettings(given, connectorFiles, report ?? new SettingsReport());
+        settings._report.ThrowIfRefused();
+        return settings;
     }
 
     /// <summary>Whether the name may be given, if only to be ignored or refused.</summary>
     public static bool IsKnown(string key) =>
-        BrokerConfigs.Find(key) is not null || Synonyms.ContainsKey(key) || KafkaOnlySettings.Knows(key)
-        || key.StartsWith(Connector, StringComparison.Ordinal);
+        BrokerConfigs.Find(key) is not null || key is "broker.id" or "log.dir" || KafkaOnlySettings.Knows(key)
+        || key.StartsWith(ServerConnectors.Prefix, StringComparison.Ordinal);
 
     private BrokerSettings OfBroker()
     {
-        var values = new Dictionary<string, string>();
-        foreach (var (key, value) in _given)
-        {
-            if (key.StartsWith(Connector, StringComparison.Ordinal) || Resolve(value) is not { } text)
-                continue;
-            var isOurs = BrokerConfigs.Find(key) is not null || !KafkaOnlySettings.Knows(key);
-            var problem = isOurs ? BrokerSettings.WhatIsWrong(key, text) : KafkaOnlySettings.WhyRefused(key, text);
-            if (problem is not null)
-                Add(value, problem);
-            else if (isOurs)
-                values[key] = text;
-            else if (KafkaOnlySettings.WhyIgnored(key) is not null)
-                _ignored.Add(key);
-        }
-
+        var values = _settings.Applied;
         try
         {
             ChooseListener(values);
-            var settings = new BrokerSettings(values);
+            var settings = new BrokerSettings(values) { WithoutEffect = _settings.WithoutEffect };
             _ = Node.AdvertisedAddress(settings);
             return settings;
         }
         catch (InvalidConfigException wrong)
         {
-            _problems.Add($"{Origin(wrong.Key)}{wrong.Message}");
+            _report.Problems.Add($"{Origin(wrong.Key)}{wrong.Message}");
             return new BrokerSettings([]);
         }
     }
@@ -139,57 +115,11 @@ internal sealed class ServerSettings
             Add(_given.GetValueOrDefault("http.listeners") ?? _given["listeners"],
                 "each of listeners and http.listeners needs a port of its own");
         if (Broker.Text("log.dirs") is var data && File.Exists(data))
-            _problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "
+            _report.Problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "
                 + "give the name of a directory.");
     }
 
-    private IEnumerable<ConnectorConfig> OfConnectors()
-    {
-        var connectors = _given.Values.Where(value => value.Key.StartsWith(Connector, StringComparison.Ordinal))
-            .GroupBy(value => value.Key[Connector.Length..].Split('.')[0]);
-        foreach (var connector in connectors)
-        {
-            var prefix = $"{Connector}{connector.Key}.";
-            var properties = new Dictionary<string, string> { ["name"] = connector.Key };
-            foreach (var value in connector.Where(value => value.Key.Length > prefix.Length))
-                properties[value.Key[prefix.Length..]] = Resolve(value) ?? "";
-            if (Check(() => ConnectorConfig.Of(properties), key => $"{Origin(prefix + key)}{prefix}") is { } config)
-                yield return config;
-        }
-    }
-
-    private ConnectorConfig? LoadConnector(string path) =>
-        Check(() => ConnectorConfig.Load(path), _ => $"--connector {path}: ");
-
-    private ConnectorConfig? Check(Func<ConnectorConfig> read, Func<string, string> where)
-    {
-        try
-        {
-            return read();
-        }
-        catch (ConfigException wrong)
-        {
-            _problems.Add($"{where(wrong.Key)}{wrong.Message}");
-            return null;
-        }
-    }
-
-    /// <summary>The text with its references in place; null, and a problem, where one leads nowhere.</summary>
-    private string? Resolve(GivenValue value)
-    {
-        try
-        {
-            return ConfigReferences.Resolve(value.Key, value.Text);
-        }
-        catch (ConfigException missing)
-        {
-            _problems.Add($"{value.Origin}: {missing.Message}");
-            return null;
-        }
-    }
-
-    private void Add(GivenValue value, string problem) =>
-        _problems.Add($"{value.Origin}: {value.Key}={value.Shown}: {problem}");
+    private void Add(GivenValue value, string problem) => _report.Refuse(value, problem);
 
     private string Origin(string key) => _given.TryGetValue(key, out var given) ? $"{given.Origin}: " : "";
 }

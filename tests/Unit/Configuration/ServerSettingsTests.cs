@@ -1,7 +1,7 @@
 using System.Net;
 using Millrace.Commands.Config;
 using Millrace.Configuration;
-using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Unit.Configuration;
 
@@ -92,7 +92,7 @@ public sealed class ServerSettingsTests
         """)]
     public void AFileOfKafkasIsTakenAsItIs(string file)
     {
-        var settings = Of(PropertiesFile.Lines(file)
+        var settings = Of(JavaProperties.Read(file)
             .Select(line => new GivenValue(line.Key, line.Value, $"server.properties:{line.Line}")));
 
         Assert.Equal("0.0.0.0:9092", settings.Kafka.ToString());

@@ -11,7 +11,7 @@ public sealed class PropertiesFileTests
         Assert.Equal("1", properties["a"]);
         Assert.Equal("2", properties["b"]);
         Assert.Equal("3", properties["c"]);
-        Assert.Equal("4 ", properties["d"]);
+        Assert.Equal("4", properties["d"]);
         Assert.Equal("", properties["e"]);
         Assert.Equal("x,y", properties["f"]);
         Assert.Equal("", properties["empty"]);

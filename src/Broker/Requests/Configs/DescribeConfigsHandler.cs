@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using Millrace.Broker.Cluster;
 using Millrace.Core.Configs;
@@ -77,25 +76,16 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request,
         DescribeConfigsResponse.DescribeConfigsResult result)
     {
-        if (resource.ResourceName == ConfigsImage.AllBrokers)
-        {
-            Add(OfAllBrokers, ConfigSource.DynamicDefaultBroker, resource, request, result);
-            return Verdict.Good;
-        }
-
-        if (!IsThisBroker(resource, out var problem))
+        var isAll = resource.ResourceName == ConfigsImage.AllBrokers;
+        if (!isAll && !IsThisBroker(resource, out var problem))
             return problem;
+        var description = new BrokerDescription(settings, controller.Image.Configs);
+        var keys = resource.ConfigurationKeys?.ToHashSet();
+        bool IsListed(string name) => keys is null or { Count: 0 } || keys.Contains(name);
 
-        foreach (var definition in BrokerConfigs.All.Where(definition => IsWanted(resource, definition)
-            && !OfThisBroker.ContainsKey(definition.Name) && !OfAllBrokers.ContainsKey(definition.Name)))
-        {
-            var config = new EffectiveConfig(definition, settings.Find(definition.Name, out var source), source);
-            var isReadOnly = !BrokerConfigs.IsDynamic(definition.Name);
-            result.Configs.Add(Entry(config, request, isReadOnly, BrokerSynonyms(config)));
-        }
-
-        Add(OfThisBroker, ConfigSource.DynamicBroker, resource, request, result);
-        Add(OfAllBrokers.RemoveRange(OfThisBroker.Keys), ConfigSource.DynamicDefaultBroker, resource, request, result);
+        foreach (var (config, isReadOnly, synonyms) in
+            isAll ? description.OfAllBrokers(IsListed) : description.OfThisBroker(IsListed))
+            result.Configs.Add(Entry(config, request, isReadOnly, synonyms));
         return Verdict.Good;
     }
 
@@ -165,37 +155,6 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
         return Verdict.Good;
     }
 
-    private ImmutableSortedDictionary<string, string> OfAllBrokers => controller.Image.Configs.OfAllBrokers;
-
-    private ImmutableSortedDictionary<string, string> OfThisBroker =>
-        controller.Image.Configs.OfBroker(settings.NodeId);
-
-    /// <summary>What the cluster holds for brokers; what is not known here may be a password.</summary>
-    private void Add(
-        ImmutableSortedDictionary<string, string> held, ConfigSource source,
-        DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request,
-        DescribeConfigsResponse.DescribeConfigsResult result)
-    {
-        foreach (var (name, value) in held)
-        {
-            var definition = BrokerConfigs.Find(name) ?? new ConfigDefinition(name, ConfigType.Password, null, "");
-            if (IsWanted(resource, definition))
-                result.Configs.Add(Entry(
-                    new EffectiveConfig(definition, value, source), request, isReadOnly: false,
-                    HeldSynonyms(definition)));
-        }
-    }
-
-    private IEnumerable<(string Name, string? Value, ConfigSource Source)> HeldSynonyms(ConfigDefinition definition)
-    {
-        if (OfThisBroker.TryGetValue(definition.Name, out var value))
-            yield return (definition.Name, value, ConfigSource.DynamicBroker);
-        if (OfAllBrokers.TryGetValue(definition.Name, out value))
-            yield return (definition.Name, value, ConfigSource.DynamicDefaultBroker);
-        if (settings.Find(definition.Name, out var source) is { } given)
-            yield return (definition.Name, given, source);
-    }
-
     private static bool IsWanted(DescribeConfigsRequest.DescribeConfigsResource resource, ConfigDefinition config) =>
         resource.ConfigurationKeys is null or { Count: 0 } || resource.ConfigurationKeys.Contains(config.Name);
 
@@ -203,7 +162,7 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
         EffectiveConfig config, DescribeConfigsRequest request, bool isReadOnly,
         IEnumerable<(string Name, string? Value, ConfigSource Source)> synonyms)
     {
-        var isSensitive = config.Definition.Type == ConfigType.Password;
+        var isSensitive = config.Definition.Type is ConfigType.Password or ConfigType.Unknown;
         var entry = new DescribeConfigsResponse.DescribeConfigsResourceResult
         {
             Name = config.Definition.Name,
@@ -239,13 +198,5 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
         if (source == ConfigSource.StaticBroker)
             yield return (synonym, given, source);
         yield return (synonym, definition.Default, ConfigSource.Default);
-    }
-
-    private static IEnumerable<(string Name, string? Value, ConfigSource Source)> BrokerSynonyms(EffectiveConfig config)
-    {
-        if (config.Source == ConfigSource.StaticBroker)
-            yield return (config.Definition.Name, config.Value, ConfigSource.StaticBroker);
-        if (config.Definition.Default is { } value)
-            yield return (config.Definition.Name, value, ConfigSource.Default);
     }
 }

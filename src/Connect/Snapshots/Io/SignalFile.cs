@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Protocol;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Snapshots.Io;
 
@@ -49,12 +50,16 @@ internal sealed class SignalFile : IDisposable
                     File.Move(file, taken);
                 return;
             }
-            foreach (var line in File.ReadLines(taken).Where(line => line.Trim().Length > 0))
+            var text = SettingsText.Decode(File.ReadAllBytes(taken));
+            // A single signal may span several lines.
+            var lines = Signal.Parse(text) is null ? JavaProperties.Lines(text) : [text];
+            foreach (var (index, line) in lines.Index().Where(each => !string.IsNullOrWhiteSpace(each.Item)))
             {
                 if (Signal.Parse(line) is { } signal)
                     signals.Add(signal);
                 else
-                    log($"{file.As("file")} has a line that is no signal: {line.As("line")}");
+                    log($"{file.As("file")} has a line that is no signal, line {(index + 1).As("line_number")}; write "
+                        + $"one JSON object with a \"type\" on each line, and each key once: {line.As("line")}");
             }
             File.Delete(taken);
         }

@@ -11,10 +11,6 @@ namespace Millrace.Core.Controller.Resources;
 /// </summary>
 internal sealed class BrokerResource(BrokerSettings settings) : ConfigurableResource
 {
-    /// <summary>Settings of Kafka that say how the server is set up, and are no settings here.</summary>
-    private static readonly string[] GivenAtTheStart =
-        ["log.dir", "metadata.log.dir", "process.roles", "controller.quorum.voters"];
-
     public override Verdict? NameProblem(string name, ClusterImage image) =>
         name == ConfigsImage.AllBrokers || name == settings.NodeId.ToString(CultureInfo.InvariantCulture)
             ? null
@@ -23,16 +19,18 @@ internal sealed class BrokerResource(BrokerSettings settings) : ConfigurableReso
     public override ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image) =>
         image.Configs.Of(ConfigResource.Broker, name);
 
-    public override ConfigDefinition? Find(string config) => BrokerConfigs.Find(config);
+    public override ConfigDefinition? Find(string config) => BrokerConfigs.Find(config) ?? KafkaConfigs.Find(config);
 
     public override string InForce(
         ConfigDefinition config, ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
-        own.GetValueOrDefault(config.Name) ?? settings.Find(config.Name, out _) ?? "";
+        own.GetValueOrDefault(config.Name) ?? settings.Find(config.Name, out _)
+        ?? settings.WithoutEffect.GetValueOrDefault(config.Name) ?? config.Default ?? "";
 
     public override Verdict? WhatIsWrong(string config, string value)
     {
         var definition = Find(config);
-        if (GivenAtTheStart.Contains(config) || (definition is not null && !BrokerConfigs.IsDynamic(config)))
+        if (definition is not null && !BrokerConfigs.IsDynamic(config)
+            && (BrokerConfigs.Find(config) is not null || !KafkaConfigs.IsDynamic(config)))
         {
             return new Verdict(ErrorCode.InvalidRequest,
                 $"{config} can't be changed while the broker runs: give it to the server at its start.");

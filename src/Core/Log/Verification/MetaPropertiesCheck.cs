@@ -1,3 +1,4 @@
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Log.Verification;
@@ -18,15 +19,7 @@ internal static class MetaPropertiesCheck
 
         if (!TextFiles.TryReadText(disk, findings.File, isInUse, findings, out string text))
             return;
-        var properties = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (string line in text.Split('\n').Select(line => line.Trim()))
-        {
-            int equals = line.IndexOf('=');
-            if (line.Length > 0 && !line.StartsWith('#') && equals > 0)
-                properties[line[..equals].Trim()] = line[(equals + 1)..].Trim();
-        }
-
-        if (Problem(properties) is { } problem)
+        if (Problem(JavaProperties.Parse(text)) is { } problem)
             findings.Error(Name, problem, Advice);
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Millrace.Configuration;
 using Millrace.Connect.Config;
 
 namespace Millrace.Commands.Cdc;
@@ -8,7 +9,7 @@ internal sealed class ConnectorOptions
 {
     private readonly Option<string?> _file = new("--properties")
     {
-        Description = "A file of Debezium's properties; options of the command line go before it.",
+        Description = "A .properties or JSON file of Debezium's properties; options of the command line go before it.",
         HelpName = "FILE",
     };
 
@@ -33,12 +34,9 @@ internal sealed class ConnectorOptions
     /// <exception cref="UsageException">There is no such profile.</exception>
     public ConnectorConfig Config(ParseResult result, IReadOnlyDictionary<string, string> defaults)
     {
-        var properties = new Dictionary<string, string>(defaults);
+        var properties = defaults as GivenProperties ?? new GivenProperties(defaults);
         if (result.GetValue(_file) is { } path)
-        {
-            foreach (var (key, value) in PropertiesFile.Load(path))
-                properties[key] = value;
-        }
+            properties.WithConnectorFile(path);
         foreach (var (name, _) in ConnectorConfig.Properties)
         {
             if (result.GetValue<string?>("--" + name) is { } value)

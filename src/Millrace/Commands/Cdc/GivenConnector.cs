@@ -10,7 +10,7 @@ namespace Millrace.Commands.Cdc;
 internal static class GivenConnector
 {
     public const string Description =
-        "A connector's file of properties; or its name, if it was made in the console or by REST, or is in --config.";
+        "A connector's .properties or JSON file; or its name, if it was made in the console, by REST or in --config.";
 
     public static Option<string?> ServerFile { get; } = new("--config")
     {
@@ -18,24 +18,23 @@ internal static class GivenConnector
         HelpName = "FILE",
     };
 
-    /// <exception cref="UsageException">There is no such connector.</exception>
-    /// <exception cref="ConfigException">Its file can't be read.</exception>
+    /// <exception cref="UsageException">There is no such connector, or its file cannot be read.</exception>
     /// <exception cref="ClusterException">The cluster can't be asked for it.</exception>
-    public static async Task<Dictionary<string, string>> PropertiesAsync(
+    public static async Task<GivenProperties> PropertiesAsync(
         ParseResult result, string given, CancellationToken cancelled)
     {
         if (result.GetValue(ServerFile) is { } path)
         {
-            var settings = ServerSettings.Of(
-                [.. SettingsFile.Load(path), .. EnvironmentSettings.Read(Environment.GetEnvironmentVariables())], []);
+            var report = new SettingsReport();
+            var variables = EnvironmentSettings.Read(Environment.GetEnvironmentVariables());
+            var settings = ServerSettings.Of([.. SettingsFile.OfServer(path, report), .. variables], [], report);
+            report.PrintWarnings();
             if (settings.Connectors.FirstOrDefault(connector => connector.Name == given) is { } found)
                 return new(found.Given);
         }
 
-        if (Path.GetExtension(given) is ".yaml" or ".yml")
-            throw new UsageException($"{given} is a server's file: give the connector's name, and --config {given}.");
-        if (File.Exists(given) || given.Contains('/') || Path.GetExtension(given) == ".properties")
-            return PropertiesFile.Load(given);
+        if (File.Exists(given) || given.Contains('/') || SettingsFormats.OfName(given) is not null)
+            return new GivenProperties().WithConnectorFile(given);
         return new((await StoredAsync(result, cancelled)).GetValueOrDefault(given)?.Properties
             ?? throw new UsageException($"{given} is no file, and no connector of the console, of REST or in "
                 + "--config. Give its file of properties, or the server's with --config."));

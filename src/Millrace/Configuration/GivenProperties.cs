@@ -1,0 +1,87 @@
+using Millrace.Connect.Config;
+
+namespace Millrace.Configuration;
+
+/// <summary>
+/// The properties of a connector or client, references resolved. It remembers where each was written, so that
+/// <see cref="Check"/> can name the file and line of every problem.
+/// </summary>
+internal sealed class GivenProperties : Dictionary<string, string>
+{
+    private readonly Dictionary<string, (GivenValue Given, string Resolved)> _origins = [];
+    private readonly SettingsReport _report;
+    private string _place = "";
+
+    public GivenProperties(IEnumerable<KeyValuePair<string, string>>? properties = null, SettingsReport? report = null)
+        : base(properties ?? []) => _report = report ?? new SettingsReport();
+
+    /// <summary>What precedes each key in the file, such as <c>connectors.shop.</c>.</summary>
+    public string KeyPrefix { get; init; } = "";
+
+    /// <exception cref="UsageException">The file cannot be read or parsed, or is a server's.</exception>
+    public GivenProperties WithConnectorFile(string path) => With(SettingsFile.OfConnector(path, _report), path);
+
+    /// <exception cref="UsageException">The file cannot be read or parsed.</exception>
+    public GivenProperties WithClientFile(string path) => With(SettingsFile.OfClient(path, _report), path);
+
+    /// <param name="values">They replace the values of the same keys.</param>
+    /// <param name="place">Where a missing property belongs.</param>
+    public GivenProperties With(IEnumerable<GivenValue> values, string place)
+    {
+        _place = $"{place}: ";
+        foreach (var value in values.Reverse().DistinctBy(value => value.Key).Reverse())
+        {
+            var key = value.Key[KeyPrefix.Length..];
+            var resolved = value.Resolve(_report);
+            _origins[key] = (value, this[key] = resolved ?? value.Text);
+        }
+
+        return this;
+    }
+
+    /// <summary>Prints the warnings about the files, and returns what <paramref name="build"/> makes.</summary>
+    /// <exception cref="UsageException">Every problem that was found.</exception>
+    public T Check<T>(Func<IReadOnlyDictionary<string, string>, T> build)
+        where T : class
+    {
+        var built = TryBuild(build);
+        if (_report.Problems.Count > 0)
+            (built as IDisposable)?.Dispose();
+        _report.ThrowIfRefused();
+        _report.PrintWarnings();
+        return built!;
+    }
+
+    /// <summary>Null if <paramref name="build"/> refuses properties; the report then has them.</summary>
+    public T? TryBuild<T>(Func<IReadOnlyDictionary<string, string>, T> build)
+        where T : class
+    {
+        try
+        {
+            return build(this);
+        }
+        catch (ConfigException wrong)
+        {
+            _report.Problems.AddRange(wrong.Problems.Select(Describe));
+            return null;
+        }
+    }
+
+    /// <summary>The exception has the property's main name; the file may have an alias or a prefixed name.</summary>
+    private string WrittenKey(ConfigException wrong) =>
+        ContainsKey(wrong.Key) || wrong.Value is not { Length: > 0 } ? wrong.Key
+        : Keys.Where(key => this[key].Trim() == wrong.Value)
+            .OrderBy(key => !key.EndsWith(wrong.Key, StringComparison.Ordinal)).FirstOrDefault() ?? wrong.Key;
+
+    private string Describe(ConfigException wrong)
+    {
+        var key = WrittenKey(wrong);
+        if (!TryGetValue(key, out var value))
+            return $"{_place}{KeyPrefix}{wrong.Message}";
+        if (!_origins.TryGetValue(key, out var origin) || origin.Resolved != value)
+            return wrong.Message;
+        // What a reference resolves to may be a secret, whatever the key is.
+        var shown = wrong.Value is null || origin.Given.Text == value ? wrong.Value : origin.Given.Shown;
+        return $"{origin.Given.Origin}: {KeyPrefix}{new ConfigException(key, shown, wrong.Remedy).Message}";
+    }
+}

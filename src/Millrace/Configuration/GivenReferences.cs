@@ -1,0 +1,39 @@
+using Millrace.Connect.Config;
+
+namespace Millrace.Configuration;
+
+/// <summary>Resolves the <see cref="ConfigReferences"/> of a given value, and reports what goes wrong.</summary>
+internal static class GivenReferences
+{
+    /// <summary>The text with its references resolved; null, and a problem, if one cannot be resolved.</summary>
+    public static string? Resolve(this GivenValue value, SettingsReport report)
+    {
+        try
+        {
+            var text = ConfigReferences.Resolve(value.Key, value.Text);
+            ReportReferencedLines(value.Text, report);
+            return text;
+        }
+        catch (ConfigException wrong)
+        {
+            var cause = wrong.Key == value.Key ? wrong.Remedy : wrong.Message;
+            report.Problems.Add($"{value.Origin}: {value.ShownKey}: {cause}");
+            return null;
+        }
+    }
+
+    /// <summary>Adds the warnings about each line that a <c>${file:PATH:KEY}</c> names, such as a repeated key.
+    /// </summary>
+    private static void ReportReferencedLines(string text, SettingsReport report)
+    {
+        foreach (var reference in text.Split("${file:").Skip(1).Where(rest => rest.Contains('}')))
+        {
+            if (reference.Split('}')[0].Split(':', 2) is not [var path, var key])
+                continue;
+            var file = new SettingsReport();
+            SettingsFile.OfProperties(path, PropertiesFile.Read(path), file);
+            report.Warnings.AddRange(
+                file.Warnings.Where(line => line.Contains($": {key}: ", StringComparison.Ordinal)));
+        }
+    }
+}
