@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Millrace.Admin;
 using Millrace.Configuration;
-using Millrace.Connect.Config;
 using Millrace.Protocol;
 
 namespace Millrace.Commands.Cdc;

@@ -22,9 +22,12 @@ internal static class ConfigShowCommand
         options.AddTo(command);
         command.SetAction((result, _) => Failure.RunAsync(() =>
         {
-            var settings = InForce(options.Read(result), result.GetValue(all))
+            var server = options.Read(result);
+            foreach (var notice in server.Notices)
+                Console.Error.WriteLine($"warning: {notice}");
+            var settings = InForce(server, result.GetValue(all))
                 .OrderBy(setting => setting.Key, StringComparer.Ordinal)
-                .Select(setting => new { setting.Key, Value = setting.Shown, setting.Origin }).ToList();
+                .Select(setting => new { Key = setting.ShownKey, Value = setting.Shown, setting.Origin }).ToList();
             new Answer(result.GetValue(output), Console.Out).Show(settings, text => settings.ForEach(
                 setting => text.WriteLine($"{setting.Key}={setting.Value}  ({setting.Origin})")));
             return Task.FromResult(ExitCode.Success);
