@@ -106,8 +106,12 @@ internal sealed class TableSchema
             output.Raw((byte)'}');
     }
 
-    public void WriteKeyPayload(Row row, BeforeKind before, Row? old, JsonOutput output) =>
+    public void WriteKeyPayload(Row row, BeforeKind before, Row? old, JsonOutput output)
+    {
+        output.ShowsUnmappedBytes = true;
         WriteStruct(_keyFields, row, before, old, _settings.ReplaceNullInKey, output);
+        output.ShowsUnmappedBytes = false;
+    }
 
     /// <summary>Writes a row; <paramref name="old"/> supplies TOASTed values that did not change.</summary>
     public void WriteRow(Row row, BeforeKind before, Row? old, JsonOutput output) =>

@@ -31,7 +31,7 @@ internal sealed class JsonOutput
     /// <summary>Whether such a byte's two hexadecimal digits follow the U+FFFD, which keeps keys apart.</summary>
     public bool ShowsUnmappedBytes { get; set; }
 
-    public void Clear() => (_length, Loss, UnmappedByte) = (0, null, null);
+    public void Clear() => (_length, Loss, UnmappedByte, ShowsUnmappedBytes) = (0, null, null, false);
 
     public void Truncate(int length) => _length = length;
 

@@ -30,6 +30,7 @@ internal sealed class ChangePublisher
     private readonly string _server;
     private readonly TopicNaming _topics;
     private readonly string _failure;
+    private readonly UnmappedText _unmapped;
     private readonly Action<Notice> _log;
 
     /// <param name="config">The connector's properties.</param>
@@ -51,6 +52,7 @@ internal sealed class ChangePublisher
         _control = new ControlRecords(settings);
         _pipeline = new RecordPipeline(config, log);
         _failure = config.String("event.processing.failure.handling.mode");
+        _unmapped = new UnmappedText(_failure, log);
         _log = log;
         _tombstones = config.Bool("tombstones.on.delete");
         _skipped = [.. config.List("skipped.operations").Where(o => o.Length == 1).Select(o => o[0])];
@@ -190,6 +192,8 @@ internal sealed class ChangePublisher
     {
         var start = _output.Length;
         _envelope.Write(table, change, operation, position, _output);
+        if (_output.UnmappedByte is { } unmapped)
+            _unmapped.Report(table, change, position.Lsn, unmapped);
         if (_output.Loss is { } loss && _toldLosses.Add((table.Topic, loss)))
             _log($"events of {table.Schema.As("table_schema")}.{table.Table.As("table_table")} have null in the place "
                 + $"of {loss.As("loss")}");

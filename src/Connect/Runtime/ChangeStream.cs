@@ -20,6 +20,7 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
     /// exception, at <paramref name="cancellation"/>.</summary>
     public async Task RunAsync(CancellationToken stop, CancellationToken cancellation)
     {
+        transactions.ConvertFrom(stream.ServerEncoding);
         while (true)
         {
             while (stream.TryRead(out var frame))

@@ -42,6 +42,9 @@ internal sealed class TransactionPublisher(
 
     public bool IsOpen { get; private set; }
 
+    /// <summary>Sets the encoding of the text in the messages that follow; null for UTF-8.</summary>
+    public void ConvertFrom(ServerEncoding? encoding) => _decoder.ServerEncoding = encoding;
+
     public async ValueTask HandleAsync(Lsn start, ReadOnlyMemory<byte> message, CancellationToken cancellation)
     {
         switch (_decoder.Decode(message))

@@ -166,7 +166,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     /// <see cref="ServerEncoding"/>.</summary>
     public async Task StartCopyBothAsync(string command, CancellationToken cancellation)
     {
-        await SendQueryAsync(Encoding.UTF8.GetBytes(command), cancellation);
+        await SendQueryAsync(await ServerEncodings.SwitchAsync(this, command, cancellation), cancellation);
         while (true)
         {
             var (type, body) = await _input.ReadAsync(cancellation);

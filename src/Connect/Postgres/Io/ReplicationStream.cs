@@ -45,6 +45,9 @@ internal sealed class ReplicationStream : IAsyncDisposable
         _received = (long)request.Start.Value;
     }
 
+    /// <summary>The encoding of the text in its messages; null for UTF-8.</summary>
+    public ServerEncoding? ServerEncoding => _connection.ServerEncoding;
+
     public Lsn Confirmed => new((ulong)Volatile.Read(ref _confirmed));
 
     /// <summary>Starts streaming; takes over the connection. From version 14 on the server sends large transactions
