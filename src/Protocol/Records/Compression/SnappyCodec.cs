@@ -56,8 +56,9 @@ internal static class SnappyCodec
         int length = Snappy.GetUncompressedLength(block);
         if (length < 0 || length / 64 > block.Length) // no element of the format expands further
             return DecompressResult.Corrupt;
-        int written = SnappyDecoder.Decompress(block, target.GetSpan(length));
-        target.Advance(written);
-        return written == length ? DecompressResult.Ok : DecompressResult.Corrupt;
+        if (!SnappyDecoder.TryDecompress(block, target.GetSpan(length)[..length]))
+            return DecompressResult.Corrupt;
+        target.Advance(length);
+        return DecompressResult.Ok;
     }
 }

@@ -1,44 +1,76 @@
-using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 
 namespace Millrace.Protocol.Records.Compression;
 
-/// <summary>Snappier's decoder, one for each thread: the library's public calls make a new one for each block.
+/// <summary>
+/// Decodes one raw Snappy block. Snappier's public API does not fit the produce path: it allocates a decoder for each
+/// block, and it accepts trailing bytes, which librdkafka's consumers refuse.
 /// </summary>
 internal static class SnappyDecoder
 {
-    private const string Decoder = "Snappier.Internal.SnappyDecompressor, Snappier";
+    private const int LongLiteral = 60;
 
-    [ThreadStatic]
-    private static IDisposable? s_decoder;
+    /// <summary>Most elements are short, and a copy of fixed size is one instruction.</summary>
+    private const int ShortCopy = 16;
 
-    /// <summary>The bytes that were written; of a damaged block perhaps not as many as it announces.</summary>
-    public static int Decompress(ReadOnlySpan<byte> block, Span<byte> destination)
+    /// <summary>Returns false unless the block fills the destination exactly and ends there.</summary>
+    public static bool TryDecompress(ReadOnlySpan<byte> block, Span<byte> destination)
     {
-        using IDisposable decoder = s_decoder ??= (IDisposable)New(); // disposed, it only gives its buffer back
-        Reset(decoder);
-        Decompress(decoder, block);
-        int written = Read(decoder, destination);
-        return Read(decoder, stackalloc byte[1]) == 0 && UnfinishedTag(decoder) == 0 && UnfinishedLiteral(decoder) == 0
-            ? written
-            : throw new InvalidDataException("A block goes on behind its end."); // which librdkafka refuses
+        int read = block.IndexOfAnyInRange((byte)0, (byte)0x7F) + 1; // skips the varint of the length
+        int written = 0;
+        while (read < block.Length)
+        {
+            int tag = block[read++];
+            int kind = tag & 3;
+            int high = tag >> 2;
+            int operandBytes = kind == 0 ? Math.Max(high - LongLiteral + 1, 0) : 1 << (kind - 1);
+            if (operandBytes > block.Length - read)
+                return false;
+            long operand = 0;
+            for (int i = 0; i < operandBytes; i++)
+                operand |= (long)block[read++] << (8 * i);
+
+            long length = kind == 1 ? (high & 7) + 4 : (kind == 0 && high >= LongLiteral ? operand : high) + 1;
+            if (length > destination.Length - written)
+                return false;
+            if (kind == 0)
+            {
+                if (length > block.Length - read)
+                    return false;
+                Copy(block[read..], destination[written..], (int)length);
+                read += (int)length;
+            }
+            else
+            {
+                long distance = kind == 1 ? operand + (high >> 3 << 8) : operand;
+                if (distance == 0 || distance > written)
+                    return false;
+                Repeat(destination, written - (int)distance, written, (int)length);
+            }
+
+            written += (int)length;
+        }
+
+        return written == destination.Length;
     }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_scratchLength")]
-    private static extern ref int UnfinishedTag([UnsafeAccessorType(Decoder)] object decoder);
+    /// <summary>A back reference may be longer than its distance; it then repeats its own output.</summary>
+    private static void Repeat(Span<byte> output, int from, int to, int length)
+    {
+        for (int end = to + length; to < end;)
+        {
+            int count = Math.Min(to - from, end - to);
+            Copy(output[from..], output[to..], count);
+            to += count;
+        }
+    }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_remainingLiteral")]
-    private static extern ref int UnfinishedLiteral([UnsafeAccessorType(Decoder)] object decoder);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
-    [return: UnsafeAccessorType(Decoder)]
-    private static extern object New();
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern void Reset([UnsafeAccessorType(Decoder)] object decoder);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern void Decompress([UnsafeAccessorType(Decoder)] object decoder, ReadOnlySpan<byte> block);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern int Read([UnsafeAccessorType(Decoder)] object decoder, Span<byte> destination);
+    /// <summary>May write past <paramref name="length"/>; the next elements overwrite those bytes.</summary>
+    private static void Copy(ReadOnlySpan<byte> source, Span<byte> target, int length)
+    {
+        if (length <= ShortCopy && source.Length >= ShortCopy && target.Length >= ShortCopy)
+            Vector128.Create(source).CopyTo(target);
+        else
+            source[..length].CopyTo(target);
+    }
 }

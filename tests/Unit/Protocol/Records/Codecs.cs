@@ -60,7 +60,7 @@ public sealed class Codecs
     }
 
     [Fact]
-    public void Snappy_reads_each_block_as_a_new_decoder_would_whatever_came_before()
+    public void Snappy_blocks_are_decoded_and_refused_as_Snappier_does()
     {
         var random = new Random(1);
         byte[] sound = Snappy.CompressToArray(Text(300));
