@@ -19,8 +19,9 @@ public sealed class Projects
             ["Connect", "Protocol"], ["Apache.Avro", "Confluent.SchemaRegistry", "protobuf-net.Reflection"]),
         ["Web"] = (["Admin", "Broker", "Schemas", "Connect", "Streams"],
             ["Microsoft.AspNetCore.App.Internal.Assets", "MudBlazor", "OpenTelemetry.Exporter.OpenTelemetryProtocol"]),
+        ["Demo"] = ([], ["Confluent.Kafka", "HdrHistogram", "Npgsql", "Spectre.Console"]),
         ["Millrace"] = (
-            ["Protocol", "Core", "Broker", "Schemas", "Connect", "Admin", "Streams", "Web"],
+            ["Protocol", "Core", "Broker", "Schemas", "Connect", "Admin", "Streams", "Web", "Demo"],
             [
                 "HdrHistogram", "Microsoft.Extensions.Hosting.Systemd", "Spectre.Console", "System.CommandLine",
                 "YamlDotNet",

@@ -9,7 +9,7 @@ namespace Millrace.Demo.Services;
 /// <param name="Lag">Records in its partitions from there on.</param>
 /// <param name="Partitions">Partitions it is assigned.</param>
 /// <param name="NewestCommitMicros">Commit time of the newest change it has.</param>
-/// <param name="Latencies">Commit-to-service latencies since the last report, by histogram bucket.</param>
+/// <param name="Latencies">Commit-to-service latencies since the last report, as counts by microseconds.</param>
 internal sealed record ConsumerReport(
     long Applied, long Reread, long Repeated, long Gaps, long Position, long Lag, int Partitions,
-    long NewestCommitMicros, Dictionary<int, long> Latencies);
+    long NewestCommitMicros, Dictionary<long, long> Latencies);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using HdrHistogram;
 
 namespace Millrace.Demo;
 
@@ -45,9 +46,9 @@ internal sealed class Dashboard(OrderApplication application, IReadOnlyList<Cons
         return rate;
     }
 
-    public (LatencyHistogram All, LatencyHistogram Calm) Latencies()
+    public (LongHistogram All, LongHistogram Calm) Latencies()
     {
-        var (all, calm) = (new LatencyHistogram(), new LatencyHistogram());
+        var (all, calm) = (Demo.Latencies.NewHistogram(), Demo.Latencies.NewHistogram());
         foreach (var consumer in consumers)
             consumer.AddLatencies(all, calm);
         return (all, calm);

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using HdrHistogram;
 using Millrace.Demo.Services;
 
 namespace Millrace.Demo;
@@ -8,8 +9,8 @@ namespace Millrace.Demo;
 internal sealed class ConsumerProcess(string name, string bootstrap, string directory, Guard guard) : IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly LatencyHistogram _all = new();
-    private readonly LatencyHistogram _calm = new();
+    private readonly LongHistogram _all = Latencies.NewHistogram();
+    private readonly LongHistogram _calm = Latencies.NewHistogram();
     private ConsumerReport _report = new(0, 0, 0, 0, 0, 0, 0, 0, []);
     private ChildProcess? _process;
     private int _generation;
@@ -76,7 +77,7 @@ internal sealed class ConsumerProcess(string name, string bootstrap, string dire
     public void Dispose() => Kill();
 
     /// <summary>Adds to histograms over all services.</summary>
-    public void AddLatencies(LatencyHistogram all, LatencyHistogram calm)
+    public void AddLatencies(LongHistogram all, LongHistogram calm)
     {
         lock (_lock)
         {
@@ -108,9 +109,9 @@ internal sealed class ConsumerProcess(string name, string bootstrap, string dire
             if (generation != _generation)
                 return;
             IsConsuming = report.Partitions > 0;
-            _all.Add(report.Latencies);
+            _all.AddCounts(report.Latencies);
             if (IsCalm)
-                _calm.Add(report.Latencies);
+                _calm.AddCounts(report.Latencies);
             _report = report with
             {
                 NewestCommitMicros = Math.Max(report.NewestCommitMicros, _report.NewestCommitMicros),

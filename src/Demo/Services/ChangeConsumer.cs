@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Confluent.Kafka;
+using HdrHistogram;
 
 namespace Millrace.Demo.Services;
 
@@ -17,7 +18,7 @@ internal sealed class ChangeConsumer : IDisposable
     private readonly Copy _copy;
     private readonly IConsumer<byte[]?, byte[]?> _consumer;
     private readonly Dictionary<TopicPartition, Offset> _passed = [];
-    private readonly LatencyHistogram _latencies = new();
+    private readonly LongHistogram _latencies = Latencies.NewHistogram();
     private readonly Stopwatch _sinceSave = Stopwatch.StartNew();
     private readonly Stopwatch _sinceReport = Stopwatch.StartNew();
     private long _unsaved;

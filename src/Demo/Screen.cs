@@ -113,7 +113,7 @@ internal sealed class Screen
             + $"in {Shop.Tables.Length} topics");
         totals.AddRow("latency", $"p50 [bold]{calm.Milliseconds(0.5):0.0} ms[/], "
             + $"p99 [bold]{calm.Milliseconds(0.99):0.0} ms[/] from commit to service");
-        if (all.Count > calm.Count)
+        if (all.TotalCount > calm.TotalCount)
             totals.AddRow("", $"p99 {all.Milliseconds(0.99):0} ms with the crashes");
         return totals;
     }
