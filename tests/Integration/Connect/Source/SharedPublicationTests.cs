@@ -1,5 +1,6 @@
 using Millrace.Connect.Checks;
 using Millrace.Connect.Runtime;
+using Millrace.Shared;
 
 namespace Millrace.Integration.Connect.Source;
 
@@ -47,6 +48,26 @@ public sealed class SharedPublicationTests(Servers servers)
         await using var connector = scene.Start();
         await Assert.ThrowsAsync<ConnectorException>(() => connector.UntilAsync(() => false));
         Assert.Equal("a", await scene.PublishedAsync());
+    }
+
+    /// <summary>A subscription fails at the first change of a table that it does not have.</summary>
+    [Fact]
+    public async Task NoTableIsAddedToThePublicationOfASubscription()
+    {
+        const string Name = "shared_subscribed";
+        var scene = await CaptureScene.CreateAsync(servers, Name, Tables + Create, "table.include.list=public.b");
+        await scene.SqlAsync("SELECT pg_create_logical_replication_slot('subscriber', 'pgoutput')");
+        var subscriber = await CaptureScene.CreateAsync(servers, "subscriber", "CREATE TABLE a (id int PRIMARY KEY); "
+            + $"CREATE SUBSCRIPTION subscriber CONNECTION 'host=127.0.0.1 port={servers.Postgres.Port} dbname={Name} "
+            + "user=postgres' PUBLICATION dbz_publication WITH (create_slot = false, copy_data = false)");
+        await scene.SqlAsync("INSERT INTO a VALUES (1)");
+        await Poll.Until(async () => await subscriber.ScalarAsync("SELECT count(*)::text FROM a") == "1", () => Name);
+
+        await using var connector = scene.Start();
+        var refused = await Assert.ThrowsAsync<ConnectorException>(() => connector.UntilAsync(() => false));
+        Assert.Contains("is read by a subscription (slot subscriber)", refused.Problem, StringComparison.Ordinal);
+        Assert.Equal("a", await scene.PublishedAsync());
+        await subscriber.SqlAsync("DROP SUBSCRIPTION subscriber");
     }
 
     [Fact]
