@@ -50,6 +50,22 @@ internal sealed class Signals(
         AddedSince = null;
         if (signal.Offset is { } offset)
             queue = queue with { SignalOffset = offset + 1 };
+        try
+        {
+            return await DispatchAsync(signal, queue, position, published, cancellation);
+        }
+        catch (PatternTimeoutException slow) when (slow.Key == "data-collections")
+        {
+            // A connector that failed here would read the same signal again at each start.
+            Refuse(signal, slow);
+            return queue;
+        }
+    }
+
+    private async ValueTask<SnapshotQueue> DispatchAsync(
+        Signal signal, SnapshotQueue queue, SourceOffset position, PublishedTransactions published,
+        CancellationToken cancellation)
+    {
         switch (signal.Type)
         {
             case "execute-snapshot" when signal.Answer is not null
