@@ -16,7 +16,7 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
 
     /// <summary>What keeps the tables from being captured.</summary>
     public List<Finding> OfTables(IReadOnlyList<TableDescription> tables) =>
-        [.. Unpublished(tables), .. OfOtherReaders(), .. OfWrites(tables)];
+        [.. Unpublished(tables), .. OfOtherReaders(), .. OfWrites(tables), .. OfGeneratedKeys(tables)];
 
     /// <summary>Where the publication stays other than the properties want it.</summary>
     public IEnumerable<Finding> OfOptions(IReadOnlyList<TableDescription> tables)
@@ -83,6 +83,21 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
                 + "that for its other readers", $"choose the partitions in table.include.list, or {OwnPublication}");
     }
 
+    /// <summary>A column list overrides the option, and <see cref="KeyChecks"/> checks it.</summary>
+    private IEnumerable<Finding> OfGeneratedKeys(IReadOnlyList<TableDescription> tables)
+    {
+        if (plan.After.Generated)
+            yield break;
+        var keys = new RecordKeys(config);
+        var listed = plan.After.Members.Where(m => m.Columns.Length > 0).Select(m => m.Relation).ToHashSet();
+        var lacking = tables.Where(t => !listed.Contains(t.Oid) && t.Columns.Any(
+            c => c is { Generated: true, IsStreamable: true } && keys.Of(t).Contains(c.Name))).ToList();
+        if (lacking.Count > 0)
+            yield return new Finding("publication_generated_key", $"the key of {Names(lacking)} contains a generated "
+                + $"column, which publication {_name} leaves out, so different rows would get the same key",
+                $"{Alter} SET (publish_generated_columns = stored); or {OwnPublication}");
+    }
+
     /// <summary>Where the change would make PostgreSQL refuse the application's UPDATE and DELETE. The identity of
     /// tables whose old rows the connector wants is checked with those tables.</summary>
     private IEnumerable<Finding> OfWrites(IReadOnlyList<TableDescription> tables)
@@ -98,8 +113,8 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
             yield return known.Count > 0 ? finding : finding with { Cure = $"{finding.Cure}; or {OwnPublication}" };
         if (!plan.After.Generated && exposed.FindAll(t => t.NeedsGeneratedColumns) is { Count: > 0 } generated)
             yield return new Finding("replica_identity",
-                $"PostgreSQL would refuse every UPDATE and DELETE on {Names(generated)} once published: REPLICA "
-                + $"IDENTITY FULL includes generated columns, which publication {_name} leaves out",
+                $"PostgreSQL would refuse every UPDATE and DELETE on {Names(generated)} once published: the replica "
+                + $"identity includes generated columns, which publication {_name} leaves out",
                 $"{Alter} SET (publish_generated_columns = stored); or {OwnPublication}");
         foreach (var (table, _) in plan.Adds.Where(a => a.Table.ReplicaIdentity == 'f' && a.Member.Columns.Length > 0))
             yield return new Finding("replica_identity", $"{table.FullName} has REPLICA IDENTITY FULL and a column "

@@ -59,7 +59,8 @@ internal sealed record TableDescription(
     };
 
     /// <summary>Whether its old row has generated columns, which PostgreSQL 18 then requires to be published.</summary>
-    public bool NeedsGeneratedColumns => ReplicaIdentity == 'f' && Columns.Any(c => c.Generated);
+    public bool NeedsGeneratedColumns =>
+        Columns.Any(c => c.Generated && (ReplicaIdentity == 'f' || KeyColumns.Contains(c.Name)));
 
     /// <summary>
     /// The columns of the record key: what the server sends of an old row must contain them, so the index of

@@ -72,7 +72,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         _sweep?.Changed(table, change, transactionId);
         if (_window is null)
             return;
-        if (_chunk is not null && _chunk.Schema.Topic == table.Topic && !_chunk.Fits(table))
+        if (_chunk is not null && _chunk.Schema.Names == table.Names && !_chunk.Fits(table))
         {
             _window.Discard();
             _chunk = null;

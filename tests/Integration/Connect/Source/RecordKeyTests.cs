@@ -57,7 +57,9 @@ public sealed class RecordKeyTests(Servers servers)
     /// </summary>
     internal async Task AGeneratedKeyIsWholeAsync()
     {
-        var database = await CapturedDatabase.CreateAsync(servers, "key_whole", Generated);
+        var database = await CapturedDatabase.CreateAsync(servers, "key_whole", Generated
+            + "CREATE PUBLICATION dbz_publication FOR TABLE t", "publication.autocreate.mode=disabled");
+        await database.SqlAsync((await database.RefusedAsync("publication_generated_key")).Cure.Split(" or ")[0]);
         await using var connector = await database.StartAsync();
 
         await database.SqlAsync("INSERT INTO t VALUES (1, 'b'); DELETE FROM t WHERE code = 'a'");
