@@ -112,8 +112,9 @@ public sealed class PageTests
     [Fact]
     public Task Console() => FollowWithPostgres("console", MakeShop, server: "");
 
-    /// <summary>With the package for this machine, as it is published, under systemd.</summary>
-    [Fact]
+    /// <summary>With the package for this machine, as it is published, under systemd. <c>./dev full</c> runs it.
+    /// </summary>
+    [Fact(Explicit = true)]
     public async Task Operations()
     {
         await using var system = await BootedSystem.StartAsync();
