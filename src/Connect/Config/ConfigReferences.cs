@@ -23,7 +23,7 @@ public static partial class ConfigReferences
         if (reference.Groups["kind"].Value == "env")
             return Environment.GetEnvironmentVariable(name);
         return reference.Groups["line"] is { Success: true } line
-            ? PropertiesFile.Parse(PropertiesFile.Read(name)).GetValueOrDefault(line.Value)
+            ? PropertiesFile.Parse(PropertiesFile.Read(name), name).GetValueOrDefault(line.Value)
             : PropertiesFile.Read(name).TrimEnd('\r', '\n');
     }
 
