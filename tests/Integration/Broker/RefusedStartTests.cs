@@ -46,7 +46,7 @@ public sealed class RefusedStartTests : IDisposable
     [Theory]
     [InlineData("snapshot.mode=never_ever", "snapshot.mode = 'never_ever': must be one of")]
     [InlineData("database.port=many", "database.port = 'many': must be a whole number")]
-    [InlineData("table.include.list=a(b", "table.include.list = 'a(b': is not a list of regular expressions")]
+    [InlineData("table.include.list=a(b", "table.include.list = 'a(b': is not a regular expression")]
     [InlineData("database.hostname=", "database.hostname: is required")]
     public Task ByAConnectorsProperty(string line, string message) =>
         AssertRefuses(message, "--connector", Write("shop.properties", $"{Connector}\n{line}\n"));
