@@ -154,18 +154,17 @@ public sealed class PageTests
     [Fact]
     public async Task Performance()
     {
-        var report = Path.GetTempFileName();
-        File.Copy(Checkout.File("docs", "performance.md"), report, overwrite: true);
+        var (jars, plugin) = (Peers.Require("jars", "kafka"), Peers.Require("jars", "debezium-postgres"));
         await Follow("performance", new()
         {
-            ["../shared/peers/bin/kafka-broker"] = Peers.Program("kafka-broker"),
-            ["../shared/peers/bin/java-run"] = Peers.Program("java-run"),
-            ["docs/performance.md"] = report,
             ["bench/goals"] = Checkout.File("bench", "goals"),
             ["--warm-up 1 --seconds 2"] = "--warm-up 0 --seconds 0.2 --limit-seconds 0.1 --rows produce-100B-16K",
             [" DIR"] = " " + Path.GetTempPath(),
-        });
-        File.Delete(report);
+        }, $"""
+            mkdir -p kafka && ln -sfn {jars} kafka/libs
+            {Checkout.File("bench", "make-peers")} kafka {plugin} peers
+            export KAFKA_PEERS=$PWD/peers
+            """);
     }
 
     private static async Task MakeShop(PrivatePostgres postgres)
