@@ -33,7 +33,7 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             foreach (var added in SnapshotQueue.FromJson(stored?.Offset?.IncrementalSnapshot).AddedTables)
                 filter.Add(added);
             var tables = await new Catalog(sql).TablesAsync(null, cancellation);
-            var (checks, selected) = await new Preflight(sql, config, filter)
+            var (checks, selected) = await new Preflight(sql, config, filter) { Position = stored?.Offset }
                 .RunAsync(tables, stored?.Offset is null ? null : stored.Publication, cancellation);
             found.InsertRange(0, checks);
             if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))

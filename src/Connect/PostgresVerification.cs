@@ -1,7 +1,8 @@
 using System.Runtime.CompilerServices;
+using Millrace.Connect.Checks;
 using Millrace.Connect.Config;
+using Millrace.Connect.Converters;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Io;
 using Millrace.Connect.Runtime.Io;
 using Millrace.Connect.Snapshots;
 using Millrace.Connect.Snapshots.Io;
@@ -25,52 +26,111 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
     /// <summary>Gets a table, and how many of its rows are compared.</summary>
     public Action<string, long>? Progress { get; init; }
 
-    /// <summary>Compares one table after the other.</summary>
+    /// <summary>Compares one topic after the other with its tables.</summary>
     /// <param name="only">Expressions that choose among the captured tables; all if there are none.</param>
-    /// <param name="chunkSize">Rows that are compared at a time.</param>
+    /// <param name="chunkSize">Rows between two calls of <see cref="Progress"/>.</param>
     /// <param name="cancellation">Ends it in the middle.</param>
     public async IAsyncEnumerable<VerifiedTable> RunAsync(
         IReadOnlyList<string> only, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (config.ChangesRecords())
-            throw new ConfigException("transforms", config.String("transforms"),
-                "with these, or a converter, records are no events, which alone can be compared with the tables");
+        if (config.ValueConverter() is StringConverter)
+            throw new ConfigException("value.converter", config.String("value.converter"),
+                "does not write JSON, so the records cannot be compared with the tables");
         var offsets = new OffsetStore(new KafkaEndpoint(bootstrapServers, config), config, _ => { });
         var stored = await offsets.PeekAsync(cancellation);
         foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
             _filter.Add(added);
-        var schemas = new TableSchemas(_filter, config);
-        await using var reader = new ChunkReader(_endpoint, "millrace verify", _filter, schemas, chunkSize);
-        foreach (var table in await TablesAsync(only, cancellation))
-            yield return _stalled is null ? await VerifyAsync(table, reader, cancellation) : new(table, 0, 0, _stalled);
+        var publication = config.String("publication.name");
+        await using var session = new TableSession(
+            _endpoint, "millrace verify", _filter, new TableSchemas(_filter, config), publication);
+        await session.OpenAsync(cancellation);
+        var captured = new CapturedTables(session.Sql, config, _filter);
+        var all = await captured.MatchAsync([".*"], cancellation);
+        var requested = only.Count == 0 ? all : await captured.MatchAsync(only, cancellation);
+        var facts = new SourceFacts(session.Sql);
+        var filters = await facts.RowFiltersAsync(publication, cancellation);
+
+        // Behind transforms, the rows of any table may be in the topic of a requested one.
+        var refused = new List<VerifiedTable>();
+        var tables = await DescribeAsync(config.ChangesRecords() ? requested.Union(all) : requested,
+            requested.ToHashSet(), session, refused, cancellation);
+        foreach (var topic in tables.GroupBy(t => (t.Layout.Topic, t.Layout.IsFlat)))
+        {
+            await foreach (var table in VerifyAsync([.. topic], session, filters, chunkSize, cancellation))
+                yield return table;
+        }
+        foreach (var table in refused)
+            yield return table;
+
+        // Without an include list nobody has asked for the tables that cannot be captured.
+        if (config.String("table.include.list").Length + config.String("schema.include.list").Length == 0)
+            yield break;
+        foreach (var table in (await facts.WithoutTopicAsync(_filter, all.ToHashSet(), cancellation))
+            .Where(t => only.Count == 0 || only.Any(expression => Signal.Matches(expression, t.Key))))
+            yield return new VerifiedTable(table.Key, 0, 0,
+                $"no topic has the rows in {TableChecks.Names(table)}; 'millrace cdc preflight' says why");
     }
 
-    private async Task<VerifiedTable> VerifyAsync(string table, ChunkReader reader, CancellationToken cancellation)
+    private async Task<List<ComparedTable>> DescribeAsync(IEnumerable<string> names, HashSet<string> requested,
+        TableSession session, List<VerifiedTable> refused, CancellationToken cancellation)
     {
-        var verification = new TableVerification(
-            table, reader, schema => new TopicFold(bootstrapServers, config, schema.Topic), Differs, Progress);
-        string? problem = null;
+        var renderer = new RecordRenderer(config);
+        var tables = new List<ComparedTable>();
+        foreach (var name in names)
+        {
+            try
+            {
+                var schema = await session.ReadAsync(name, null, v => Task.FromResult(v.Read.Schema), cancellation)
+                    ?? throw new UnreadableTableException(
+                        "UNKNOWN_SCHEMA", $"there is no table {name}", "name another");
+                tables.Add(new ComparedTable(schema, RecordLayout.Of(schema, config, renderer))
+                {
+                    IsRequested = requested.Contains(name),
+                });
+            }
+            catch (Exception e) when (TopicVerification.IsOfOneTable(e))
+            {
+                if (requested.Contains(name))
+                    refused.Add(new VerifiedTable(name, 0, 0, e.Message));
+            }
+        }
+        return tables;
+    }
+
+    /// <summary>Reports each table's differences directly before its result, which callers rely on.</summary>
+    private async IAsyncEnumerable<VerifiedTable> VerifyAsync(List<ComparedTable> tables, TableSession session,
+        Dictionary<string, string?> filters, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var requested = tables.Where(t => t.IsRequested).ToList();
+        var later = requested.Skip(1).ToDictionary(t => t, _ => new List<string>());
+        var verification = new TopicVerification(tables, session, config, bootstrapServers)
+        {
+            RowFilters = filters,
+            Differs = (table, text) => (later.TryGetValue(table, out var kept) ? kept.Add : Differs)?.Invoke(text),
+            Progress = table =>
+            {
+                if (table.Rows % Math.Max(chunkSize, 1) == 0)
+                    Progress?.Invoke(table.Name, table.Rows);
+            },
+        };
         try
         {
-            await verification.RunAsync(cancellation);
-        }
-        catch (UnreadableTableException e)
-        {
-            problem = e.Message;
+            if (_stalled is null && requested.Count > 0)
+                await verification.RunAsync(cancellation);
         }
         catch (TimeoutException e)
         {
-            problem = _stalled = e.Message;
+            _stalled = e.Message;
         }
-        return new VerifiedTable(table, verification.Rows, verification.Differences, problem);
-    }
-
-    private async Task<IReadOnlyList<string>> TablesAsync(
-        IReadOnlyList<string> only, CancellationToken cancellation)
-    {
-        await using var sql = await SqlSession.OpenAsync(_endpoint, "millrace verify", 60, cancellation);
-        return await new CapturedTables(sql, config, _filter).MatchAsync(
-            only.Count == 0 ? [".*"] : only, cancellation);
+        foreach (var table in requested)
+        {
+            foreach (var text in later.GetValueOrDefault(table) ?? [])
+                Differs?.Invoke(text);
+            yield return new VerifiedTable(table.Name, table.Rows, table.Differences, table.Problem ?? _stalled)
+            {
+                Note = table.Layout.DropsDeletes ? "deleted rows are not checked: the transforms drop deletes" : null,
+            };
+        }
     }
 }
 
@@ -81,9 +141,12 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
 /// <param name="Problem">Why the rest could not be compared; null if it was.</param>
 public sealed record VerifiedTable(string Table, long Rows, long Differences, string? Problem)
 {
+    /// <summary>What the connector's configuration keeps from being checked; null if nothing.</summary>
+    public string? Note { get; init; }
+
     /// <summary>0 only if the topic is the table.</summary>
     public long Wrong => Differences + (Problem is null ? 0 : 1);
 
-    public override string ToString() => Problem is null ? $"{Table}: {Rows} rows, {Differences} differences"
-        : $"{Table}: not compared: {Problem}";
+    public override string ToString() => Problem is not null ? $"{Table}: not compared: {Problem}"
+        : $"{Table}: {Rows} rows, {Differences} differences{(Note is null ? "" : $" ({Note})")}";
 }

@@ -2,7 +2,7 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres;
 
-/// <summary>The query that a table's first read takes its rows from: the table, or the user's own SELECT.</summary>
+/// <summary>The SELECT statements that replace tables in the initial snapshot.</summary>
 internal static class SnapshotSelect
 {
     public const string Prefix = "snapshot.select.statement.overrides.";
@@ -10,19 +10,6 @@ internal static class SnapshotSelect
     /// <summary>The user's own SELECT, or null.</summary>
     public static string? Override(ConnectorConfig config, TableDescription table) =>
         config.All.GetValueOrDefault(Prefix + table.FullName);
-
-    /// <summary>The table's columns, in the order in which they are captured, from the table or from a
-    /// SELECT.</summary>
-    public static string Of(TableDescription table, string? select) =>
-        $"SELECT {Columns(table)} FROM {Source(table, select)}";
-
-    public static string Columns(TableDescription table) =>
-        string.Join(", ", TableSchemas.FromCatalog(table).Select(c => PostgresEndpoint.Quoted(c.Name)));
-
-    /// <summary>What stands behind FROM; its name is source.</summary>
-    public static string Source(TableDescription table, string? select) => select is not null
-        ? $"({select.TrimEnd().TrimEnd(';')}) AS source"
-        : $"{(table.Kind == 'r' ? "ONLY " : "")}{table.QuotedName} AS source";
 
     /// <summary>Each table in the list needs its statement, and each statement its table in the list.</summary>
     public static void Check(ConnectorConfig config)

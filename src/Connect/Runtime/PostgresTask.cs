@@ -107,7 +107,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             _sql, _endpoint, ApplicationName, _config.Int("database.query.timeout.ms") / 1000, cancellation);
         foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
             _filter.Add(added);
-        var publication = new PublicationStart(_sql, _config, _filter, _progress, _log);
+        var publication = new PublicationStart(_sql, _config, _filter, _progress, _log) { Position = stored.Offset };
         var gaps = await publication.CheckAsync(stored.Offset is null ? null : stored.Publication, cancellation);
 
         await using var replication = await Opening.OpenAsync(_endpoint, ApplicationName, cancellation);

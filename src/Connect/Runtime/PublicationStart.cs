@@ -22,6 +22,9 @@ internal sealed class PublicationStart(
     private PublicationState? _found;
     private List<Gap> _warnings = [];
 
+    /// <summary>The connector's stored position; null if there is none.</summary>
+    public SourceOffset? Position { get; init; }
+
     public IReadOnlyList<TableDescription> Tables { get; private set; } = [];
 
     /// <summary>Rows that the publication or the lists did not have all the time, and that the topics lack.</summary>
@@ -34,7 +37,8 @@ internal sealed class PublicationStart(
     {
         await PublicationReaders.JoinAsync(sql, config, cancellation);
         _all = await new Catalog(sql).TablesAsync(null, cancellation);
-        var (found, selected) = await new Preflight(sql, config, filter).RunAsync(_all, stored, cancellation);
+        var (found, selected) = await new Preflight(sql, config, filter) { Position = Position }
+            .RunAsync(_all, stored, cancellation);
         progress.Findings.Start(found, log);
         Stop(found);
         (_before, _found, Tables) = (selected.Before, selected.Now, selected.Tables);

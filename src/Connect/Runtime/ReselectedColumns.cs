@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Millrace.Connect.Changes;
 using Millrace.Connect.Config;
@@ -24,7 +25,8 @@ internal sealed class ReselectedColumns
     private readonly IReadOnlyList<UserPattern> _exclude;
     private readonly bool _byEventKey;
     private readonly bool _fails;
-    private readonly string _only;
+    private readonly string _publication;
+    private readonly ConditionalWeakTable<TableSchema, Lookup> _lookups = [];
     private readonly Row _found = new();
 
     private ReselectedColumns(ConnectorConfig config, TransformOptions options)
@@ -36,7 +38,7 @@ internal sealed class ReselectedColumns
         _byEventKey = options.Flag("reselect.use.event.key", false);
         _fails = options.Choice("reselect.error.handling.mode", "warn", "warn", "fail") == "fail";
         IsOn = options.Flag("reselect.unavailable.values", true);
-        _only = config.Bool("publish.via.partition.root") ? "" : "ONLY ";
+        _publication = config.String("publication.name");
         // A null in the stream is null in the table, and there is nothing to be saved by a cache.
         foreach (var without in new[]
         {
@@ -84,11 +86,14 @@ internal sealed class ReselectedColumns
         var key = _byEventKey ? table.Keys : table.Identity;
         if (missing.Count == 0 || key.Count == 0 || key.Any(c => change.After.Kind(c.Index) != ValueKind.Text))
             return;
-        var where = string.Join(" AND ", key.Select(c => $"{PostgresEndpoint.Quoted(c.Name)} = "
-            + PostgresEndpoint.Literal(ServerEncoding.ExactText(change.After.Text(c.Index)))));
+        var values = key.Select(c => ServerEncoding.ExactText(change.After.Text(c.Index))).ToList();
         try
         {
-            while (!await ReadAsync(sql, table, missing, where, transaction, cancellation))
+            if (!_lookups.TryGetValue(table, out var lookup))
+                _lookups.Add(table, lookup = await LookupAsync(sql, table, change.RelationId, key, cancellation));
+            var query = lookup.Read.Query($"true, {string.Join(", ", missing.Select(c => TableRead.Column(c.Name)))}",
+                lookup.Key.Select((column, i) => column.Compare(KeyComparison.Equal, values[i])));
+            while (!await ReadAsync(sql, query, lookup.Read.Access, transaction, cancellation))
                 await Task.Delay(Pause, cancellation);
         }
         catch (PostgresException e)
@@ -97,7 +102,9 @@ internal sealed class ReselectedColumns
             return;
         }
         if (_found.Kind(1) == ValueKind.Null)
-            Missed($"{table.Schema}.{table.Table} has no row any more where {where}", log);
+            Missed($"{table.Schema}.{table.Table} has no row any more where " + string.Join(" AND ",
+                key.Select((c, i) => $"{PostgresEndpoint.Quoted(c.Name)} = {PostgresEndpoint.Literal(values[i])}")),
+                log);
         else
             for (var i = 0; i < missing.Count; i++)
                 change.After.Complete(missing[i].Index, _found, i + 2);
@@ -112,23 +119,52 @@ internal sealed class ReselectedColumns
         return (_include.Count == 0 || _include.Any(e => e.IsMatch(name))) && !_exclude.Any(e => e.IsMatch(name));
     }
 
+    /// <summary>The row filter applies too: the row may have left it since, and its values with it.</summary>
+    private async Task<Lookup> LookupAsync(NpgsqlConnection sql, TableSchema schema, uint relation,
+        IReadOnlyList<TableColumn> key, CancellationToken cancellation)
+    {
+        var table = (await new Catalog(sql).NamesAsync([relation], cancellation)).FirstOrDefault()
+            ?? new TableDescription(relation, schema.Schema, schema.Table, 'r', 'd', []);
+        var access = await new TableAccessQuery(sql, inTransaction: false).RunAsync([relation], cancellation);
+        var read = new TableRead(table, schema, access.GetValueOrDefault(relation) ?? new TableAccess())
+        {
+            Requested = new HashSet<string>(),
+            RowFilter = (await PublishedParts.ReadAsync(sql, _publication, [table], cancellation))[relation].RowFilter,
+        };
+        var names = key.Select(c => c.Name).ToList();
+        return new Lookup(read, await KeyOperators.ReadAsync(sql, read.Source, names, cancellation));
+    }
+
     /// <summary>Reads what the query saw, whether there is a row, and its columns; false if it did not see the
     /// transaction.</summary>
-    private async Task<bool> ReadAsync(NpgsqlConnection sql, TableSchema table, List<TableColumn> columns, string where,
-        uint transaction, CancellationToken cancellation)
+    private async Task<bool> ReadAsync(
+        NpgsqlConnection sql, string query, TableAccess access, uint transaction, CancellationToken cancellation)
     {
-        var names = string.Join(", ", columns.Select(c => PostgresEndpoint.Quoted(c.Name)));
-        var name = $"{PostgresEndpoint.Quoted(table.Schema)}.{PostgresEndpoint.Quoted(table.Table)}";
         var isRead = false;
-        await CopyQuery.ReadAsync(sql, $"""
-            SELECT {TransactionSnapshot.Sql}, r.* FROM (SELECT) AS one LEFT JOIN LATERAL (
-                SELECT true, {names} FROM {_only}{name} WHERE {where} LIMIT 1) AS r ON true
-            """, line =>
+        await RunAsync($"BEGIN; {access.Settings}");
+        try
         {
-            CopyText.Parse(line.ToArray(), _found);
-            isRead = true;
-        }, cancellation);
+            await CopyQuery.ReadAsync(sql,
+                $"SELECT {TransactionSnapshot.Sql}, r.* FROM (SELECT) AS one LEFT JOIN ({query} LIMIT 1) AS r ON true",
+                line =>
+                {
+                    CopyText.Parse(line.ToArray(), _found);
+                    isRead = true;
+                }, cancellation);
+        }
+        finally
+        {
+            await RunAsync("ROLLBACK");
+        }
         return isRead && TransactionSnapshot.Parse(Encoding.ASCII.GetString(_found.Text(0))).Sees(transaction);
+
+        async Task RunAsync(string statement)
+        {
+            if (access.Settings.Length == 0)
+                return;
+            await using var command = new NpgsqlCommand(statement, sql);
+            await command.ExecuteNonQueryAsync(cancellation);
+        }
     }
 
     private void Missed(string what, Action<Notice> log)
@@ -137,4 +173,6 @@ internal sealed class ReselectedColumns
             throw new ConnectorException(what, "set reselect.error.handling.mode=warn to go on with the placeholder");
         log(what);
     }
+
+    private sealed record Lookup(TableRead Read, List<KeyColumn> Key);
 }

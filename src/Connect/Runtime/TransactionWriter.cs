@@ -11,8 +11,12 @@ namespace Millrace.Connect.Runtime;
 /// </summary>
 internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordWriter, IDisposable
 {
+    /// <summary>Parts up to this size are merged, so that one request creates the topics of many tables.</summary>
+    private const int SmallPart = 64 * 1024;
+
     private readonly BlockingCollection<TransactionPart> _parts = [];
     private readonly SemaphoreSlim _room = new(0);
+    private readonly HashSet<string> _newTopics = new(StringComparer.Ordinal);
     private TransactionPart _part = new();
     private long _queued;
 
@@ -22,15 +26,18 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     public ValueTask WriteAsync(in SourceRecord record, CancellationToken cancellation)
     {
         _part.Add(record);
-        return !topics.IsKnown(record.Topic) ? KnowAsync(record.Topic, cancellation)
-            : _part.IsFull ? HandOnAsync(cancellation) : default;
+        if (!topics.IsKnown(record.Topic))
+            _newTopics.Add(record.Topic);
+        return _part.IsFull ? HandOnAsync(cancellation) : default;
     }
 
     /// <summary>Adds records that another task has gathered; the part is no longer the caller's.</summary>
     public async ValueTask WriteAsync(TransactionPart records, CancellationToken cancellation)
     {
-        if (records.Count == 0)
+        if (records is { Count: 0 } or { Batch: null, Size: <= SmallPart })
         {
+            foreach (var record in records)
+                await WriteAsync(record, cancellation);
             records.Dispose();
             return;
         }
@@ -41,7 +48,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         foreach (var (topic, _, _) in records.Runs)
         {
             if (!topics.IsKnown(topic))
-                await topics.EnsureAsync(topic, cancellation);
+                _newTopics.Add(topic);
         }
         await HandOnAsync(cancellation);
     }
@@ -83,15 +90,13 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         return part;
     }
 
-    private async ValueTask KnowAsync(string topic, CancellationToken cancellation)
-    {
-        await topics.EnsureAsync(topic, cancellation);
-        if (_part.IsFull)
-            await HandOnAsync(cancellation);
-    }
-
     private async ValueTask HandOnAsync(CancellationToken cancellation)
     {
+        if (_newTopics.Count > 0)
+        {
+            await topics.EnsureAsync(_newTopics, cancellation);
+            _newTopics.Clear();
+        }
         Interlocked.Add(ref _queued, _part.Size);
         Pending.Written(_part);
         _parts.Add(_part, cancellation);

@@ -5,68 +5,85 @@ namespace Millrace.Connect.Snapshots;
 
 /// <summary>
 /// The queries that read a table in the order of its key, some rows at a time; without a key, some pages at a time.
-/// Values stand as literals without a type, which the server reads as the column's: COPY takes no parameters.
 /// </summary>
-internal sealed class ChunkQuery(TableDescription table, TableSnapshot progress)
+/// <param name="read">What is read of the table.</param>
+/// <param name="key">The columns that order the rows; none for a table without a key.</param>
+/// <param name="progress">How far the table is read.</param>
+internal sealed class ChunkQuery(TableRead read, IReadOnlyList<KeyColumn> key, TableSnapshot progress)
 {
     private const int PagesPerChunk = 64;
 
-    /// <summary>The order of a table without a key: by where the rows lie. Keys are then numbers of pages.</summary>
+    /// <summary>The stored order of a table without a key. Positions are then page numbers.</summary>
     private static readonly string[] Pages = ["ctid"];
 
-    private readonly IReadOnlyList<string> _key =
-        [.. progress.Key!.Select(column => $"source.{PostgresEndpoint.Quoted(column)}")];
+    /// <summary>The same where ctid cannot be read: a hash deals the rows out to as many buckets as there are pages.
+    /// </summary>
+    private static readonly string[] Buckets = ["ctid", "hash"];
 
-    public bool IsByPages => progress.Key!.SequenceEqual(Pages);
+    public bool IsByPages => key.Count == 0;
 
-    /// <summary>The page behind the chunk's last.</summary>
+    /// <summary>The page after the chunk's last.</summary>
     public long NextPage => Page(progress.Last) + PagesPerChunk;
 
     public bool IsLastPage => NextPage >= Page(progress.Maximum);
 
-    /// <summary>The highest key, as text. The pages of all partitions are read side by side.</summary>
+    /// <summary>The highest key, or the number of pages. The pages of all partitions are read side by side.</summary>
     public string Maximum => IsByPages
-        ? "SELECT (max(pg_relation_size(relid)) / current_setting('block_size')::bigint)::text "
-            + $"FROM (SELECT {table.Oid}::regclass UNION SELECT relid FROM pg_partition_tree({table.Oid})) p (relid)"
-        : $"SELECT {string.Join(", ", _key.Select(k => k + "::text"))} FROM {Source}{Where([])}"
-            + $" ORDER BY {string.Join(", ", _key.Select(k => k + " DESC"))} LIMIT 1";
+        ? "SELECT (max(pg_relation_size(relid)) / current_setting('block_size')::bigint)::text FROM (SELECT "
+            + $"{read.Table.Oid}::regclass UNION SELECT relid FROM pg_partition_tree({read.Table.Oid})) p (relid)"
+        : read.Query(List(key.Select(k => TableRead.Column(k.Name))), progress.Filter)
+            + $" ORDER BY {List(key.Select(k => TableRead.Column(k.Name) + " DESC"))} LIMIT 1";
 
-    private string Source => SnapshotSelect.Source(table, progress.Select);
+    /// <summary>Where a result row has the key's columns. Those that records do not need follow the others.</summary>
+    public IReadOnlyList<int> KeyPositions => [.. key.Select(k => Appended.IndexOf(k.Name) is var at and >= 0
+        ? read.Schema.Row.Count + at : read.Schema.Row.First(c => c.Name == k.Name).Index)];
 
-    /// <summary>The rows of a SELECT lie on no pages: a hash deals them out to as many as the table has.</summary>
-    private string OnPages => progress.Select is null ? new PageRange(Page(progress.Last), NextPage).Condition
-        : $"abs(hashtext(ROW({SnapshotSelect.Columns(table)})::text)::bigint) "
+    /// <summary>The conditions for the rows after the last key; each range follows the one before it. A row comparison
+    /// applies one operator name to all columns, so a key with operators from several schemas takes a range for each
+    /// column. An OR of those ranges could not start an index scan at the last key.</summary>
+    public IEnumerable<string> Ranges => IsByPages ? [OnPages]
+        : progress.Last is not { } last ? [""]
+        : IsUniform ? [CompareRow(KeyComparison.Greater, last)]
+        : Enumerable.Range(0, key.Count).Reverse().Select(column => CompareAt(column, KeyComparison.Greater, last));
+
+    private List<string> Appended => [.. key.Select(k => k.Name).Except(read.Requested)];
+
+    private bool IsUniform => key.All(k => k.Operators?.SequenceEqual(key[0].Operators!) == true);
+
+    private string OnPages => read.HasPages ? new PageRange(Page(progress.Last), NextPage).Condition
+        : $"abs(hashtext(ROW({read.Columns})::text)::bigint) "
             + $"% {Math.Max(Page(progress.Maximum), 1)} BETWEEN {Page(progress.Last)} AND {NextPage - 1}";
 
-    /// <summary>The columns that order the rows of a table.</summary>
-    public static IReadOnlyList<string> KeyOf(TableDescription table, string? surrogate) =>
-        surrogate is not null ? [surrogate] : table.PrimaryKey.Count > 0 ? table.PrimaryKey : Pages;
+    private string UpToMaximum => IsUniform ? CompareRow(KeyComparison.LessOrEqual, progress.Maximum!)
+        : string.Join(" OR ", key.Select((_, column) => CompareAt(
+            column, column == key.Count - 1 ? KeyComparison.LessOrEqual : KeyComparison.Less, progress.Maximum!)));
 
-    /// <summary>The rows behind the last key, up to the highest. Rows with the same key stay together: a surrogate
-    /// may have such, and a SELECT.</summary>
-    public string Rows(int size)
-    {
-        var select = SnapshotSelect.Of(table, progress.Select);
-        if (IsByPages)
-            return select + Where([OnPages]);
-        var conditions = new List<string> { $"{Tuple(_key)} <= {Literals(progress.Maximum!)}" };
-        if (progress.Last is { } last)
-            conditions.Add($"{Tuple(_key)} > {Literals(last)}");
-        var limit = progress is { SurrogateKey: null, Select: null } ? $"LIMIT {size}"
-            : $"FETCH FIRST {size} ROWS WITH TIES";
-        return $"{select}{Where(conditions)} ORDER BY {string.Join(", ", _key)} {limit}";
-    }
+    /// <summary>The columns that order the rows of a table; none if it has no key.</summary>
+    public static IReadOnlyList<string> KeyOf(TableRead read, string? surrogate) => surrogate is not null ? [surrogate]
+        : read.Table.PrimaryKey.Except(read.Requested).Any() && read.Table.KeyColumns.Count > 0
+            ? read.Table.KeyColumns : read.Table.PrimaryKey;
 
-    private string Where(List<string> conditions)
-    {
-        if (progress.Filter is { } filter)
-            conditions.Add($"({filter})");
-        return conditions.Count == 0 ? "" : " WHERE " + string.Join(" AND ", conditions);
-    }
+    /// <summary>The order as it is stored with the position. A table whose order has changed is read from its start.
+    /// </summary>
+    public static IReadOnlyList<string> OrderOf(TableRead read, IReadOnlyList<KeyColumn> key) =>
+        key.Count > 0 ? [.. key.Select(k => k.Name)] : read.HasPages ? Pages : Buckets;
 
-    private static string Literals(IReadOnlyList<string> key) => Tuple(key.Select(PostgresEndpoint.Literal));
+    /// <summary>The first rows of one of <see cref="Ranges"/>, up to the highest key. Rows that sort as equal stay
+    /// together: a surrogate key may have such, and so may a unique index with another collation or operator class.
+    /// </summary>
+    public string Rows(string range, int size) => IsByPages ? read.Query(read.Columns, range, progress.Filter)
+        : read.Query(List([read.Columns, .. Appended.Select(TableRead.Column)]), range, UpToMaximum, progress.Filter)
+            + $" ORDER BY {List(key.Select(k => TableRead.Column(k.Name)))} FETCH FIRST {size} ROWS WITH TIES";
 
-    private static string Tuple(IEnumerable<string> parts) => $"({string.Join(", ", parts)})";
+    private string CompareRow(KeyComparison comparison, IReadOnlyList<string> values) =>
+        $"({List(key.Select(k => k.Operand))}) {key[0].Operators![(int)comparison]} "
+        + $"({List(key.Select((k, i) => k.Constant(values[i])))})";
+
+    /// <summary>The columns before <paramref name="column"/> are equal, and that one decides.</summary>
+    private string CompareAt(int column, KeyComparison comparison, IReadOnlyList<string> values) => string.Join(" AND ",
+        key.Take(column + 1).Select((k, i) => k.Compare(i < column ? KeyComparison.Equal : comparison, values[i])));
+
+    private static string List(IEnumerable<string> parts) => string.Join(", ", parts);
 
     private static long Page(IReadOnlyList<string>? key) =>
         key is null ? 0 : long.Parse(key[0], CultureInfo.InvariantCulture);

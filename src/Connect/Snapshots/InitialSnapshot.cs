@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Millrace.Connect.Changes;
+using Millrace.Connect.Checks;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Rows;
 using Millrace.Connect.Runtime;
@@ -16,11 +17,18 @@ namespace Millrace.Connect.Snapshots;
 internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource source)
 {
     private const int PagesPerRange = 512;
+    private const int PagesOfSmallTable = 16;
 
     /// <summary>With more readers than one ranges are small: who is ahead of his turn can't read much.</summary>
     private const int PagesOfOneReader = 4096;
 
     private const int MostRowsInDoubt = 50_000;
+
+    /// <summary>A stored position lists all tables that are left, so one after each table would cost quadratic time.
+    /// Small tables share a Kafka transaction until it has one table for this many that are left.</summary>
+    private const int TablesLeftPerTableInDoubt = 32;
+
+    private const long MaxMsInDoubt = 1000;
     private readonly TransactionWriter _writer = context.Writer;
     private readonly SnapshotReport _report = context.Report;
     private readonly ChangePublisher _publisher = context.Encode(context.Writer);
@@ -28,7 +36,8 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
     private readonly Channel<SnapshotRange> _work = Channel.CreateUnbounded<SnapshotRange>();
     private readonly RowChange _row = new() { Operation = Operation.Read };
     private readonly List<TableSnapshot> _skipped = [];
-    private SourceOffset? _ended;
+    private Func<SourceOffset>? _ended;
+    private (int Table, long Ms) _stored = (0, Environment.TickCount64);
     private (SnapshotRange Range, byte[] Row, bool IsFirst)? _held;
     private bool _anyPublished;
     private bool _isTableBegun;
@@ -36,6 +45,9 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
     /// <summary>Gets the rows of tables that are kept; null if the stream does not begin exactly behind the snapshot.
     /// </summary>
     public RowState? Rows { get; init; }
+
+    /// <summary>A table that cannot be read is logged and left out. Otherwise it fails the connector.</summary>
+    public bool SkipsUnreadable { get; init; }
 
     /// <summary>Publishes every row, and with the last of them the position after the snapshot.</summary>
     /// <param name="tables">What to read.</param>
@@ -55,8 +67,9 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
             .Select(_ => Task.Run(() => ReadAsync(stop.Token), CancellationToken.None)));
         try
         {
+            (tables, var reads) = await PlanAsync(tables, cancellation);
             await _report.StartedAsync(tables, cancellation);
-            await PublishAsync(tables, start is null ? null : end, stop.Token);
+            await PublishAsync(tables, reads, start is null ? null : end, stop.Token);
             await ReleaseAsync(null, cancellation);
             await _report.CompletedAsync(cancellation);
         }
@@ -73,30 +86,41 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         return end;
     }
 
+    private async Task<(List<SnapshotTable>, List<TableRead>)> PlanAsync(
+        IReadOnlyList<SnapshotTable> tables, CancellationToken cancellation)
+    {
+        var reads = await source.Planner(context.Schemas).PlanAsync(tables, cancellation);
+        var obstacles = ReadFindings.Of(reads, context.Endpoint.User).ToList();
+        if (obstacles.Count > 0 && !SkipsUnreadable)
+            throw new ConnectorException(obstacles);
+        var readable = tables.Zip(reads).Where(t => !ReadFindings.Of([t.Second], context.Endpoint.User).Any()).ToList();
+        foreach (var found in obstacles.Concat(
+            readable.Select(t => ReadFindings.OfOmittedColumns(t.Second)).OfType<Finding>()))
+            _report.Skipped($"{found.Problem}; {found.Cure}");
+        return (readable.ConvertAll(t => t.First), readable.ConvertAll(t => t.Second));
+    }
+
     /// <summary>Puts the ranges in order; only those that the readers need soon exist.</summary>
     private async Task PublishAsync(
-        IReadOnlyList<SnapshotTable> tables, SourceOffset? end, CancellationToken cancellation)
+        IReadOnlyList<SnapshotTable> tables, List<TableRead> reads, SourceOffset? end, CancellationToken cancellation)
     {
         var sizes = await source.SizesAsync(tables.Select(t => t.Table.Oid), cancellation);
-        var types = await source.TypesAsync(
-            tables.SelectMany(t => t.Table.Columns).Select(c => c.TypeOid), cancellation);
         var shapes = new Dictionary<uint, TableShape>();
         foreach (var table in tables.Where(t => Rows is not null && t is { IsKept: true, Select: null }))
         {
             if (await source.ShapeAsync(table.Table.Oid, cancellation) is { } shape)
                 shapes[table.Table.Oid] = shape;
         }
-        using var ranges = tables.SelectMany((table, index) =>
+        using var ranges = reads.SelectMany((read, index) =>
         {
-            var schema = context.Schemas.Build(table.Table, null, types);
-            var kept = shapes.TryGetValue(table.Table.Oid, out var shape)
-                ? Rows!.Table(table.Table.Oid, schema, shape) : null;
-            return RangesOf(table, sizes.GetValueOrDefault(table.Table.Oid))
-                .Select(pages => new SnapshotRange(index, table.Table, schema, pages)
-                {
-                    Select = table.Select,
-                    Kept = kept is { IsCertain: true } ? kept : null,
-                });
+            var kept = shapes.TryGetValue(read.Table.Oid, out var shape)
+                ? Rows!.Table(read.Table.Oid, read.Schema, shape) : null;
+            var size = sizes.GetValueOrDefault(read.Table.Oid);
+            return RangesOf(read, size).Select(pages => new SnapshotRange(index, read, pages)
+            {
+                Kept = kept is { IsCertain: true } ? kept : null,
+                IsSmall = read is { Select: null, Table.Kind: 'r' } && size.AllPages <= PagesOfSmallTable,
+            });
         }).GetEnumerator();
         var ahead = new Queue<SnapshotRange>();
         while (true)
@@ -105,25 +129,32 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
                 _work.Writer.TryWrite(ranges.Current);
             if (!ahead.TryDequeue(out var range))
                 return;
-            var rest = tables.Skip(range.Index + 1).Select(t => t.RestAfter(0, 0, 0)).ToList();
+            var rest = tables.Skip(range.Index + 1).Select(t => t.RestAfter(0, 0, 0));
             if (range.Pages.First == 0)
             {
                 _isTableBegun = false;
                 await _report.TableStartedAsync(range.Table, cancellation);
             }
-            await PublishAsync(range, Unfinished(end, [tables[range.Index].RestAfter(0, 0, 0), .. rest]), cancellation);
-            _ended = Unfinished(end, range.Pages.End is not { } pages ? rest
-                : [tables[range.Index].RestAfter(pages, sizes[range.Table.Oid].File, source.Oldest), .. rest]);
+            await PublishAsync(
+                range, () => Unfinished(end, [tables[range.Index].RestAfter(0, 0, 0), .. rest]), cancellation);
+            if (!range.IsSmall || Environment.TickCount64 - _stored.Ms >= MaxMsInDoubt
+                || (range.Index - _stored.Table) >= (tables.Count - range.Index) / TablesLeftPerTableInDoubt
+                || _ended is not null)
+            {
+                _stored = (range.Index, Environment.TickCount64);
+                _ended = () => Unfinished(end, range.Pages.End is not { } pages ? [.. rest]
+                    : [tables[range.Index].RestAfter(pages, sizes[range.Table.Oid].File, source.Oldest), .. rest]);
+            }
             if (range.Pages.End is null)
                 await _report.TableCompletedAsync(range.Table, cancellation);
         }
     }
 
     /// <summary>Values that lie outside the table's own pages (TOAST) count: a range is a Kafka transaction.</summary>
-    private IEnumerable<PageRange> RangesOf(SnapshotTable table, (long Pages, long AllPages, uint File) size)
+    private IEnumerable<PageRange> RangesOf(TableRead read, (long Pages, long AllPages, uint File) size)
     {
         var most = (_readers == 1 ? PagesOfOneReader : PagesPerRange) * size.Pages / Math.Max(size.AllPages, 1);
-        return table.Select is null && table.Table.Kind == 'r'
+        return read is { HasPages: true, Table.Kind: 'r' }
             ? PageRange.Cover(size.Pages, (int)Math.Max(most, 1))
             : [new PageRange(0, null)];
     }
@@ -165,7 +196,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
             await reader.DisposeAsync();
     }
 
-    private async Task PublishAsync(SnapshotRange range, SourceOffset unfinished, CancellationToken cancellation)
+    private async Task PublishAsync(SnapshotRange range, Func<SourceOffset> unfinished, CancellationToken cancellation)
     {
         var inDoubt = 0;
         try
@@ -186,7 +217,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
                 inDoubt += count;
                 if (inDoubt < MostRowsInDoubt || !range.IsWhole)
                     continue;
-                await _writer.CompleteAsync(unfinished, cancellation); // A table that can't be read in ranges.
+                await _writer.CompleteAsync(unfinished(), cancellation); // A table that can't be read in ranges.
                 inDoubt = 0;
             }
         }
@@ -194,7 +225,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         {
             _report.Skipped(e.Message);
             if (_skipped.All(t => t.Table != range.Table.FullName))
-                _skipped.Add(new TableSnapshot(range.Table.FullName, "initial") { Select = range.Select });
+                _skipped.Add(new TableSnapshot(range.Table.FullName, "initial") { Select = range.Read.Select });
         }
     }
 
@@ -219,12 +250,12 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
             CopyText.Parse(row, _row.After);
             if (range.Kept is { } kept)
                 Rows!.Put(kept, _row.After);
-            await _publisher.PublishAsync(range.Schema, _row, position, cancellation);
+            await _publisher.PublishAsync(range.Read.Schema, _row, position, cancellation);
         }
         if (_ended is not null && next is not null)
         {
             Rows?.Store();
-            await _writer.CompleteAsync(_ended, cancellation);
+            await _writer.CompleteAsync(_ended(), cancellation);
         }
         _ended = null;
     }

@@ -36,7 +36,8 @@ internal sealed record SnapshotQueue
     public SnapshotQueue Add(IEnumerable<TableSnapshot> tables)
     {
         var added = tables.ToList();
-        var staying = Tables.Where(t => added.All(a => a.Table != t.Table || (t.IsResync && !a.IsResync)));
+        var byName = added.ToLookup(t => t.Table);
+        var staying = Tables.Where(t => byName[t.Table].All(a => t.IsResync && !a.IsResync));
         return this with { Tables = [.. staying, .. added] };
     }
 

@@ -16,8 +16,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     SignalQueue arrived, ConnectorProgress progress, Action<Notice> log) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
-    private readonly ChunkReader _reader = new(context.Endpoint, $"millrace {context.Config.Name} snapshot",
-        filter, context.Schemas, context.Config.Int("incremental.snapshot.chunk.size"));
+    private readonly ChunkReader _reader = new(context, filter);
 
     private SignalTopic? _topic;
     private SignalFile? _file;
@@ -112,6 +111,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
         var tables = (await new Catalog(sql).TablesAsync(null, cancellation))
             .Where(t => request.Tables.Contains(t.FullName))
             .Select(t => new SnapshotTable(t, request.Signal.FilterOf(t.FullName))).ToList();
-        return await new InitialSnapshot(context, source).RunAsync(tables, request.Position, cancellation);
+        return await new InitialSnapshot(context, source) { SkipsUnreadable = true }
+            .RunAsync(tables, request.Position, cancellation);
     }
 }

@@ -131,6 +131,11 @@ internal sealed class TransformChain
         return record;
     }
 
+    /// <summary>What a record becomes if no Filter drops it.</summary>
+    public ConnectRecord? ApplyWithoutFilters(ConnectRecord record) => _steps
+        .Where(step => step.Transform is not Filter)
+        .Aggregate((ConnectRecord?)record, (r, step) => r is not null && step.Applies(r) ? step.Transform.Apply(r) : r);
+
     /// <summary>Topic and key of a row's records, unless <paramref name="obstacle"/> names a transform behind which
     /// they are not certain: see <see cref="ITransform.Locate"/>.</summary>
     public ConnectRecord Locate(ConnectRecord row, out string? obstacle)

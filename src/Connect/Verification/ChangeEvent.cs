@@ -24,8 +24,9 @@ internal readonly ref struct ChangeEvent
     public uint Transaction =>
         OfSource("txId"u8) is { TokenType: JsonTokenType.Number } id ? (uint)id.GetInt64() : 0;
 
-    /// <summary>Whether it names another table: two names may give one topic.</summary>
-    public bool IsNotOf(string schema, string table) => Differs("schema"u8, schema) || Differs("table"u8, table);
+    /// <summary>A text field of the source block; null if there is none.</summary>
+    public string? Source(ReadOnlySpan<byte> field) =>
+        OfSource(field) is { TokenType: JsonTokenType.String } value ? value.GetString() : null;
 
     /// <summary>Reads a record's value; with or without its schema.</summary>
     public static ChangeEvent Parse(ReadOnlySpan<byte> value)
@@ -72,9 +73,6 @@ internal readonly ref struct ChangeEvent
         reader.Skip();
         return json[start..(int)reader.BytesConsumed];
     }
-
-    private bool Differs(ReadOnlySpan<byte> field, string text) =>
-        OfSource(field) is { TokenType: JsonTokenType.String } value && !value.ValueTextEquals(text);
 
     /// <summary>A reader at the value of a field of the source block; at nothing if there is none.</summary>
     private Utf8JsonReader OfSource(scoped ReadOnlySpan<byte> field)

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Millrace.Connect.Changes;
+using Millrace.Connect.Converters;
 using Millrace.Connect.Snapshots;
 
 namespace Millrace.Connect.Verification;
@@ -13,17 +14,25 @@ namespace Millrace.Connect.Verification;
 internal sealed class RowDigests
 {
     private readonly Dictionary<byte[], int> _columns = new(RowKeys.Comparer);
-    private readonly byte[][] _placeholders;
+    private readonly HashSet<byte[]> _placeholders;
     private readonly List<string> _shapes = [];
     private readonly (int Start, int Length)[] _values;
     private readonly char[] _shape;
     private byte[] _text = new byte[4096];
 
-    public RowDigests(TableSchema schema)
+    /// <param name="fields">The names of the rows' fields.</param>
+    /// <param name="columns">The columns whose placeholders may be in any field, because transforms rename.</param>
+    public RowDigests(IEnumerable<string> fields, IEnumerable<TableColumn> columns)
     {
-        foreach (var column in schema.Columns)
-            _columns[column.JsonName[1..^2]] = _columns.Count;
-        _placeholders = [.. schema.Columns.Select(c => c.Type.Placeholder)];
+        var name = new JsonOutput();
+        foreach (var field in fields)
+        {
+            name.Clear();
+            name.String(field);
+            _columns.TryAdd(name.Written[1..^1].ToArray(), _columns.Count);
+        }
+        _placeholders = new HashSet<byte[]>(columns.Select(c => c.Type.Placeholder), RowKeys.Comparer);
+        _placeholders.Remove("null"u8.ToArray());
         _values = new (int, int)[_columns.Count];
         _shape = new char[_columns.Count];
     }
@@ -40,11 +49,11 @@ internal sealed class RowDigests
     public (UInt128 Digest, int Shape) OfEvent(ReadOnlySpan<byte> row)
     {
         Read(row);
+        var placeholders = _placeholders.GetAlternateLookup<ReadOnlySpan<byte>>();
         for (var i = 0; i < _values.Length; i++)
         {
             var (start, length) = _values[i];
-            _shape[i] = length == 0 || (row.Slice(start, length).SequenceEqual(_placeholders[i])
-                && !_placeholders[i].AsSpan().SequenceEqual("null"u8)) ? '-' : '+';
+            _shape[i] = length == 0 || placeholders.Contains(row.Slice(start, length)) ? '-' : '+';
         }
         var shape = _shapes.FindIndex(known => known.AsSpan().SequenceEqual(_shape));
         if (shape < 0)

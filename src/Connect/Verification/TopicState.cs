@@ -33,11 +33,15 @@ internal sealed class TopicState
         row = version with { IsFound = exists && row.IsFound };
     }
 
-    public void Truncate(uint transaction)
+    /// <summary>Removes the rows of one table, or all if <paramref name="table"/> is negative.</summary>
+    public void Truncate(uint transaction, int table = -1)
     {
-        foreach (var key in _rows.Keys.ToList())
+        foreach (var (key, _) in _rows.Where(row => table < 0 || row.Value.Table == table).ToList())
             Apply(key, RowVersion.None with { Transaction = transaction });
     }
+
+    /// <summary>Whether <see cref="At"/> has found the key before.</summary>
+    public bool WasFound(UInt128 key) => _rows.GetValueOrDefault(key).IsFound;
 
     /// <summary>The row as a query saw it; none if it did not.</summary>
     public RowVersion At(UInt128 key, TransactionSnapshot seen)
@@ -83,6 +87,9 @@ internal sealed class TopicState
         public static RowVersion None => new(default, -1, 0);
 
         public readonly bool Exists => Shape >= 0;
+
+        /// <summary>The index of its table among those that share the topic; negative if that is not known.</summary>
+        public int Table { get; init; }
 
         /// <summary>Where the record is.</summary>
         public int Partition { get; init; }

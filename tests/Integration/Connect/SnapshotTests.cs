@@ -249,12 +249,11 @@ public sealed class SnapshotTests(Servers servers)
     }
 
     [Fact]
-    public async Task VerifyRefusesTransformedTopics()
+    public async Task VerifyRefusesValuesThatAreNotJson()
     {
         servers.Require();
         var properties = ConnectorUnderTest.Properties(servers.Postgres, "postgres", "transformed");
-        properties["transforms"] = "u";
-        properties["transforms.u.type"] = "ExtractNewRecordState";
+        properties["value.converter"] = "org.apache.kafka.connect.storage.StringConverter";
         var cancellation = TestContext.Current.CancellationToken;
         var verification = new PostgresVerification(ConnectorConfig.Of(properties), servers.Bootstrap);
         await Assert.ThrowsAsync<ConfigException>(

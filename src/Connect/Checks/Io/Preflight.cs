@@ -1,6 +1,8 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Io;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Snapshots;
 using Npgsql;
 using NpgsqlTypes;
 
@@ -12,7 +14,10 @@ namespace Millrace.Connect.Checks.Io;
 /// </summary>
 internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
-    private readonly string _user = PostgresEndpoint.Quoted(config.String("database.user"));
+    private readonly ReadChecks _reads = new(sql, config, filter);
+
+    /// <summary>The connector's stored position, which decides what a start reads; null if there is none.</summary>
+    public SourceOffset? Position { get; init; }
 
     /// <param name="tables">All tables as they are.</param>
     /// <param name="stored">The publication as it was while the connector last ran; null if it never did.</param>
@@ -32,7 +37,7 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         ];
         if (captured.Count == 0)
             return ([.. found, .. selected.Findings], selected);
-        found.AddRange(await TablesAsync(captured, cancellation));
+        found.AddRange(await TablesAsync(captured, _reads.ReadByStart(selected, Position), cancellation));
         found.AddRange(selected.Findings);
         found.AddRange((await new RecordChecks(sql, config, filter).RunAsync(all, captured, cancellation))
             .Where(f => f.Severity == Severity.Hint));
@@ -40,9 +45,12 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         return (found, selected);
     }
 
-    /// <summary>What tables lack that are to be captured.</summary>
-    public async Task<List<Finding>> TablesAsync(
-        IReadOnlyList<TableDescription> captured, CancellationToken cancellation)
+    /// <summary>What tables lack that are to be captured and read.</summary>
+    public Task<List<Finding>> TablesAsync(IReadOnlyList<TableDescription> captured, CancellationToken cancellation) =>
+        TablesAsync(captured, [.. captured.Select(t => new SnapshotTable(t))], cancellation);
+
+    private async Task<List<Finding>> TablesAsync(
+        IReadOnlyList<TableDescription> captured, List<SnapshotTable> read, CancellationToken cancellation)
     {
         var publication = new Publication(sql, config);
         var needsIdentity = publication.NeedsIdentity;
@@ -53,8 +61,7 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         [
             .. TableChecks.OfTables(captured, filter),
             .. await new RecordChecks(sql, config, filter).ErrorsAsync(captured, cancellation),
-            .. await SelectAsync(captured, cancellation),
-            .. await RowSecurityAsync(captured, cancellation),
+            .. await _reads.RunAsync(captured, read, cancellation),
             .. TableChecks.OfIdentity(identified.Where(t => !byHand.Contains(t.FullName))),
             .. TableChecks.OfIdentity(identified.Where(t => byHand.Contains(t.FullName)))
                 .Select(found => found with { Severity = Severity.Hint }),
@@ -76,40 +83,6 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         var partitions = (uint[])(await command.ExecuteScalarAsync(cancellation))!;
         var identities = new ReplicaIdentities(config);
         return (await new Catalog(sql).TablesAsync(partitions, cancellation)).Select(identities.Planned);
-    }
-
-    private async Task<List<Finding>> SelectAsync(
-        IReadOnlyList<TableDescription> captured, CancellationToken cancellation)
-    {
-        var unreadable = await WhereAsync(captured, "NOT has_table_privilege(c.oid, 'SELECT') "
-            + "OR NOT has_schema_privilege(c.relnamespace, 'USAGE')", cancellation);
-        if (unreadable.Count == 0)
-            return [];
-        var schemas = unreadable.Select(t => PostgresEndpoint.Quoted(t.Schema)).Distinct();
-        return
-        [
-            new Finding("select_privilege", $"user {config.String("database.user")} may not read "
-                + TableChecks.Names(unreadable.Select(t => t.FullName)),
-                string.Join(' ', schemas.Select(s => $"GRANT USAGE ON SCHEMA {s} TO {_user};"))
-                + $" GRANT SELECT ON {string.Join(", ", unreadable.Select(t => t.QuotedName))} TO {_user};"),
-        ];
-    }
-
-    /// <summary>The stream has all rows; queries would have some of them.</summary>
-    private async Task<List<Finding>> RowSecurityAsync(
-        IReadOnlyList<TableDescription> captured, CancellationToken cancellation)
-    {
-        var hidden = await WhereAsync(captured, "row_security_active(c.oid)", cancellation);
-        return hidden.Count == 0 ? [] :
-        [
-            new Finding("row_security", "row-level security hides rows of "
-                + $"{TableChecks.Names(hidden.Select(t => t.FullName))} from user {config.String("database.user")}: "
-                + "they would be missing where tables are read",
-                $"ALTER ROLE {_user} BYPASSRLS; or make it the owner of the tables")
-            {
-                Severity = config.String("snapshot.mode") == "no_data" ? Severity.Hint : Severity.Error,
-            },
-        ];
     }
 
     /// <summary>An UPDATE that leaves a TOASTed value as it was does not write it into the server's log.</summary>

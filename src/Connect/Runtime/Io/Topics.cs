@@ -9,6 +9,7 @@ internal sealed class Topics(Handle client, ConnectorConfig config) : IDisposabl
 {
     public const int LargestRecord = 100_000_000;
 
+    private const int TopicsPerRequest = 200;
     private readonly IAdminClient _admin = new DependentAdminClientBuilder(client).Build();
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
     private readonly TopicGroups _groups = new(config);
@@ -16,44 +17,44 @@ internal sealed class Topics(Handle client, ConnectorConfig config) : IDisposabl
 
     public bool IsKnown(string topic) => _known.Contains(topic);
 
-    public Task EnsureAsync(string topic, CancellationToken cancellation)
+    /// <summary>Creates many topics with each request: a request waits for a flush of the cluster's metadata.</summary>
+    public async Task EnsureAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
     {
-        if (!_create)
-            return Task.FromResult(_known.Add(topic));
-        var (partitions, replicas, settings) = _groups.For(topic);
-        return CreateAsync(topic, partitions, replicas, settings, cancellation);
+        foreach (var some in topics.Where(_ => _create).Chunk(TopicsPerRequest))
+            await CreateAsync(some.Select(topic => Specification(topic, _groups.For(topic))), cancellation);
+        _known.UnionWith(topics);
     }
 
     /// <summary>Makes sure of the topic of positions, which the connector can't do without.</summary>
-    public Task EnsureCompactedAsync(string topic, CancellationToken cancellation) =>
-        CreateAsync(topic, 1, (short)config.Int("topic.creation.default.replication.factor"),
-            new Dictionary<string, string> { ["cleanup.policy"] = "compact" }, cancellation);
+    public Task EnsureCompactedAsync(string topic, CancellationToken cancellation) => CreateAsync(
+        [Specification(topic, (1, (short)config.Int("topic.creation.default.replication.factor"),
+            new Dictionary<string, string> { ["cleanup.policy"] = "compact" }))], cancellation);
 
     public void Dispose() => _admin.Dispose();
 
-    private async Task CreateAsync(string topic, int partitions, short replicas, Dictionary<string, string> settings,
-        CancellationToken cancellation)
+    private static TopicSpecification Specification(
+        string topic, (int Partitions, short Replicas, Dictionary<string, string> Settings) group)
     {
-        settings.TryAdd("max.message.bytes", $"{LargestRecord}");
+        group.Settings.TryAdd("max.message.bytes", $"{LargestRecord}");
+        return new TopicSpecification
+        {
+            Name = topic,
+            NumPartitions = group.Partitions,
+            ReplicationFactor = group.Replicas,
+            Configs = group.Settings,
+        };
+    }
+
+    private async Task CreateAsync(IEnumerable<TopicSpecification> topics, CancellationToken cancellation)
+    {
         try
         {
-            var specification = new TopicSpecification
-            {
-                Name = topic,
-                NumPartitions = partitions,
-                ReplicationFactor = replicas,
-                Configs = settings,
-            };
-            await _admin.CreateTopicsAsync([specification]).WaitAsync(cancellation);
-        }
-        catch (CreateTopicsException e) when (e.Results.All(r => r.Error.Code == ErrorCode.TopicAlreadyExists))
-        {
-            // Somebody made it before; that is as good.
+            await _admin.CreateTopicsAsync(topics).WaitAsync(cancellation);
         }
         catch (CreateTopicsException e)
         {
-            throw KafkaErrors.Translate(e.Results[0].Error, topic);
+            if (e.Results.Find(r => r.Error.IsError && r.Error.Code != ErrorCode.TopicAlreadyExists) is { } refused)
+                throw KafkaErrors.Translate(refused.Error, refused.Topic);
         }
-        _known.Add(topic);
     }
 }

@@ -17,7 +17,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
 {
     private readonly RowChange _row = new() { Operation = Operation.Read };
     private ChangePublisher? _publisher;
-    private SnapshotRows _rows = new(context.NewPart());
+    private SnapshotRows _rows = new(new TransactionPart());
     private SourcePosition _position = position;
     private int _uncounted;
 
@@ -29,18 +29,24 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
         _position.Snapshot = "true";
         _publisher ??= context.Encode(this);
         _rows.Records.Dispose();
-        _rows = new SnapshotRows(context.NewPart());
+        _rows = NewRows(range);
         try
         {
             await BeginAsync(range, cancellation);
             await ReadRowsAsync(range, cancellation);
             await sql.QueryAsync("COMMIT", cancellation);
         }
-        catch (PostgresServerException e) when (range.Select is null && e.SqlState is ("42P01" or "42703" or "3F000"))
+        catch (PostgresServerException e) when (range.Read.Select is null
+            && e.SqlState is ("42P01" or "42703" or "3F000"))
         {
             await sql.QueryAsync("ROLLBACK", cancellation);
             throw Changed(range); // Dropped or renamed, as a whole or in part.
         }
+
+        // Queries obey the newest policies, whatever their snapshot shows.
+        if (range.Read.Access.OpenPolicies is { } policies
+            && (await sql.QueryAsync(TableAccess.PoliciesSql($"{range.Table.Oid}"), cancellation))[0][0] != policies)
+            throw Changed(range);
     }
 
     ValueTask IRecordWriter.WriteAsync(in SourceRecord record, CancellationToken cancellation)
@@ -95,7 +101,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
         if (range.Kept is { } kept)
             _rows.Kept.Add(kept.Encode(_row.After));
         _uncounted++;
-        return _publisher!.PublishUncountedAsync(range.Schema, _row, _position, cancellation);
+        return _publisher!.PublishUncountedAsync(range.Read.Schema, _row, _position, cancellation);
     }
 
     private async ValueTask HandOnAsync(SnapshotRange range, CancellationToken cancellation)
@@ -103,8 +109,10 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
         _publisher!.Count(_uncounted);
         _uncounted = 0;
         await range.Rows.Writer.WriteAsync(_rows, cancellation);
-        _rows = new SnapshotRows(context.NewPart());
+        _rows = NewRows(range);
     }
+
+    private SnapshotRows NewRows(SnapshotRange range) => new(range.IsSmall ? new TransactionPart() : context.NewPart());
 
     /// <summary>A table that was rewritten since, by TRUNCATE or some forms of ALTER TABLE, looks empty to the
     /// snapshot.
@@ -115,8 +123,8 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
             $"""
             BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
             SET TRANSACTION SNAPSHOT {PostgresEndpoint.Literal(snapshot)};
-            LOCK TABLE {range.Table.QuotedName} IN ACCESS SHARE MODE;
-            SELECT relfilenode = pg_relation_filenode(oid) FROM pg_class WHERE oid = {range.Table.Oid};
+            {TableRead.Lock(range.Table, range.Read.Access)} {range.Read.Access.Settings}
+            {TableRead.IsCurrentSql(range.Table)};
             """, cancellation);
         if (rows is not [["f"]])
             return;

@@ -129,13 +129,9 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
     public Task<TableShape?> ShapeAsync(uint table, CancellationToken cancellation) =>
         ShapeQuery.RunAsync(_sql, table, new Lsn(Position.Lsn), cancellation);
 
-    public async Task<IReadOnlyDictionary<uint, Postgres.Types.PgType>> TypesAsync(
-        IEnumerable<uint> types, CancellationToken cancellation)
-    {
-        var catalog = new Catalog(_sql);
-        await catalog.LoadTypesAsync(types, cancellation);
-        return catalog.Types;
-    }
+    /// <summary>Plans reads of tables as the snapshot shows them.</summary>
+    public ReadPlanner Planner(TableSchemas schemas) =>
+        new(_sql, schemas, config.String("publication.name"), inTransaction: true);
 
     public ValueTask DisposeAsync() => _sql.DisposeAsync();
 

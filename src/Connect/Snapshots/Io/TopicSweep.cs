@@ -39,7 +39,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
                 if (digest % passes == pass)
                     present.Add(digest);
             }, cancellation);
-            if (read is not var (schema, seen, high))
+            if (read is not var ((_, schema, _), seen, high))
                 break;
             if (schema.Keys.Count == 0)
                 return new SweptKeys { Obstacle = "it has no key" };

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Millrace.Commands.Answers;
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
 using Npgsql;
 
 namespace Millrace.Commands.Cdc;
@@ -20,7 +21,7 @@ internal static class CdcVerifyCommand
         };
         var chunk = new Option<int>("--chunk")
         {
-            Description = "Rows that are compared at a time.",
+            Description = "Rows between two updates of the progress line.",
             DefaultValueFactory = _ => PostgresVerification.UsualChunk,
         };
         var output = Answer.Option();
@@ -64,7 +65,7 @@ internal static class CdcVerifyCommand
                     Print($"{table}");
             }
         }
-        catch (NpgsqlException away)
+        catch (Exception away) when (away is NpgsqlException or ConnectorException or TimeoutException)
         {
             line.Clear();
             Console.Error.WriteLine(away.Message);
@@ -73,7 +74,10 @@ internal static class CdcVerifyCommand
 
         line.Clear();
         new Answer(form, Console.Out).Show(
-            verified.Select(it => new { it.Table.Table, it.Table.Rows, Differences = it.Keys, it.Table.Problem }),
+            verified.Select(it => new
+            {
+                it.Table.Table, it.Table.Rows, Differences = it.Keys, it.Table.Problem, it.Table.Note,
+            }),
             _ => { }); // told as they came
         return verified.Sum(it => it.Table.Wrong) == 0 ? ExitCode.Success : ExitCode.Failure;
 

@@ -1,3 +1,4 @@
+using Millrace.Connect.Changes;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Snapshots;
 
@@ -5,27 +6,41 @@ namespace Millrace.Unit.Connect.Snapshots;
 
 public sealed class ChunkQueryTests
 {
-    private static readonly TableDescription Table = new(7, "public", "t", 'r', 'd',
-        [new("a", 23, -1), new("b c", 25, -1), new("g", 23, -1) { Generated = true }]);
+    private static readonly TableRead Read = new(new TableDescription(7, "public", "t", 'r', 'd', []),
+        new TableSchema(new TableNames("public", "t", "t", "t"), [], [], new(false, false, false, false)),
+        new TableAccess())
+    {
+        Requested = new HashSet<string>(),
+    };
+
+    private static readonly TableSnapshot Progress = new("public.t", "s")
+    {
+        Last = ["1", "it's"],
+        Maximum = ["9", "z"],
+        Filter = "a < 5 OR a > 7",
+    };
 
     [Fact]
     public void CompositeKeysAreComparedAsOne()
     {
-        var progress = new TableSnapshot("public.t", "s")
-        {
-            Key = ["a", "b c"],
-            Last = ["1", "it's"],
-            Maximum = ["9", "z"],
-            Filter = "a < 5 OR a > 7",
-        };
-        var query = new ChunkQuery(Table with { PrimaryKey = ["a", "b c"] }, progress);
-        Assert.Equal("""
-            SELECT "a", "b c" FROM ONLY "public"."t" AS source WHERE (source."a", source."b c") <= ('9', 'z')
-             AND (source."a", source."b c") > ('1', 'it''s') AND (a < 5 OR a > 7)
-             ORDER BY source."a", source."b c" LIMIT 10
-            """.ReplaceLineEndings(""), query.Rows(10));
-        Assert.StartsWith(
-            "SELECT source.\"a\"::text, source.\"b c\"::text FROM ONLY", query.Maximum, StringComparison.Ordinal);
+        KeyColumn[] key = [new("a", KeyColumn.BuiltIn), new("b c", KeyColumn.BuiltIn)];
+        var query = new ChunkQuery(Read, key, Progress);
+        var range = Assert.Single(query.Ranges);
+        Assert.Equal($"({key[0].Operand}, {key[1].Operand}) OPERATOR(pg_catalog.>) "
+            + $"({key[0].Constant("1")}, CASE WHEN false THEN source.\"b c\" ELSE 'it''s' END)", range);
+        Assert.EndsWith("""AND (a < 5 OR a > 7) ORDER BY source."a", source."b c" FETCH FIRST 10 ROWS WITH TIES""",
+            query.Rows(range, 10), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void OperatorsOfSeveralSchemasTakeARangeForEachColumn()
+    {
+        KeyColumn a = new("a", KeyColumn.BuiltIn), b = new("b", ["lt", "le", "eq", "ge", "gt"]);
+        Assert.Equal(
+        [
+            $"{a.Compare(KeyComparison.Equal, "1")} AND {b.Operand} gt {b.Constant("it's")}",
+            a.Compare(KeyComparison.Greater, "1"),
+        ], new ChunkQuery(Read, [a, b], Progress).Ranges);
     }
 
     [Fact]
@@ -33,13 +48,12 @@ public sealed class ChunkQueryTests
     {
         var progress = new TableSnapshot("public.t", "s")
         {
-            Key = ChunkQuery.KeyOf(Table, null),
+            Key = ChunkQuery.OrderOf(Read, []),
             Last = ["64"],
             Maximum = ["130"],
         };
-        var query = new ChunkQuery(Table, progress);
-        Assert.EndsWith(
-            "WHERE ctid >= '(64,0)'::tid AND ctid < '(128,0)'::tid", query.Rows(10), StringComparison.Ordinal);
+        var query = new ChunkQuery(Read, [], progress);
+        Assert.Equal(["ctid >= '(64,0)'::tid AND ctid < '(128,0)'::tid"], query.Ranges);
         Assert.Equal(128, query.NextPage);
         Assert.False(query.IsLastPage);
     }
