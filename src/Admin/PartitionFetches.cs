@@ -7,14 +7,16 @@ namespace Millrace.Admin;
 /// <summary>What one fetch brought of a partition: batches, of which the range counts, or an error.</summary>
 internal sealed record FetchedData(
     int Partition, OffsetRange Range, ErrorCode Error, ReadOnlyMemory<byte> Batches,
-    List<FetchResponse.AbortedTransaction> Aborted);
+    List<FetchResponse.AbortedTransaction> Aborted)
+{
+    public string Topic { get; init; } = "";
+}
 
 /// <summary>
 /// The fetches of one reader: each leader is asked for all of its partitions at once, and leaders do not wait for each
 /// other. The connections are its own, since a fetch may wait for records. Owned by one reader.
 /// </summary>
-internal sealed class PartitionFetches(
-    RequestRouter router, string topic, IsolationLevel isolation, Dictionary<int, OffsetRange> ranges) : IDisposable
+internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isolation) : IDisposable
 {
     private const int WaitMs = 500;
     private const int MostBytes = 32 << 20;
@@ -24,18 +26,35 @@ internal sealed class PartitionFetches(
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Dictionary<string, BrokerLink> _links = [];
-    private readonly Dictionary<int, BrokerLink> _leaders = [];
-    private readonly Dictionary<int, int> _turns = [];
+    private readonly Dictionary<TopicPartition, OffsetRange> _ranges = [];
+    private readonly Dictionary<TopicPartition, BrokerLink> _leaders = [];
+    private readonly Dictionary<TopicPartition, int> _turns = [];
     private readonly Dictionary<BrokerLink, Task<FetchResponse>> _running = [];
     private long _troubleSince = long.MaxValue;
     private int _turn;
+
+    public void Add(string topic, Dictionary<int, OffsetRange> ranges)
+    {
+        foreach (var (partition, range) in ranges)
+            _ranges[new TopicPartition(topic, partition)] = range;
+    }
+
+    public void Remove(Topic topic)
+    {
+        foreach (var partition in topic.TopicPartitions)
+        {
+            _ranges.Remove(partition);
+            _leaders.Remove(partition);
+            _turns.Remove(partition);
+        }
+    }
 
     /// <summary>What comes next, in the order of partitions; empty if nothing came in a while, null at the end of all.
     /// </summary>
     /// <exception cref="ClusterException">A partition can't be read, or had no leader for a minute.</exception>
     public async Task<IReadOnlyList<FetchedData>?> NextAsync(CancellationToken cancellation)
     {
-        var open = ranges.Where(range => !range.Value.IsDone).Select(range => range.Key).ToList();
+        var open = _ranges.Where(range => !range.Value.IsDone).Select(range => range.Key).ToList();
         if (open.Count == 0)
             return null;
         try
@@ -55,15 +74,15 @@ internal sealed class PartitionFetches(
         }
 
         if (_running.Count == 0)
-            return await TroubleAsync(ClusterException.Of(ErrorCode.LeaderNotAvailable, topic), cancellation);
+            return await TroubleAsync(ClusterException.Of(ErrorCode.LeaderNotAvailable, open[0].Topic), cancellation);
         var done = await Task.WhenAny(_running.Values).WaitAsync(cancellation);
         var link = _running.First(pair => pair.Value == done).Key;
         _running.Remove(link);
         try
         {
             var answer = await done;
-            ClusterException.Check(answer.ErrorCode, topic);
-            return await TakeAsync(answer.Responses.SelectMany(response => response.Partitions), cancellation);
+            ClusterException.Check(answer.ErrorCode, open[0].Topic);
+            return await TakeAsync(answer, cancellation);
         }
         catch (ClusterUnreachableException gone)
         {
@@ -83,7 +102,7 @@ internal sealed class PartitionFetches(
 
     /// <summary>Those that got something last stand behind the others: only the first is sure to get a large batch.
     /// </summary>
-    private Request<FetchResponse> RequestFor(IEnumerable<int> partitions) => new(ApiKey.Fetch, new FetchRequest
+    private Request<FetchResponse> RequestFor(IEnumerable<TopicPartition> open) => new(ApiKey.Fetch, new FetchRequest
     {
         ReplicaState = new() { ReplicaId = -1 },
         ReplicaId = -1,
@@ -94,46 +113,51 @@ internal sealed class PartitionFetches(
         SessionEpoch = -1,
         Topics =
         [
-            new()
-            {
-                Topic = topic,
-                Partitions = [.. partitions.OrderBy(p => _turns.GetValueOrDefault(p)).Select(partition =>
-                    new FetchRequest.FetchPartition
+            .. open.OrderBy(partition => _turns.GetValueOrDefault(partition)).GroupBy(partition => partition.Topic)
+                .Select(topic => new FetchRequest.FetchTopic
+                {
+                    Topic = topic.Key,
+                    Partitions = [.. topic.Select(partition => new FetchRequest.FetchPartition
                     {
-                        Partition = partition,
-                        FetchOffset = ranges[partition].Next,
+                        Partition = partition.Partition,
+                        FetchOffset = _ranges[partition].Next,
                         PartitionMaxBytes = MostBytesOfPartition,
                     })],
-            },
+                }),
         ],
     }, 12, _ => ErrorCode.None);
 
-    private async Task<IReadOnlyList<FetchedData>> TakeAsync(
-        IEnumerable<FetchResponse.PartitionData> partitions, CancellationToken cancellation)
+    private async Task<IReadOnlyList<FetchedData>> TakeAsync(FetchResponse answer, CancellationToken cancellation)
     {
         var fetched = new List<FetchedData>();
         ClusterException? trouble = null;
+        var partitions = answer.Responses.SelectMany(topic => topic.Partitions, (topic, data) =>
+            (Id: new TopicPartition(topic.Topic, data.PartitionIndex), Data: data));
 
         // What can fail goes first: nothing else is taken then, and so nothing lost.
-        foreach (var data in partitions.OrderBy(data => data.ErrorCode != ErrorCode.OffsetOutOfRange)
-            .ThenBy(data => data.PartitionIndex))
+        foreach (var (id, data) in partitions.OrderBy(it => it.Data.ErrorCode != ErrorCode.OffsetOutOfRange)
+            .ThenBy(it => it.Id))
         {
-            var range = ranges[data.PartitionIndex];
+            if (!_ranges.TryGetValue(id, out var range))
+                continue; // removed while the fetch was under way
             if (RequestRouter.IsPassing(data.ErrorCode))
             {
-                _leaders.Remove(data.PartitionIndex);
-                trouble = ClusterException.Of(data.ErrorCode, $"{topic}-{data.PartitionIndex}");
+                _leaders.Remove(id);
+                trouble = ClusterException.Of(data.ErrorCode, $"{id}");
             }
             else if (data.ErrorCode == ErrorCode.OffsetOutOfRange)
             {
-                ranges[data.PartitionIndex] = range with { Next = await StartAsync(data.PartitionIndex, cancellation) };
+                _ranges[id] = range with { Next = await StartAsync(id, cancellation) };
             }
             else if (data.ErrorCode != ErrorCode.None || data.Records.Length > 0)
             {
-                fetched.Add(new FetchedData(data.PartitionIndex, range, data.ErrorCode,
-                    data.Records.IsNull ? default : data.Records.Bytes, data.AbortedTransactions ?? []));
-                ranges[data.PartitionIndex] = range with { Next = Behind(data, range) };
-                _turns[data.PartitionIndex] = ++_turn;
+                fetched.Add(new FetchedData(id.Partition, range, data.ErrorCode,
+                    data.Records.IsNull ? default : data.Records.Bytes, data.AbortedTransactions ?? [])
+                {
+                    Topic = id.Topic,
+                });
+                _ranges[id] = range with { Next = Behind(data, range) };
+                _turns[id] = ++_turn;
             }
         }
 
@@ -155,24 +179,22 @@ internal sealed class PartitionFetches(
     }
 
     /// <summary>Records were deleted before they were read: it goes on with those that are left.</summary>
-    private async Task<long> StartAsync(int partition, CancellationToken cancellation)
+    private async Task<long> StartAsync(TopicPartition id, CancellationToken cancellation)
     {
-        var id = new TopicPartition(topic, partition);
         var start = await new Topics(router).OffsetsAsync([id], OffsetSpec.Earliest, cancellation);
-        var next = ranges[partition].Next;
+        var next = _ranges[id].Next;
         return start.GetValueOrDefault(id, next) >= next ? start.GetValueOrDefault(id, next)
             : throw ClusterException.Of(ErrorCode.OffsetOutOfRange, $"{id}", $"ends before offset {next} now");
     }
 
-    private async Task FindLeadersAsync(List<int> partitions, CancellationToken cancellation)
+    private async Task FindLeadersAsync(List<TopicPartition> partitions, CancellationToken cancellation)
     {
-        var leaders = await router.LeadersOfAsync(
-            partitions.Select(partition => new TopicPartition(topic, partition)).ToHashSet(), cancellation);
+        var leaders = await router.LeadersOfAsync(partitions.ToHashSet(), cancellation);
         foreach (var (partition, link) in leaders)
         {
             if (!_links.TryGetValue(link.Address, out var own))
                 _links[link.Address] = own = link.Another();
-            _leaders[partition.Partition] = own;
+            _leaders[partition] = own;
         }
     }
 

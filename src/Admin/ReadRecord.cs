@@ -11,6 +11,12 @@ public sealed record ReadRecord(
     /// <summary>The value as JSON, if it was written with a schema of a registry.</summary>
     public byte[]? ValueJson { get; init; }
 
+    /// <summary>The format and id of the schema that made <see cref="KeyJson"/>, such as "Avro, schema 4".</summary>
+    public string? KeySchema { get; init; }
+
+    /// <summary>The same for <see cref="ValueJson"/>.</summary>
+    public string? ValueSchema { get; init; }
+
     /// <summary>Why one of them is only there as bytes, although it was.</summary>
     public string? Unopened { get; init; }
 }

@@ -22,8 +22,13 @@ public sealed class RecordFilter
 
     private readonly byte[]? _text;
     private readonly Expression? _condition;
+    private readonly FilterFields? _fields;
 
-    private RecordFilter(byte[]? text, Expression? condition) => (_text, _condition) = (text, condition);
+    private RecordFilter(byte[]? text, Expression? condition, FilterFields? fields = null) =>
+        (_text, _condition, _fields) = (text, condition, fields);
+
+    /// <summary>Names a field of the condition that no record so far has had; null if there is none.</summary>
+    public string? Hint => _fields?.Hint;
 
     /// <summary>Records that the condition could not be applied to; they do not match.</summary>
     public long Unsuited { get; private set; }
@@ -40,7 +45,7 @@ public sealed class RecordFilter
             return new RecordFilter(Encoding.UTF8.GetBytes(text), null);
         try
         {
-            return new RecordFilter(null, ExpressionParser.Parse(text));
+            return new RecordFilter(null, ExpressionParser.Parse(text), new FilterFields(text));
         }
         catch (ExpressionException wrong)
         {
@@ -55,7 +60,7 @@ public sealed class RecordFilter
                 || record.Headers.Any(header => Has(header.Value) || Has(Encoding.UTF8.GetBytes(header.Key)));
         try
         {
-            return Operators.IsTrue(_condition!.Evaluate(new ConnectRecord(topic)
+            var opened = new ConnectRecord(topic)
             {
                 Partition = record.Partition,
                 Offset = record.Offset,
@@ -63,7 +68,9 @@ public sealed class RecordFilter
                 Key = Open(record.KeyJson ?? record.Key),
                 Value = Open(record.ValueJson ?? record.Value),
                 Headers = [.. record.Headers.Select(h => new RecordHeader(h.Key, Schema.String, Open(h.Value)))],
-            }));
+            };
+            _fields!.Observe(opened);
+            return Operators.IsTrue(_condition!.Evaluate(opened));
         }
         catch (Exception unsuited) when (unsuited is ExpressionException or InvalidOperationException)
         {

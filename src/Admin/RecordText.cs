@@ -93,7 +93,7 @@ public static class RecordText
         : json is null ? null : Json(json);
 
     /// <summary>Null where it is no JSON after all.</summary>
-    private static DecodedValue? Json(byte[] bytes)
+    internal static DecodedValue? Json(byte[] bytes)
     {
         try
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Millrace.Admin.Schemas;
 using Millrace.Connect.Runtime.Io;
@@ -28,13 +29,51 @@ public sealed class Records
         RecordQuery query, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var ranges = await RangesAsync(query, cancellation);
-        using var fetches = new PartitionFetches(_router, query.Topic, query.IsolationLevel, ranges);
+        using var fetches = new PartitionFetches(_router, query.IsolationLevel);
+        fetches.Add(query.Topic, ranges);
         while (await fetches.NextAsync(cancellation) is { } fetched)
         {
             foreach (var records in fetched.SelectMany(data => RecordDecoder.Decode(query.Topic, data)))
             {
                 foreach (var record in records)
                     yield return await _schemas.OpenAsync(query.Topic, record, cancellation);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Reads several topics over one connection to each broker. A query that follows also reads the topics that appear
+    /// later, from their first record, and drops those that a pattern matched and that are deleted.
+    /// </summary>
+    /// <param name="topics">Which topics are read.</param>
+    /// <param name="present">Those of them that exist at the start.</param>
+    /// <param name="query">What is read of each; its own topic is ignored.</param>
+    /// <param name="cancellation">Ends the reading.</param>
+    public async IAsyncEnumerable<(string Topic, ReadRecord Record)> ReadAsync(TopicSelection topics,
+        IReadOnlyList<Topic> present, RecordQuery query,
+        [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        using var fetches = new PartitionFetches(_router, query.IsolationLevel);
+        foreach (var topic in present)
+            fetches.Add(topic.Name, await RangesAsync(query with { Topic = topic.Name }, cancellation));
+        for (var refreshed = Stopwatch.StartNew(); ;)
+        {
+            var mayGrow = query.Follow && (topics.HasPatterns || topics.Missing(present) is not null);
+            if (mayGrow && refreshed.Elapsed >= TopicSelection.RefreshInterval)
+            {
+                present = await RefreshAsync(fetches, topics, present, query, cancellation);
+                refreshed.Restart();
+            }
+
+            var fetched = await fetches.NextAsync(cancellation);
+            if (fetched is null && !mayGrow)
+                yield break;
+            if (fetched is null)
+                await Task.Delay(TopicSelection.RefreshInterval / 4, cancellation);
+            foreach (var data in fetched ?? [])
+            {
+                foreach (var record in RecordDecoder.Decode(data.Topic, data).SelectMany(batch => batch))
+                    yield return (data.Topic, await _schemas.OpenAsync(data.Topic, record, cancellation));
             }
         }
     }
@@ -47,7 +86,8 @@ public sealed class Records
         RecordQuery query, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var ranges = await RangesAsync(query with { IsolationLevel = IsolationLevel.ReadUncommitted }, cancellation);
-        using var fetches = new PartitionFetches(_router, query.Topic, IsolationLevel.ReadUncommitted, ranges);
+        using var fetches = new PartitionFetches(_router, IsolationLevel.ReadUncommitted);
+        fetches.Add(query.Topic, ranges);
         while (await fetches.NextAsync(cancellation) is { } fetched)
         {
             foreach (var batch in fetched.SelectMany(data => RecordDecoder.Check(query.Topic, data)))
@@ -114,6 +154,36 @@ public sealed class Records
 
         return partitions.ToDictionary(partition => partition.Partition, partition => new OffsetRange(
             from[partition], until is null ? null : Math.Min(until[partition], ends[partition])));
+    }
+
+    /// <summary>The topics that are read from now on. One that was created again has another id, and is new.</summary>
+    private async Task<IReadOnlyList<Topic>> RefreshAsync(PartitionFetches fetches, TopicSelection topics,
+        IReadOnlyList<Topic> before, RecordQuery query, CancellationToken cancellation)
+    {
+        var now = await topics.RefreshAsync(_topics, before, cancellation);
+        var reading = before.IntersectBy(now.Select(Identity), Identity).ToList();
+        foreach (var gone in before.ExceptBy(now.Select(Identity), Identity))
+            fetches.Remove(gone);
+        var from = query.From.Kind is PositionKind.Latest or PositionKind.Last ? Position.Earliest : query.From;
+        foreach (var topic in now.ExceptBy(before.Select(Identity), Identity))
+        {
+            try
+            {
+                var ranges = await RangesAsync(query with { Topic = topic.Name, From = from }, cancellation);
+                fetches.Add(topic.Name, ranges);
+                reading.Add(topic);
+            }
+            catch (ClusterException early) when (early.Code is ErrorCode.LeaderNotAvailable
+                or ErrorCode.NetworkException or ErrorCode.OffsetOutOfRange
+                || (early.Code == ErrorCode.UnknownTopicOrPartition && query.Partitions is null))
+            {
+                // The topic has no leader or not that offset yet, or is gone again: the next refresh finds out.
+            }
+        }
+
+        return reading;
+
+        static (string, Uuid) Identity(Topic topic) => (topic.Name, topic.Id);
     }
 
     private async Task<IReadOnlyDictionary<TopicPartition, long>> PlaceAsync(Position position,

@@ -274,39 +274,11 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
 
     private static Web.ConnectorState State(HostedConnector connector)
     {
-        var status = connector.Status;
-        var state = status.State switch
-        {
-            ConnectorState.Failed => "FAILED",
-            ConnectorState.Stopped => connector.Target == TargetState.Paused ? "PAUSED" : "STOPPED",
-            ConnectorState.Retrying => "RESTARTING",
-            _ => "RUNNING",
-        };
-        return new Web.ConnectorState(
-            connector.Name, state, status.Message.Length == 0 ? null : connector.Redact(status.Message))
+        var state = ConnectorStates.Of(connector.Name, connector.Status, connector.Target);
+        return state with
         {
             IsStored = connector.IsStored,
-            Snapshot = status.Snapshot.Length == 0 ? null : status.Snapshot,
-            Source = status.LagBytes is not { } bytes ? null : new SourceState(
-                status.ConfirmedLsn, bytes, status.LagSeconds ?? 0)
-            {
-                Slot = status.Slot ?? "",
-                LastCommit = status.LastCommitTime,
-                RetainedWalBytes = status.RetainedWalBytes ?? 0,
-                SafeWalBytes = status.SafeWalBytes,
-                WalStatus = status.WalStatus ?? "",
-                PinnedBy = status.PinnedBy,
-                PinnedSeconds = status.PinnedSeconds,
-            },
-            Topics = [.. status.Topics.Select(t =>
-                new TopicState(t.Topic, t.Table, t.Committed, t.Waiting, t.WaitingBytes, t.WaitingSeconds))],
-            SnapshotTables = status.SnapshotTables,
-            SnapshotRows = status.SnapshotRows,
-            SnapshotEstimate = status.SnapshotEstimate,
-            Changes = status.ChangesCaptured,
-            Transactions = status.Transactions,
-            Gaps = status.Gaps,
-            Findings = status.Findings,
+            Trace = state.Trace is null ? null : connector.Redact(state.Trace),
         };
     }
 }

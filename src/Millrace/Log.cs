@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Millrace.Commands.Answers;
 using Millrace.Protocol;
 using Millrace.Web.Ui;
 
@@ -61,7 +62,7 @@ internal static class Log
     internal static string Text(Notice notice, DateTimeOffset time) => string.Create(
         CultureInfo.InvariantCulture,
         $"{time.ToString(TimeFormat, CultureInfo.InvariantCulture)} {Name(notice.Level).ToUpperInvariant(),-5} "
-        + $"{notice.Text.ReplaceLineEndings(" | ")}");
+        + $"{TerminalText.Line(notice.Text.ReplaceLineEndings(" | "))}");
 
     internal static string Json(Notice notice, DateTimeOffset time)
     {

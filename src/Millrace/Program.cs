@@ -1,10 +1,8 @@
 using System.CommandLine;
-using System.CommandLine.Invocation;
-using System.CommandLine.Parsing;
-using System.Text.RegularExpressions;
 using Millrace.Bench.Commands;
 using Millrace.Commands;
 using Millrace.Commands.Access;
+using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
 using Millrace.Commands.Cluster;
 using Millrace.Commands.Config;
@@ -16,7 +14,7 @@ using Millrace.Commands.Topics;
 namespace Millrace;
 
 /// <summary>The program: one command line over everything.</summary>
-public static partial class Program
+public static class Program
 {
     private static readonly string[] Commands =
     [
@@ -28,17 +26,19 @@ public static partial class Program
     {
         if (arguments is ["server", ..])
             new Thread(Broker.Node.Prepare) { IsBackground = true }.Start();
+        if (arguments is not ["demo", ..]) // it draws a screen, and all names on it are its own
+            Terminal.Protect(text => ArgumentSecrets.Redact(text, arguments));
         var parsed = Root(arguments.FirstOrDefault())
             .Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
-        if (parsed.Action is ParseErrorAction wrong && parsed.CommandResult.Command.Subcommands.Count == 0)
-            wrong.ShowHelp = false;
-        if (parsed.Errors.Select(error => NoNumber().Match(error.Message)).FirstOrDefault(it => it.Success) is { } bad)
-            return Failure.Usage($"{bad.Groups["option"]} {bad.Groups["value"]}: give a whole number.");
-        if (UnknownOption(parsed) is { } unknown)
-            return Failure.Usage($"There is no option {unknown}. If it is a name, write -- before it.");
+        if (UsageErrors.Describe(parsed, arguments) is { } mistake)
+            return Failure.Usage(mistake);
 
         // Commands that have something to finish watch for SIGINT and SIGTERM themselves; the others just end.
-        var invoked = parsed.Invoke(new InvocationConfiguration { ProcessTerminationTimeout = null });
+        var invoked = parsed.Invoke(new InvocationConfiguration
+        {
+            ProcessTerminationTimeout = null,
+            Output = Terminal.RawOutput, // help and completions, which are many lines in one call
+        });
         return parsed.Errors.Count > 0 ? ExitCode.Usage : invoked;
     }
 
@@ -53,16 +53,6 @@ public static partial class Program
         HelpText.Extend(root);
         return root;
     }
-
-    /// <summary>How the parser tells of a value that is none of the option's type, which are all numbers.</summary>
-    [GeneratedRegex("^Cannot parse argument '(?<value>.*)' for option '(?<option>[^']+)' as expected type")]
-    private static partial Regex NoNumber();
-
-    /// <summary>Where a command takes names, the parser takes a mistyped option for one: a topic to delete.</summary>
-    private static string? UnknownOption(ParseResult parsed) =>
-        parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? null
-            : parsed.CommandResult.Tokens.Select(token => token.Value)
-                .FirstOrDefault(value => value is ['-', '-' or (>= 'a' and <= 'z'), ..]);
 
     private static Command? Create(string name) => name switch
     {

@@ -107,7 +107,7 @@ internal static class ConnectRest
     private static IResult Answer((int Code, string Message)? problem, int code) =>
         problem is { } refused ? Refused(refused) : Results.StatusCode(code);
 
-    private static IResult NotFound(string name) => Refused((404, $"No status found for connector {name}"));
+    internal static IResult NotFound(string name) => Refused((404, $"No status found for connector {name}"));
 
     private static object Info(IConnectors connectors, string name) => new
     {
@@ -120,7 +120,7 @@ internal static class ConnectRest
     private static object Task(ConnectorState connector) =>
         new { id = 0, state = connector.State, worker_id = Worker, trace = connector.Trace };
 
-    private static object Status(ConnectorState connector) => new
+    internal static object Status(ConnectorState connector) => new
     {
         name = connector.Name,
         connector = new { state = connector.State, worker_id = Worker },

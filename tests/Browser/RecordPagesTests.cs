@@ -46,6 +46,30 @@ public sealed class RecordPagesTests(Chromium chromium)
         await Expect(Rows(page).Locator("td:last-child")).ToHaveTextAsync(["399", "299", "199"]);
     }
 
+    [Fact]
+    public async Task TheDecoderIsNamedAndCanBeChosen()
+    {
+        await using var server = await StartAsync();
+        await RunAsync(server, "produce events -i json", """{"key":{"base64":"AAAAKg=="},"value":{"total":5}}""");
+        var page = await chromium.OpenAsync($"http://{server.Http}/ui/topics/events");
+        await Expect(Rows(page).Locator("td.key")).ToHaveTextAsync("int32 42");
+        await Rows(page).ClickAsync();
+        var labels = page.Locator(".detail .decoder");
+        await Expect(labels).ToHaveTextAsync(["int32", "JSON"]);
+
+        await page.GetByLabel("Key decoder").First.ClickAsync();
+        await page.Locator(".mud-popover-open").GetByText("hex", new() { Exact = true }).ClickAsync();
+        await Expect(labels).ToHaveTextAsync(["hex", "JSON"]);
+        await Expect(Rows(page).Locator("td.key")).ToHaveTextAsync("hex 0000002a");
+        Assert.EndsWith("?key=hex", page.Url, StringComparison.Ordinal);
+
+        await page.GotoAsync($"http://{server.Http}/ui/topics/events?key=int64&filter=value.totl == null");
+        await Rows(page).ClickAsync();
+        await Expect(page.GetByText("int64 takes 8 bytes; these are 4.")).ToBeVisibleAsync();
+        await Expect(page.GetByText("No record has the field value.totl (1 read). value has: total."))
+            .ToBeVisibleAsync();
+    }
+
     private static ILocator Rows(IPage page) => page.Locator("table.records tbody tr[tabindex]");
 
     /// <summary>Both clicks are on their way before the server can disable the button.</summary>

@@ -34,6 +34,8 @@ public sealed class RecordSchemas : IDisposable
         {
             KeyJson = key.Json,
             ValueJson = value.Json,
+            KeySchema = key.Schema,
+            ValueSchema = value.Schema,
             Unopened = problem is null ? null : $"{topic}-{record.Partition}, offset {record.Offset}: {problem}",
         };
     }
@@ -44,14 +46,14 @@ public sealed class RecordSchemas : IDisposable
             _registry.Value.Dispose();
     }
 
-    private async ValueTask<(byte[]? Json, string? Problem)> OpenAsync(
+    private async ValueTask<(byte[]? Json, string? Schema, string? Problem)> OpenAsync(
         byte[]? bytes, byte[]? id, CancellationToken cancellation)
     {
         if (!IsWritten(bytes, id))
             return default;
-        var (json, problem) = _registry is null ? (null, NoRegistry)
+        var (json, schema, problem) = _registry is null ? (null, null, NoRegistry)
             : await _registry.Value.OpenAsync(bytes!, id, cancellation);
-        return (json, bytes!.Length == sizeof(long) && id is null ? null : problem); // it may as well be a number
+        return (json, schema, bytes!.Length == sizeof(long) && id is null ? null : problem); // it may be a number
     }
 
     /// <summary>A 0 and the schema's id stand before the payload, or the id is in a header.</summary>

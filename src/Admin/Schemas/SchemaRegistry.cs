@@ -40,11 +40,11 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
 
     private delegate void PayloadWriter(Utf8JsonWriter json, ReadOnlyMemory<byte> payload, IReadOnlyList<int> path);
 
-    /// <summary>JSON, or why there is none.</summary>
+    /// <summary>JSON with the name of its schema, or why there is none.</summary>
     /// <param name="bytes">A key or value.</param>
     /// <param name="header">The schema's id, where it does not stand before the payload.</param>
     /// <param name="cancellation">Ends the waiting for a schema.</param>
-    public async ValueTask<(byte[]? Json, string? Problem)> OpenAsync(
+    public async ValueTask<(byte[]? Json, string? Schema, string? Problem)> OpenAsync(
         byte[] bytes, byte[]? header, CancellationToken cancellation)
     {
         var schema = "";
@@ -54,11 +54,12 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
             id.FromBytes(header ?? bytes);
             schema = id.Guid?.ToString() ?? $"{id.Id}";
             var known = Find(schema) ?? await AskAsync(schema, cancellation);
-            return known.Write is null ? (null, known.Problem) : (Write(known, bytes, header), null);
+            return known.Write is null ? (null, null, known.Problem) : (Write(known, bytes, header),
+                $"{(known.Type == SchemaType.Json ? "JSON Schema" : known.Type)}, schema {schema}", null);
         }
         catch (Exception malformed) when (!cancellation.IsCancellationRequested)
         {
-            return (null, $"does not fit its schema {schema}: {malformed.Message}");
+            return (null, null, $"does not fit its schema {schema}: {malformed.Message}");
         }
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Millrace.Admin;
 using Millrace.Commands.Answers;
+using Millrace.Protocol;
 
 namespace Millrace.Commands;
 
@@ -49,22 +50,37 @@ internal sealed record ClusterRun(
     /// <summary>An argument that can't be left out.</summary>
     public T Get<T>(Argument<T> argument) => Arguments.GetValue(argument)!;
 
-    /// <summary>Does it to one after the other. Should one fail, it is told which were done before.</summary>
-    public async Task EachAsync(string what, IReadOnlyCollection<string> names, Func<string, Task> work)
+    /// <summary>For commands that delete or change: a name that does not exist is no failure.</summary>
+    public static Option<bool> IfExists() => new("--if-exists") { Description = "Succeed if it does not exist." };
+
+    /// <summary>Does the work for one name after the other. If one fails, those before it are still reported.</summary>
+    /// <param name="what">The result in one word, such as created.</param>
+    /// <param name="names">What is worked on.</param>
+    /// <param name="work">Does it for one name.</param>
+    /// <param name="tolerated">An error that is reported as "exists" or "absent", and is no failure.</param>
+    public async Task EachAsync(
+        string what, IReadOnlyCollection<string> names, Func<string, Task> work, ErrorCode? tolerated = null)
     {
-        var done = 0;
+        var done = new List<(string, string)>();
         try
         {
             foreach (var name in names)
             {
-                await work(name);
-                done++;
+                try
+                {
+                    await work(name);
+                    done.Add((name, what));
+                }
+                catch (ClusterException refused) when (refused.Code == tolerated)
+                {
+                    done.Add((name, tolerated == ErrorCode.TopicAlreadyExists ? "exists" : "absent"));
+                }
             }
         }
         finally
         {
-            if (done > 0)
-                Answer.Did(what, names.Take(done));
+            if (done.Count > 0)
+                Answer.Did(done);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using Millrace.Admin;
+using Millrace.Commands.Answers;
 
 namespace Millrace.Commands;
 
@@ -49,7 +50,8 @@ internal static class ClusterNames
             using var cluster = ClusterOptions.Connect(context.ParseResult);
             using var patience = new CancellationTokenSource(Patience);
             return names(cluster, patience.Token).GetAwaiter().GetResult()
-                .Where(name => name.StartsWith(context.WordToComplete, StringComparison.Ordinal));
+                .Where(name => name.StartsWith(context.WordToComplete, StringComparison.Ordinal)
+                    && TerminalText.IsSafe(name)); // the shell would print the others as they are
         }
         catch (Exception)
         {

@@ -49,8 +49,8 @@ internal static class CompletionCommand
         {
             shell,
         };
-        command.SetAction(result => Console.WriteLine(
-            result.GetValue(shell) switch { "bash" => Bash, "zsh" => Zsh, _ => Fish }));
+        command.SetAction(result => Console.Write(
+            result.GetValue(shell) switch { "bash" => Bash, "zsh" => Zsh, _ => Fish } + "\n"));
         return command;
     }
 }

@@ -10,7 +10,13 @@ internal static class Failure
 {
     private const int BrokenPipe = 32;
 
-    public static int Usage(string message) => Tell(message, ExitCode.Usage);
+    /// <param name="message">One mistake a line.</param>
+    public static int Usage(string message)
+    {
+        foreach (var line in message.Split('\n'))
+            Console.Error.WriteLine(line);
+        return ExitCode.Usage;
+    }
 
     /// <summary>Runs a command to its exit code.</summary>
     public static async Task<int> RunAsync(Func<Task<int>> command)

@@ -49,12 +49,12 @@ internal static class LogDumpCommand
     {
         if (LogLocation.Find(path, out var problem) is not { } location)
             return Failure.Usage(problem);
-        using Stream buffered = new BufferedStream(stdout(), 64 * 1024);
+        using var text = new EscapingWriter(new StreamWriter(stdout(), bufferSize: 64 * 1024));
         using LogDumpOutput output = form switch
         {
-            AnswerForm.Json => new LogDumpJson(buffered),
-            AnswerForm.Yaml => new LogDumpYaml(new StreamWriter(buffered)),
-            _ => new LogDumpText(new StreamWriter(buffered)),
+            AnswerForm.Json => new LogDumpJson(text),
+            AnswerForm.Yaml => new LogDumpYaml(text),
+            _ => new LogDumpText(text),
         };
         new LogDump(location, options, output).Run();
         return ExitCode.Success;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -97,11 +98,14 @@ internal sealed class LogDumpText(TextWriter output) : LogDumpOutput
 /// <summary>One document: <c>{"files":[{"file":...,"entries":[{"kind":...}]}]}</c>.</summary>
 internal sealed class LogDumpJson : LogDumpOutput
 {
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+    private readonly TextWriter _output;
     private readonly Utf8JsonWriter _json;
 
-    public LogDumpJson(Stream output)
+    public LogDumpJson(TextWriter output)
     {
-        _json = new Utf8JsonWriter(output, new JsonWriterOptions
+        _output = output;
+        _json = new Utf8JsonWriter(_buffer, new JsonWriterOptions
         {
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         });
@@ -120,7 +124,7 @@ internal sealed class LogDumpJson : LogDumpOutput
     {
         _json.WriteEndArray();
         _json.WriteEndObject();
-        _json.Flush();
+        Flush();
     }
 
     protected override void Begin(string kind)
@@ -132,8 +136,8 @@ internal sealed class LogDumpJson : LogDumpOutput
     public override void EndEntry()
     {
         _json.WriteEndObject();
-        if (_json.BytesPending > 64 * 1024)
-            _json.Flush();
+        if (_buffer.WrittenCount + _json.BytesPending > 32 * 1024)
+            Flush();
     }
 
     public override void Field(string name, long value) => _json.WriteNumber(name, value);
@@ -152,6 +156,14 @@ internal sealed class LogDumpJson : LogDumpOutput
     {
         _json.WriteEndArray();
         _json.WriteEndObject();
+        Flush();
         _json.Dispose();
+    }
+
+    private void Flush()
+    {
+        _json.Flush();
+        _output.Write(Encoding.UTF8.GetString(_buffer.WrittenSpan));
+        _buffer.ResetWrittenCount();
     }
 }

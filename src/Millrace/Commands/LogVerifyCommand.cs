@@ -34,7 +34,7 @@ internal static class LogVerifyCommand
         if (LogLocation.Find(path, out var problem) is not { } location)
             return Failure.Usage(problem);
         using IVerificationReport report = form == AnswerForm.Table ? new LogVerifyText(path)
-            : new LogVerifyDocument(form, new StreamWriter(stdout()));
+            : new LogVerifyDocument(form, new EscapingWriter(new StreamWriter(stdout())));
         return Verify(location, report);
     }
 

@@ -72,7 +72,9 @@ public sealed class RecordTextTests
     {
         var record = new ReadRecord(3, 7, DateTimeOffset.UnixEpoch, "k"u8.ToArray(), null, [new("h", "x"u8.ToArray())]);
         var format = new RecordFormat(@"%t[%p]@%o %k=%s %K/%S %h %T%%\n");
-        Assert.Equal("t[3]@7 k= 1/-1 h=x 0%\n", format.Write(record, "t"));
+        using var output = new MemoryStream();
+        format.Write(output, record, "t");
+        Assert.Equal("t[3]@7 k= 1/-1 h=x 0%\n", Encoding.UTF8.GetString(output.ToArray()));
         Assert.Throws<UsageException>(() => new RecordFormat("%x"));
     }
 }

@@ -46,7 +46,7 @@ internal sealed class ReportOptions
         switch (result.GetValue(_output))
         {
             case AnswerForm.Json:
-                Console.WriteLine(json);
+                Console.Write($"{json}\n");
                 break;
             case AnswerForm.Yaml:
                 YamlText.Write(Console.Out, JsonNode.Parse(json));

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Millrace.Admin;
+using Millrace.Protocol;
 using Spectre.Console;
 
 namespace Millrace.Commands.Access;
@@ -75,13 +76,12 @@ internal static class UserCommand
 
     private static ClusterCommand DeleteUser()
     {
+        var ifExists = ClusterRun.IfExists();
         return new ClusterCommand("delete", "Delete a user's password.", "millrace user delete ann")
         {
-            User, Mechanism,
-        }.Runs(async run =>
-        {
-            await run.Cluster.Users.DeleteAsync(run.Get(User), Mechanisms[run.Get(Mechanism)!], run.Cancelled);
-            run.Answer.Did("deleted", run.Get(User));
-        });
+            User, Mechanism, ifExists,
+        }.Runs(run => run.EachAsync("deleted", [run.Get(User)],
+            user => run.Cluster.Users.DeleteAsync(user, Mechanisms[run.Get(Mechanism)!], run.Cancelled),
+            run.Get(ifExists) ? ErrorCode.ResourceNotFound : null));
     }
 }

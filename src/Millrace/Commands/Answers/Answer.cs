@@ -55,7 +55,7 @@ internal sealed class Answer(AnswerForm form, TextWriter output)
         switch (form)
         {
             case AnswerForm.Json:
-                output.WriteLine(node?.ToJsonString(CommonOptions.Json) ?? "null");
+                output.Write($"{node?.ToJsonString(CommonOptions.Json) ?? "null"}\n");
                 break;
             case AnswerForm.Yaml:
                 YamlText.Write(output, node);
@@ -73,12 +73,13 @@ internal sealed class Answer(AnswerForm form, TextWriter output)
     /// <summary>The value on one line. Clients choose names: what would steer a terminal, or be two lines, is escaped.
     /// </summary>
     public static string? Line(JsonNode? value) =>
-        value?.ToString() is { } text && text.Any(char.IsControl) ? value.ToJsonString() : value?.ToString();
+        value?.ToString() is { } text && !TerminalText.IsSafe(text) ? value.ToJsonString() : value?.ToString();
 
-    /// <summary>Tells that something was done to each of the names, in one word such as created.</summary>
-    public void Did(string what, params IEnumerable<string> names)
-    {
-        var done = names.Select(name => new { Name = name, Result = what }).ToList();
-        Show(done, table => done.ForEach(row => table.WriteLine($"{row.Result} {row.Name}")));
-    }
+    /// <summary>Reports that something was done to each of the names, in one word such as created.</summary>
+    public void Did(string what, params IEnumerable<string> names) => Did([.. names.Select(name => (name, what))]);
+
+    /// <summary>Reports what became of each name.</summary>
+    public void Did(List<(string Name, string Result)> done) => Show(
+        done.ConvertAll(row => new { row.Name, row.Result }),
+        table => done.ForEach(row => table.WriteLine($"{row.Result} {row.Name}")));
 }

@@ -18,7 +18,7 @@ internal sealed class ProgressLine(TextWriter? terminal) : IDisposable
     private bool _isOver;
 
     public ProgressLine()
-        : this(Console.IsErrorRedirected ? null : Console.Error)
+        : this(Console.IsErrorRedirected ? null : Terminal.RawError)
     {
     }
 
@@ -46,6 +46,7 @@ internal sealed class ProgressLine(TextWriter? terminal) : IDisposable
         {
             if (terminal is null || _isOver)
                 return;
+            text = TerminalText.Line(text);
             terminal.Write($"\r{text[..Math.Min(Width, text.Length)].PadRight(_hasLine ? Width : 0)}");
             _shown = Stopwatch.GetTimestamp();
             _hasLine = true;

@@ -47,7 +47,8 @@ internal sealed class TextTable(TextWriter output)
             output.WriteLine($"{Title(name).PadRight(width)}{Gap}{Cell(name, value)}");
         foreach (var (name, part) in isPart[true])
         {
-            output.WriteLine($"\n{Emphasis(Title(name))}");
+            output.WriteLine();
+            WriteHeading(Title(name));
             Write(part);
         }
     }
@@ -67,7 +68,7 @@ internal sealed class TextTable(TextWriter output)
             .ToList();
         var areNumbers = columns.ConvertAll(column =>
             rows.All(row => row![column] is not { } value || value.GetValueKind() == JsonValueKind.Number));
-        output.WriteLine(Emphasis(Line(columns.ConvertAll(column => Title(column).ToUpperInvariant()))));
+        WriteHeading(Line(columns.ConvertAll(column => Title(column).ToUpperInvariant())));
         foreach (var row in cells)
             output.WriteLine(Line(row));
 
@@ -75,8 +76,13 @@ internal sealed class TextTable(TextWriter output)
             areNumbers[i] ? cell.PadLeft(widths[i]) : cell.PadRight(widths[i]))).TrimEnd();
     }
 
-    private string Emphasis(string text) =>
-        output == Console.Out && Terminal.IsColoured ? $"{Bold}{text}{Plain}" : text;
+    private void WriteHeading(string text)
+    {
+        if (output == Console.Out && Terminal.IsColoured)
+            Terminal.RawOutput.WriteLine($"{Bold}{TerminalText.Line(text)}{Plain}");
+        else
+            output.WriteLine(text);
+    }
 
     private static string Title(string field) => (field.EndsWith(SizeEnding, StringComparison.Ordinal)
         ? field[..^SizeEnding.Length] : field).Replace('_', ' ');

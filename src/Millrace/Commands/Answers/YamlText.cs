@@ -13,7 +13,7 @@ internal static class YamlText
     private static readonly string[] Words = ["null", "true", "false", "yes", "no", "y", "n", "on", "off"];
 
     public static void Write(TextWriter output, JsonNode? document) =>
-        Serializer.Serialize(output, Node(JsonSerializer.SerializeToElement(document)));
+        output.Write(TerminalText.Lines(Serializer.Serialize(Node(JsonSerializer.SerializeToElement(document)))));
 
     private static YamlNode Node(JsonElement value) => value.ValueKind switch
     {
@@ -28,7 +28,7 @@ internal static class YamlText
     /// <summary>In quotes wherever a reader, be it one of YAML 1.1, might see a number, a time or a truth.</summary>
     private static YamlScalarNode Text(string text) => new(text)
     {
-        Style = text is [var first, ..] && (char.IsLetter(first) || first == '/') && !text.Any(char.IsControl)
+        Style = text is [var first, ..] && (char.IsLetter(first) || first == '/') && TerminalText.IsSafe(text)
             && !Words.Contains(text, StringComparer.OrdinalIgnoreCase) ? ScalarStyle.Any : ScalarStyle.DoubleQuoted,
     };
 }

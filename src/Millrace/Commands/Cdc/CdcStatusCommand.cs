@@ -67,11 +67,12 @@ internal static class CdcStatusCommand
         foreach (var state in states)
         {
             Console.WriteLine($"{state!["name"]}: {state["connector"]!["state"]}");
-            Line("why", state["tasks"]![0]!["trace"]);
+            if (state["tasks"]![0]!["trace"] is { } trace)
+                Lines("why", $"{trace}".Split("\n  Cure: ").Select((part, i) => i == 0 ? part : $"  Cure: {part}"));
             if (state["gaps"] is JsonObject { Count: > 0 } gaps)
                 Line("gaps found", string.Join(", ", gaps.Select(gap => gap.Key)));
             foreach (var finding in state["findings"] as JsonArray ?? [])
-                Line("warning", $"{finding!["name"]}: {finding["problem"]}\nTo fix it: {finding["cure"]}");
+                Lines("warning", $"{finding!["name"]}: {finding["problem"]}", $"To fix it: {finding["cure"]}");
             Line("snapshot", state["snapshot"]);
             if (state["source"] is { } source)
             {
@@ -98,11 +99,18 @@ internal static class CdcStatusCommand
     private static void Line(string name, JsonNode? value)
     {
         if (value is not null)
-            Console.WriteLine($"  {name,-12} {value.ToString().ReplaceLineEndings("\n" + new string(' ', 15))}");
+            Lines(name, $"{value}");
+    }
+
+    /// <summary>A line break inside a text may be part of a table's name, so it is shown as the log shows it.</summary>
+    private static void Lines(string name, params IEnumerable<string> texts)
+    {
+        foreach (var (i, text) in texts.Index())
+            Console.WriteLine($"  {(i == 0 ? name : ""),-12} {text.ReplaceLineEndings(" | ")}");
     }
 
     /// <summary>A topic that is not of a table stands for itself.</summary>
-    private static string Name(JsonNode topic) => Text(topic["table"] ?? topic["topic"]);
+    private static string Name(JsonNode topic) => TerminalText.Line(Text(topic["table"] ?? topic["topic"]));
 
     private static string Text(JsonNode? value) => value?.ToString() ?? "";
 

@@ -44,7 +44,7 @@ internal static class ConfigDocsCommand
         var rows = settings.Where(setting => setting.Name.Contains(text, StringComparison.Ordinal)).ToList();
         if (rows.Count == 0)
             return;
-        output.WriteLine($"{title}\n{about}\n\n{header}");
+        output.Write($"{title}\n{about}\n\n{header}\n");
         output.WriteLine($"|{string.Concat(Enumerable.Repeat("---|", header.Count(c => c == '|') - 1))}");
         foreach (var (name, columns) in rows)
             output.WriteLine($"| `{name}` | {columns} |");

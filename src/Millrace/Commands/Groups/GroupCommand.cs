@@ -114,10 +114,12 @@ internal static class GroupCommand
     private static ClusterCommand DeleteGroups()
     {
         var ids = ClusterNames.GroupsArgument("Their ids.", ArgumentArity.OneOrMore);
+        var ifExists = ClusterRun.IfExists();
         return new ClusterCommand("delete", "Delete groups without members, and their positions.",
             "millrace group delete billing")
         {
-            ids,
-        }.Runs(run => run.EachAsync("deleted", run.Get(ids), id => run.Cluster.Groups.DeleteAsync(id, run.Cancelled)));
+            ids, ifExists,
+        }.Runs(run => run.EachAsync("deleted", run.Get(ids), id => run.Cluster.Groups.DeleteAsync(id, run.Cancelled),
+            run.Get(ifExists) ? ErrorCode.GroupIdNotFound : null));
     }
 }

@@ -1,14 +1,27 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Millrace.Admin;
 using Millrace.Commands.Answers;
+using Millrace.Web;
 
 namespace Millrace.Commands.Records;
 
-/// <summary><c>millrace consume TOPIC</c>: prints records as they come, or those of a range.</summary>
+/// <summary><c>millrace consume TOPIC...</c>: prints records as they come, or those of a range.</summary>
 internal static class ConsumeCommand
 {
-    private static readonly Argument<string> Topic = ClusterNames.Topic();
+    private static readonly Argument<string[]> Topics = ClusterNames.TopicsArgument(
+        "Their names. One that begins with ^ is a regular expression for the start of a name, as in kcat.");
+
+    private static readonly Option<bool> Patterns = new("--regex", "-r")
+    {
+        Description = "The topics are regular expressions for whole names. Topics that appear later are read too; "
+            + "internal topics never match.",
+    };
+
+    private static readonly Option<bool> Wait = new("--wait")
+    {
+        Description = "Wait for a topic that does not exist yet, also with --exit, --until or --max, which otherwise "
+            + "end with exit code 5.",
+    };
 
     private static readonly Option<Position?> From = PositionText.Option("--from",
         "Begin here: beginning, end, 42 (an offset), -10 (before the end), 15m (ago), 2026-01-31T12:00Z.");
@@ -47,69 +60,100 @@ internal static class ConsumeCommand
 
     private static readonly Option<bool> Decode = new("--decode", "-d")
     {
-        Description = "Row changes as + ~ - and what changed; with -o json, JSON as part of the object.",
+        Description = "Row changes as + ~ - and what changed; with -o json, JSON as part of the object; with -f, "
+            + "keys and values as text instead of bytes.",
     };
 
     private static readonly Option<string?> Format = new("--format", "-f")
     {
         Description = "A template in kcat's letters: %t topic, %p partition, %o offset, %T time, %k key, %s value, %h "
-            + "headers.",
+            + "headers. A pipe or file gets their bytes unchanged; a terminal gets them escaped.",
     };
 
     private static readonly Option<AnswerForm> Output = Answer.Option();
 
-    public static Command Create() => new ClusterCommand("consume", "Print a topic's records.",
+    public static Command Create() => new ClusterCommand("consume", "Print the records of topics.",
         "millrace consume orders --from -10",
         "millrace consume orders --from 1h --exit --filter 'value.status == \"paid\"' -o json",
-        @"millrace consume orders --exit -f '%p@%o %k: %s\n'",
-        "millrace consume shop.public.orders --decode")
+        @"millrace consume orders payments --exit -f '%t[%p]@%o %k: %s\n'",
+        @"millrace consume --regex 'shop\..*' --decode",
+        "millrace consume shop.public.orders --wait --from-beginning --max 1")
     {
-        Topic, From, FromBeginning, Until, Exit, Most, Partitions, Filter, Group, Uncommitted, Decode, Format, Output,
-        ClusterOptions.SchemaRegistry,
+        Topics, Patterns, From, FromBeginning, Until, Exit, Most, Wait, Partitions, Filter, Group, Uncommitted, Decode,
+        Format, Output, ClusterOptions.SchemaRegistry,
     }.Runs(ConsumeAsync);
 
     private static async Task ConsumeAsync(ClusterRun run)
     {
-        var topic = run.Get(Topic);
-        var print = Printer(run, topic);
-        var filter = run.Get(Filter) is { } text ? ParseFilter(text) : null;
+        var topics = Parsed("", () => new TopicSelection(run.Get(Topics), run.Get(Patterns))
+        {
+            OnlyByName = [IConnectors.Topic], // it holds passwords
+        });
+        var (print, schemaNote) = Printer(run, topics);
+        var filter = run.Get(Filter) is { } text ? Parsed("--filter ", () => RecordFilter.Parse(text)) : null;
+        var query = run.Get(Group) is null ? Query(run) : GroupQuery(run);
+        var notes = new ConsumeNotes(filter, schemaNote, query.Follow);
         var left = run.Get(Most) ?? long.MaxValue;
-        using var stop = run.Get(Group) is null ? null : new StopSignal(); // a member says goodbye to its group
-        var records = stop is null ? run.Cluster.Records.ReadAsync(Query(run, topic), run.Cancelled)
-            : GroupReader.ReadAsync(run.Cluster, GroupQuery(run, topic), run.Get(Group)!, () => left > 0, stop.Token);
+        using var stop = run.Get(Group) is null ? null : new StopSignal(); // a member leaves its group
+        if (await FindAsync(run, topics, query.Follow, stop?.Token ?? run.Cancelled) is not { } present)
+            return;
+        var records = stop is null ? run.Cluster.Records.ReadAsync(topics, present, query, run.Cancelled)
+            : new GroupReader(run.Cluster, topics, query, run.Get(Group)!)
+                .ReadAsync(present, () => left > 0, stop.Token);
         await using var output = StandardOutput.Open();
-        output.AutoFlush = stop is not null; // a group remembers no record that was not written
         await using var reading = records.GetAsyncEnumerator(run.Cancelled);
-        var isUnopenedTold = run.Get(Output) is AnswerForm.Json or AnswerForm.Yaml && !run.Get(Decode); // bytes anyway
         while (left > 0 || stop is not null)
         {
             var next = reading.MoveNextAsync();
             if (!next.IsCompleted)
-                await output.FlushAsync(run.Cancelled);
-            if (!await next)
+                output.Flush();
+            if (!await notes.WhileWaitingAsync(next))
                 break;
-            if (!isUnopenedTold && reading.Current.Unopened is { } reason)
-            {
-                isUnopenedTold = true;
-                await Console.Error.WriteLineAsync(reason);
-            }
-
-            if (filter?.Matches(reading.Current, topic) == false)
+            var (topic, record) = reading.Current;
+            var isWanted = filter?.Matches(record, topic) != false;
+            notes.Observe(record);
+            if (!isWanted)
                 continue;
-            await output.WriteAsync(print(reading.Current));
+            print(output, record, topic);
+            if (stop is not null)
+                output.Flush(); // a group commits no record that was not written
             left--;
         }
 
-        if (filter is { Unsuited: > 0 })
-            await Console.Error.WriteLineAsync(
-                $"{filter.Unsuited} records did not suit the condition, the first being {filter.WhyUnsuited}");
+        output.Flush();
+        notes.Finish();
     }
 
-    private static RecordQuery Query(ClusterRun run, string topic)
+    /// <summary>
+    /// The topics to begin with; null if a signal ended the wait. A command that would end by itself fails for a
+    /// missing topic unless --wait is given, because scripts rely on its exit code.
+    /// </summary>
+    private static async Task<IReadOnlyList<Topic>?> FindAsync(
+        ClusterRun run, TopicSelection topics, bool isFollowing, CancellationToken stop)
+    {
+        var present = await topics.FindAsync(run.Cluster.Topics, run.Cancelled);
+        if (topics.Missing(present) is not { } missing)
+            return present;
+        if (!run.Get(Wait) && (!isFollowing || run.Get(Most) is not null))
+            throw new ClusterException(missing.Code, $"{missing.Message}. --wait waits until it is created.");
+        await Console.Error.WriteLineAsync($"{missing.Message}. Waiting until it is created; Ctrl-C ends.");
+        while (!isFollowing && topics.Missing(present) is not null) // a reader that follows looks for topics itself
+        {
+            await Task.Delay(TopicSelection.RefreshInterval, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (stop.IsCancellationRequested)
+                return null;
+            present = await topics.FindAsync(run.Cluster.Topics, run.Cancelled);
+        }
+
+        return present;
+    }
+
+    private static RecordQuery Query(ClusterRun run)
     {
         var isFollowing = !run.Get(Exit) && run.Get(Until) is null;
         var from = run.Get(From) ?? (run.Get(FromBeginning) || !isFollowing ? Position.Earliest : Position.Latest);
-        return new RecordQuery(topic)
+        return new RecordQuery(Topic: "") // the reader puts in each topic
         {
             Partitions = run.Get(Partitions) is { Length: > 0 } some ? some : null,
             From = from,
@@ -120,60 +164,48 @@ internal static class ConsumeCommand
     }
 
     /// <summary>A group has its own positions and shares out the partitions itself.</summary>
-    private static RecordQuery GroupQuery(ClusterRun run, string topic)
+    private static RecordQuery GroupQuery(ClusterRun run)
     {
-        var query = Query(run, topic);
+        var query = Query(run);
         return query.Partitions is null && run.Get(Until) is null
             && (query.From == Position.Earliest || query.From == Position.Latest) ? query
             : throw new UsageException("--group reads every partition from where the group is: leave out --partition "
                 + "and --until, and give --from beginning or end, for partitions where it has not been yet.");
     }
 
-    private static RecordFilter ParseFilter(string text)
+    private static T Parsed<T>(string option, Func<T> parse)
     {
         try
         {
-            return RecordFilter.Parse(text);
+            return parse();
         }
         catch (FormatException wrong)
         {
-            throw new UsageException($"--filter {wrong.Message}");
+            throw new UsageException(option + wrong.Message);
         }
     }
 
-    private static Func<ReadRecord, string> Printer(ClusterRun run, string topic)
+    /// <summary>What writes a record, and what explains why a record with a schema is not shown as JSON.</summary>
+    private static (Action<Stream, ReadRecord, string> Print, Func<ReadRecord, string?> SchemaNote) Printer(
+        ClusterRun run, TopicSelection topics)
     {
-        if (run.Get(Format) is { } template)
+        var (form, isDecoded, isTerminal) = (run.Get(Output), run.Get(Decode), !Console.IsOutputRedirected);
+        if (run.Get(Format) is not { } template)
         {
-            var format = new RecordFormat(template);
-            return record => format.Write(record, topic);
+            var lines = new RecordLines(form, isDecoded, isTerminal, topics.IsSeveral && (isTerminal || isDecoded));
+            var isBytes = form is AnswerForm.Json or AnswerForm.Yaml && !isDecoded;
+            return (lines.Write, record => isBytes ? null : record.Unopened);
         }
 
-        var isDecoded = run.Get(Decode);
-        return run.Get(Output) switch
+        var usesSchemas = run.Get(ClusterOptions.SchemaRegistry) is not null;
+        var format = new RecordFormat(template)
         {
-            AnswerForm.Json => record => RecordJson.Write(record, topic, isDecoded) + '\n',
-            AnswerForm.Yaml => record => Yaml(RecordJson.Write(record, topic, isDecoded)),
-            AnswerForm.Name => record =>
-                Answer.Line(record.Key is null ? "" : RecordText.Decode(record, topic).Key.Text) + '\n',
-            _ => record => Text(record, topic, isDecoded) + '\n',
+            Decodes = isDecoded,
+            UsesSchemas = usesSchemas,
+            Escapes = isTerminal,
         };
-    }
-
-    /// <summary>A document of its own.</summary>
-    private static string Yaml(string json)
-    {
-        using var text = new StringWriter();
-        text.WriteLine("---");
-        YamlText.Write(text, JsonNode.Parse(json));
-        return text.ToString();
-    }
-
-    private static string Text(ReadRecord record, string topic, bool isDecoded)
-    {
-        var (key, value) = RecordText.Decode(record, topic);
-        if (isDecoded && value.Debezium is { } change)
-            return ChangeText.Of(change, key);
-        return record.Key is null ? value.Text : $"{key.Text}\t{value.Text}";
+        return (format.Write, record => isDecoded || isTerminal || usesSchemas ? record.Unopened
+            : (record.KeyJson ?? record.ValueJson) is null ? null
+            : "Records with a schema are written as their bytes; --decode writes them as JSON.");
     }
 }

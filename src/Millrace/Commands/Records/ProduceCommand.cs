@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using Confluent.Kafka;
 using Microsoft.Win32.SafeHandles;
 using Millrace.Commands.Answers;
@@ -12,14 +11,25 @@ namespace Millrace.Commands.Records;
 internal static class ProduceCommand
 {
     private const string Json = "json";
+    private const string Raw = "bytes";
+
+    /// <summary>Up to this size the topic's max.message.bytes decides.</summary>
+    private const int MaxRecordBytes = 100_000_000;
+
+    /// <summary>What a topic accepts by default. It is the limit with acks=0, where a refusal would go unseen.
+    /// </summary>
+    private const int UsualMaxRecordBytes = 1_000_000;
 
     private static readonly Argument<string> Topic = ClusterNames.Topic();
 
-    private static readonly Option<string?> Key = new("--key") { Description = "The key of every record." };
-
-    private static readonly Option<string?> Separator = new("--key-separator", "-k")
+    private static readonly Option<string?> Key = new("--key")
     {
-        Description = "What parts key from value in a line; without it records have no key.",
+        Description = "The key of every record that has none of its own.",
+    };
+
+    private static readonly Option<string?> Separator = new("--key-separator", "-k", "-K")
+    {
+        Description = @"What separates key and value in a line, such as : or '\t' or '\x1f'. For one key, see --key.",
     };
 
     private static readonly Option<string?> Null = new("--null")
@@ -40,8 +50,9 @@ internal static class ProduceCommand
     };
 
     private static readonly Option<string> Input = CommonOptions.Among("--input", "-i",
-        "What a line is: the value as text, or an object as 'consume -o json' writes it, whose topic, partition and "
-        + "offset are ignored.", "text", Json);
+        "What a line is. text: the value, stored unchanged but for a byte order mark and the CR of CRLF. bytes: the "
+        + "same with those too. json: an object as 'consume -o json' or 'kcat -J' writes it, whose topic, partition "
+        + "and offset are ignored.", "text", Raw, Json);
 
     private static readonly Option<string> Codec = CommonOptions.Among(
         "--compression", "-z", "Codec of the batches.", "none", "gzip", "snappy", "lz4", "zstd");
@@ -49,46 +60,58 @@ internal static class ProduceCommand
     private static readonly Option<string> Acknowledged = CommonOptions.Among("--acks", "-a",
         "all waits for stable storage, 1 for the append, 0 for nothing.", "all", "1", "0");
 
-    private static readonly string[] Fields =
-        ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
-
     public static Command Create() => new ClusterCommand("produce", "Append each line of standard input as a record.",
         "echo 'hello' | millrace produce greetings",
         "echo '42:{\"total\":19.90}' | millrace produce orders -k :",
-        "millrace consume orders --exit -o json | millrace produce copy -i json")
+        @"millrace produce stock -k '\t' < stock.tsv",
+        "echo 'paid' | millrace produce orders --key 42",
+        "millrace consume orders --exit -o json | millrace produce copy -i json",
+        "kcat -b kafka:9092 -C -t orders -e -J | millrace produce orders -i json")
     {
         Topic, Key, Separator, Null, Partition, Headers, Input, Codec, Acknowledged,
     }.Runs(ProduceAsync);
 
     private static async Task ProduceAsync(ClusterRun run)
     {
-        var headers = KeyValue.ParseAll("--header", run.Get(Headers));
-        await run.Cluster.DescribeAsync(run.Cancelled); // says at once what a producer would wait for
-        var config = new ProducerConfig(run.Cluster.ClientConfig())
+        var headers = Array.ConvertAll(run.Get(Headers) ?? [], ParseHeader);
+        var (key, isJson) = (Bytes(run, Key), run.Get(Input) == Json);
+        var text = new TextInput(run.Get(Separator), key, Bytes(run, Null));
+        foreach (var unused in new[] { Separator, Null }.Where(option => isJson && run.Get(option) is not null))
+            await Console.Error.WriteLineAsync($"{unused.Name} has no effect with '-i json'.");
+        await AppendAsync(run, (line, number) =>
         {
-            Acks = run.Get(Acknowledged) switch { "all" => Acks.All, "1" => Acks.Leader, _ => Acks.None },
-            CompressionType = Enum.Parse<CompressionType>(run.Get(Codec)!, ignoreCase: true),
-            EnableIdempotence = run.Get(Acknowledged) == "all",
-            Partitioner = Confluent.Kafka.Partitioner.Murmur2Random,
-            LingerMs = 5,
-            MessageTimeoutMs = 30_000,
-        };
+            var message = isJson ? JsonInput.Parse(line, number) : text.Parse(line);
+            if (message is null)
+                return null;
+            message.Key ??= key;
+            foreach (var header in headers)
+                (message.Headers ??= []).Add(header);
+            return message;
+        });
+        if (text.Warning is { } warning)
+            await Console.Error.WriteLineAsync(warning);
+    }
+
+    private static async Task AppendAsync(ClusterRun run, Func<byte[], long, Message<byte[]?, byte[]?>?> parse)
+    {
+        await run.Cluster.DescribeAsync(run.Cancelled); // fails at once where a producer would wait
         (Error Error, long Line)? failure = null;
-        var count = 0L;
-        using var producer = new ProducerBuilder<byte[]?, byte[]?>(config).SetLogHandler((_, _) => { }).Build();
+        var (count, number) = (0L, 0L);
+        using var producer = new ProducerBuilder<byte[]?, byte[]?>(Config(run)).SetLogHandler((_, _) => { }).Build();
         var target = new TopicPartition(run.Get(Topic), run.Get(Partition) ?? Confluent.Kafka.Partition.Any);
         using var progress = new ProgressLine();
-        using var lines = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
+        await using var input = Console.OpenStandardInput();
         if (!Console.IsInputRedirected)
             await Console.Error.WriteLineAsync("Each line becomes a record; Ctrl-D ends.");
         try
         {
-            for (var number = 1L; failure is null && await lines.ReadLineAsync(run.Cancelled) is { } line; number++)
+            await foreach (var line in InputLines.ReadAsync(input, isText: run.Get(Input) != Raw, run.Cancelled))
             {
-                var message = run.Get(Input) == Json ? Object(line, number) : Text(run, line);
-                foreach (var (name, value) in headers)
-                    (message.Headers ??= []).Add(name, Encoding.UTF8.GetBytes(value));
-                var place = number;
+                var place = ++number;
+                if (failure is not null)
+                    break;
+                if (parse(line, place) is not { } message)
+                    continue;
                 Produce(producer, target, message, report =>
                 {
                     if (report.Error.IsError)
@@ -96,18 +119,14 @@ internal static class ProduceCommand
                     else
                         count++;
                 });
-                Tell();
+                if (line.Length > UsualMaxRecordBytes)
+                    Flush(); // the broker may refuse it, and then no later line should be appended
+                ShowProgress();
             }
         }
         finally
         {
-            // The lines before a bad one count.
-            for (var left = 1; left > 0 && failure is null && !run.Cancelled.IsCancellationRequested;)
-            {
-                left = producer.Flush(TimeSpan.FromMilliseconds(100));
-                Tell();
-            }
-
+            Flush(); // the lines before a bad one count
             progress.Clear();
             if (failure is null)
                 run.Answer.Show(new { Topic = run.Get(Topic), Records = count }, table => table.WriteLine(
@@ -115,15 +134,33 @@ internal static class ProduceCommand
         }
 
         if (failure is var (error, bad))
-            throw new KafkaException(new Error(error.Code, $"Line {bad} and those behind it were not appended: "
+            throw new KafkaException(new Error(error.Code, $"Line {bad} and those after it were not appended: "
                 + error.Reason));
 
-        void Tell()
+        void Flush()
+        {
+            while (failure is null && !run.Cancelled.IsCancellationRequested
+                && producer.Flush(TimeSpan.FromMilliseconds(100)) > 0)
+                ShowProgress();
+        }
+
+        void ShowProgress()
         {
             if (Console.IsInputRedirected && progress.IsDue)
                 progress.Show(string.Create(CultureInfo.InvariantCulture, $"{count:N0} records{ShareRead()}"));
         }
     }
+
+    private static ProducerConfig Config(ClusterRun run) => new(run.Cluster.ClientConfig())
+    {
+        Acks = run.Get(Acknowledged) switch { "all" => Acks.All, "1" => Acks.Leader, _ => Acks.None },
+        CompressionType = Enum.Parse<CompressionType>(run.Get(Codec)!, ignoreCase: true),
+        EnableIdempotence = run.Get(Acknowledged) == "all",
+        Partitioner = Confluent.Kafka.Partitioner.Murmur2Random,
+        LingerMs = 5,
+        MessageTimeoutMs = 30_000,
+        MessageMaxBytes = run.Get(Acknowledged) == "0" ? UsualMaxRecordBytes : MaxRecordBytes,
+    };
 
     /// <summary>How much of a file on standard input has been read; nothing is known of anything else.</summary>
     private static string ShareRead()
@@ -132,50 +169,18 @@ internal static class ProduceCommand
         return input is { CanSeek: true, Length: > 0 and var all } ? $", {100 * input.Position / all} % read" : "";
     }
 
-    private static Message<byte[]?, byte[]?> Text(ClusterRun run, string line)
-    {
-        var separator = run.Get(Separator);
-        var split = separator is null ? -1 : line.IndexOf(separator, StringComparison.Ordinal);
-        var key = split < 0 ? run.Get(Key) : line[..split];
-        var value = split < 0 ? line : line[(split + separator!.Length)..];
-        return new Message<byte[]?, byte[]?>
-        {
-            Key = key is null ? null : Encoding.UTF8.GetBytes(key),
-            Value = value == run.Get(Null) ? null : Encoding.UTF8.GetBytes(value),
-        };
-    }
+    /// <summary>Headers keep their order, their spaces and repeated names.</summary>
+    private static Header ParseHeader(string text) => text.Split('=', 2) is [{ Length: > 0 } name, var value]
+        ? new Header(Checked(Headers, name), Encoding.UTF8.GetBytes(Checked(Headers, value)))
+        : throw new UsageException($"--header {text}: give it as key=value.");
 
-    /// <summary>Key, value, headers and time of the object; where it stood is another topic's matter.</summary>
-    private static Message<byte[]?, byte[]?> Object(string line, long number)
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(line);
-            var record = document.RootElement;
-            if (record.EnumerateObject().Select(field => field.Name).Except(Fields).FirstOrDefault() is { } unknown)
-                throw new FormatException($"it has no field {unknown}, but {string.Join(", ", Fields)}.");
-            if (!record.TryGetProperty("value", out _))
-                throw new FormatException("the value is missing; null is the one that deletes a key.");
-            var message = new Message<byte[]?, byte[]?> { Key = Value(record, "key"), Value = Value(record, "value") };
-            if (record.TryGetProperty("timestamp", out var time))
-                message.Timestamp = new Timestamp(time.GetInt64(), TimestampType.CreateTime);
-            if (record.TryGetProperty("headers", out var headers))
-            {
-                foreach (var header in headers.EnumerateArray())
-                    (message.Headers ??= []).Add(header.GetProperty("key").GetString(), Value(header, "value"));
-            }
+    private static byte[]? Bytes(ClusterRun run, Option<string?> option) =>
+        run.Get(option) is { } text ? Encoding.UTF8.GetBytes(Checked(option, text)) : null;
 
-            return message;
-        }
-        catch (Exception wrong) when (wrong is JsonException or FormatException or InvalidOperationException
-            or KeyNotFoundException or ArgumentNullException)
-        {
-            throw new UsageException($"Line {number} is no record as 'consume -o json' writes it: {wrong.Message}");
-        }
-    }
-
-    private static byte[]? Value(JsonElement parent, string name) =>
-        parent.TryGetProperty(name, out var value) ? RecordJson.Bytes(value) : null;
+    /// <summary>The runtime has replaced the bytes of an argument that are not UTF-8.</summary>
+    private static string Checked(Option option, string text) => !text.Contains('\ufffd') ? text
+        : throw new UsageException($"{option.Name}: the argument is not UTF-8. Give such bytes with '-i json', as "
+            + "{\"base64\": \"...\"}.");
 
     /// <summary>Waits while the client's queue is full.</summary>
     private static void Produce(

@@ -13,7 +13,8 @@ namespace Millrace.Commands.Records;
 /// </summary>
 internal static class RecordJson
 {
-    private const string Base64 = "base64";
+    public const string Base64 = "base64";
+
     private static readonly JsonWriterOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <param name="record">What is written.</param>
@@ -56,17 +57,6 @@ internal static class RecordJson
 
         return Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length);
     }
-
-    /// <summary>The bytes of a key or value that <see cref="Write(ReadRecord, string, bool)"/> has written.</summary>
-    /// <exception cref="FormatException">Its base64 is none.</exception>
-    public static byte[]? Bytes(JsonElement value) => value.ValueKind switch
-    {
-        JsonValueKind.Undefined or JsonValueKind.Null => null,
-        JsonValueKind.String => Encoding.UTF8.GetBytes(value.GetString()!),
-        JsonValueKind.Object when value.GetPropertyCount() == 1 && value.TryGetProperty(Base64, out var bytes)
-            && bytes.ValueKind == JsonValueKind.String => Convert.FromBase64String(bytes.GetString()!),
-        _ => Encoding.UTF8.GetBytes(value.GetRawText()),
-    };
 
     private static void Write(Utf8JsonWriter json, string name, byte[]? bytes)
     {

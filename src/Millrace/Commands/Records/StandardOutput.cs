@@ -1,21 +1,19 @@
-using System.Text;
 using Microsoft.Win32.SafeHandles;
 
 namespace Millrace.Commands.Records;
 
-/// <summary>Stdout for many lines, buffered.</summary>
+/// <summary>Stdout for many records, buffered.</summary>
 internal static class StandardOutput
 {
     private const int BufferSize = 64 * 1024;
 
     /// <summary>
-    /// The console's own stream keeps to itself that nobody reads any more, so that a command would never end; but only
-    /// it goes on in a file where others have written.
+    /// The console's own stream hides that the reader of a pipe has gone, so a command would never end. It is used for
+    /// files only, where it alone continues after what other processes have written.
     /// </summary>
-    public static StreamWriter Open()
+    public static Stream Open()
     {
         var direct = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
-        return new StreamWriter(direct.CanSeek ? Console.OpenStandardOutput() : direct,
-            new UTF8Encoding(encoderShouldEmitUTF8Identifier: false), BufferSize);
+        return new BufferedStream(direct.CanSeek ? Console.OpenStandardOutput() : direct, BufferSize);
     }
 }

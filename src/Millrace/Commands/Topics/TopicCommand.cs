@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Millrace.Admin;
+using Millrace.Protocol;
 
 namespace Millrace.Commands.Topics;
 
@@ -107,18 +108,23 @@ internal static class TopicCommand
             DefaultValueFactory = _ => -1,
         };
         var isDryRun = new Option<bool>("--dry-run") { Description = "Only ask whether it could be done." };
+        var ifNotExists = new Option<bool>("--if-not-exists")
+        {
+            Description = "Succeed if the topic exists; its partitions and settings stay as they are.",
+        };
         return new ClusterCommand("create", "Create topics.",
             "millrace topic create orders -p 6 -c retention.ms=604800000",
-            "millrace topic create customers -c cleanup.policy=compact")
+            "millrace topic create customers -c cleanup.policy=compact --if-not-exists")
         {
-            names, partitions, replicas, Settings, isDryRun,
+            names, partitions, replicas, Settings, isDryRun, ifNotExists,
         }.Runs(async run =>
         {
             var settings = KeyValue.ParseAll("--config", run.Get(Settings));
             await run.EachAsync(run.Get(isDryRun) ? "could create" : "created", run.Get(names),
                 name => run.Cluster.Topics.CreateAsync(
                     new NewTopic(name, run.Get(partitions), run.Get(replicas)) { Configs = settings },
-                    run.Get(isDryRun), run.Cancelled));
+                    run.Get(isDryRun), run.Cancelled),
+                run.Get(ifNotExists) ? ErrorCode.TopicAlreadyExists : null);
         });
     }
 
@@ -163,15 +169,18 @@ internal static class TopicCommand
     {
         var names = ClusterNames.TopicsArgument("Their names.");
         var force = new Option<bool>("--force") { Description = "Delete even an internal topic, named __..." };
-        return new ClusterCommand("delete", "Delete topics and their records.", "millrace topic delete orders")
+        var ifExists = ClusterRun.IfExists();
+        return new ClusterCommand("delete", "Delete topics and their records.", "millrace topic delete orders",
+            "millrace topic delete orders customers --if-exists")
         {
-            names, force,
+            names, force, ifExists,
         }.Runs(async run =>
         {
             if (!run.Get(force) && Array.Find(run.Get(names), IsInternal) is { } name)
                 throw new UsageException($"{name} is internal; --force deletes it all the same.");
             await run.EachAsync(
-                "deleted", run.Get(names), name => run.Cluster.Topics.DeleteAsync([name], run.Cancelled));
+                "deleted", run.Get(names), name => run.Cluster.Topics.DeleteAsync([name], run.Cancelled),
+                run.Get(ifExists) ? ErrorCode.UnknownTopicOrPartition : null);
         });
     }
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Millrace.Admin;
-using Spectre.Console;
+using Millrace.Commands.Answers;
 
 namespace Millrace.Commands.Topics;
 
@@ -21,23 +21,23 @@ internal static class TopicVerify
             var query = new RecordQuery(run.Get(name)) { IsolationLevel = IsolationLevel.ReadUncommitted };
             var total = (await run.Cluster.Records.RangesAsync(query, run.Cancelled)).Values
                 .Sum(range => range.End!.Value - range.Next);
-            var errors = AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Console.Error) });
-            Console.CancelKeyPress += (_, _) => errors.Cursor.Show();
-            var found = await errors.Progress().AutoClear(true).StartAsync(
-                progress => CheckAsync(run, query, progress.AddTask(query.Topic, maxValue: Math.Max(1, total))));
+            var found = await CheckAsync(run, query, Math.Max(1, total));
             run.Answer.Show(found);
             return found.Damaged.Count == 0 ? ExitCode.Success : ExitCode.Failure;
         });
     }
 
-    private static async Task<Verified> CheckAsync(ClusterRun run, RecordQuery query, ProgressTask progress)
+    private static async Task<Verified> CheckAsync(ClusterRun run, RecordQuery query, long total)
     {
-        var (batches, records, bytes) = (0L, 0L, 0L);
+        using var progress = new ProgressLine();
+        var (batches, records, bytes, offsets) = (0L, 0L, 0L, 0L);
         var damaged = new List<Damage>();
         await foreach (var batch in run.Cluster.Records.VerifyAsync(query, run.Cancelled))
         {
             (batches, records, bytes) = (batches + 1, records + batch.Records, bytes + batch.Bytes);
-            progress.Increment(Math.Max(0, batch.NextOffset - batch.Offset));
+            offsets += Math.Max(0, batch.NextOffset - batch.Offset);
+            if (progress.IsDue)
+                progress.Show($"{Math.Min(100, 100 * offsets / total)} % of {query.Topic}");
             if (batch.Problem is { } problem)
                 damaged.Add(new Damage(batch.Partition.Partition, batch.Offset, problem));
         }

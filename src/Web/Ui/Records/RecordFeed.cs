@@ -66,6 +66,9 @@ internal sealed class RecordFeed : IDisposable
     /// <summary>Why some records are shown as bytes, the first time.</summary>
     public string? Unopened { get; private set; }
 
+    /// <summary>Names a field of the filter that no record has had.</summary>
+    public string? Hint { get; private set; }
+
     public void More() => _more.Release();
 
     public void Dispose() => _stop.Cancel();
@@ -146,9 +149,11 @@ internal sealed class RecordFeed : IDisposable
     {
         Scanned++;
         Unopened ??= record.Unopened;
-        if (Scanned % PageSize == 0)
-            _isChanged = true;
-        return _filter?.Matches(record, _search.Topic) != false;
+        var matches = _filter?.Matches(record, _search.Topic) != false;
+        var hint = _filter?.Hint;
+        if (Scanned % PageSize == 0 || hint != Hint)
+            (Hint, _isChanged) = (hint, true);
+        return matches;
     }
 
     /// <summary>

@@ -90,7 +90,7 @@ public sealed partial class KafkaDirectoryTests
     private static Dictionary<string, List<JsonElement>> Dump(KafkaDirectory directory)
     {
         using var stream = new MemoryStream();
-        using (var output = new LogDumpJson(stream))
+        using (var output = new LogDumpJson(new StreamWriter(stream) { AutoFlush = true }))
         {
             var options = new LogDumpOptions(Records: true, 0, long.MaxValue, LogBytesFormat.Auto);
             string[] deleted = [.. directory.Disk.List("").Where(

@@ -1,0 +1,69 @@
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Millrace.Connect.Runtime;
+using Millrace.Web.Ui;
+using Phase = Millrace.Connect.Runtime.ConnectorState;
+
+namespace Millrace.Web;
+
+/// <summary>
+/// The HTTP port of a connector that runs without a server: health, metrics and status under the routes of
+/// <see cref="WebServer"/>. No route changes the connector or shows its properties.
+/// </summary>
+public sealed class ConnectorServer : IAsyncDisposable
+{
+    private readonly WebApplication _application;
+
+    private ConnectorServer(WebApplication application) => _application = application;
+
+    /// <summary>Where it listens, with the port that was given for 0.</summary>
+    public string Address => new Uri(_application.Urls.First()).Authority;
+
+    /// <param name="address">Where to listen.</param>
+    /// <param name="hostNames">Names by which a browser may open it.</param>
+    /// <param name="name">The connector's name.</param>
+    /// <param name="status">What the connector does now.</param>
+    /// <exception cref="IOException">The address is in use.</exception>
+    public static async Task<ConnectorServer> StartAsync(
+        IPEndPoint address, IReadOnlyCollection<string> hostNames, string name, Func<ConnectorStatus> status)
+    {
+        var application = WebServer.Build(address);
+        application.Use(next => context =>
+        {
+            RequestGuard.Protect(context.Response);
+            return RequestGuard.Refusal(context.Request, hostNames) is not { } refusal ? next(context)
+                : Results.Text(refusal, statusCode: StatusCodes.Status403Forbidden).ExecuteAsync(context);
+        });
+        application.Map("/livez", () => Health.Answer(null));
+        application.Map("/readyz", () => Health.Answer(WhyNotReady(status())));
+        application.Map("/healthz", () => Health.Answer(WhyNotReady(status())));
+        application.MapGet("/metrics", async context =>
+        {
+            context.Response.ContentType = PrometheusText.ContentType;
+            await PrometheusText.WriteAsync(context.Response.BodyWriter,
+                [.. ConnectorMetrics.Read([ConnectorStates.Of(name, status())]), .. ProcessMetrics.Read()]);
+        });
+        application.MapGet("/connectors", () => new[] { name });
+        application.MapGet("/connectors/{wanted}/status", (string wanted) => wanted != name
+            ? ConnectRest.NotFound(wanted)
+            : Results.Json(ConnectRest.Status(ConnectorStates.Of(name, status())), WebServer.SnakeCase));
+        await application.StartAsync();
+        return new ConnectorServer(application);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _application.StopAsync();
+        await _application.DisposeAsync();
+    }
+
+    private static string? WhyNotReady(ConnectorStatus status) => status.State switch
+    {
+        Phase.Snapshot or Phase.Streaming => null,
+        Phase.Starting => "The connector is starting.",
+        Phase.Retrying => $"The connector is retrying: {status.Message}",
+        Phase.Failed => $"The connector has failed: {status.Message}",
+        _ => "The connector has stopped.",
+    };
+}
