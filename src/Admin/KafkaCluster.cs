@@ -50,6 +50,9 @@ public sealed class KafkaCluster : IDisposable
 
     public string BootstrapServers { get; }
 
+    /// <summary>The address to describe the broker by, where it is reached through its in-process listener.</summary>
+    public (string Host, int Port)? DescribedAddress { get; init; }
+
     public Topics Topics { get; }
 
     public Groups Groups { get; }
@@ -72,7 +75,8 @@ public sealed class KafkaCluster : IDisposable
     {
         var metadata = await _router.MetadataAsync([], cancellation);
         return new ClusterDescription(metadata.ClusterId ?? "", metadata.ControllerId,
-            [.. metadata.Brokers.OrderBy(b => b.NodeId).Select(b => new Broker(b.NodeId, b.Host, b.Port, b.Rack))]);
+            [.. metadata.Brokers.OrderBy(b => b.NodeId).Select(b => new Broker(
+                b.NodeId, DescribedAddress?.Host ?? b.Host, DescribedAddress?.Port ?? b.Port, b.Rack))]);
     }
 
     /// <summary>The data directories of every broker, and what each replica takes in them.</summary>

@@ -21,6 +21,9 @@ internal interface IConnection
 
     int LocalPort { get; }
 
+    /// <summary>The listener that accepted the connection.</summary>
+    string ListenerName => BrokerListener.DefaultName;
+
     /// <summary>
     /// Hands on no more requests, so that those behind this one can't overtake what it does later. On the loop, while a
     /// request is handled.

@@ -2,6 +2,7 @@ using System.Net;
 using Millrace.Broker.Io;
 using Millrace.Broker.Metrics;
 using Millrace.Broker.Partitions;
+using Millrace.Broker.Requests;
 using Millrace.Broker.Telemetry;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
@@ -35,14 +36,16 @@ public sealed class Node : IDisposable
     private readonly Loop[] _loops;
     private readonly BrokerParts _parts;
     private readonly NodeMetrics _metrics;
-    private readonly Listener _listener;
+    private readonly Acceptor _acceptor;
     private readonly Action<Notice> _log;
     private readonly Func<IPEndPoint, IPEndPoint, ILocalRequests?> _find;
 
-    private Node(DataDirectory directory, Listener listener, BrokerSettings settings, Action<Notice> log)
+    private Node(
+        DataDirectory directory, Acceptor acceptor, BrokerSettings settings, Action<Notice> log,
+        Action<Notice>? trace)
     {
         _directory = directory;
-        _listener = listener;
+        _acceptor = acceptor;
         _log = log;
         var files = new FileDisk(directory.Path, OpenFiles.ForLogs, CacheBytes(settings.Long("log.page.cache.bytes")));
         var disk = new FailStopDisk(files, directory.Path);
@@ -72,31 +75,35 @@ public sealed class Node : IDisposable
             },
             settings,
             directory.WasCleanlyShutDown);
-        var (host, port) = AdvertisedAddress(settings);
         _parts.Recover(new NodeState(directory.DirectoryId, Randomness.Machine.NewUuid())
         {
             WasCleanlyShutDown = directory.WasCleanlyShutDown,
-            Host = host ?? listener.Address.Address.ToString(),
-            Port = host is null ? listener.Address.Port : port,
+            Endpoints = [.. Listeners.Select(it => (it.Name, it.Advertised.Host, it.Advertised.Port))],
         });
         _parts.StartTasks();
         new IdleFilesTask(files.CloseIdle, _maintenance).Start();
-        var apis = _parts.Apis(new NodeIdentity(directory.ClusterId, settings.NodeId, host, port));
-        _metrics = new NodeMetrics(listener, _loops, _committer, disk, apis);
-        _listener.Start(
-            _loops,
-            apis.Dispatcher(),
-            new ConnectionLimits(settings.Int("socket.request.max.bytes"), InFlightRequests, UnsentBytes));
+        var apis = _parts.Apis(new NodeIdentity(directory.ClusterId, settings.NodeId) { Listeners = Listeners });
+        _metrics = new NodeMetrics(acceptor, _loops, _committer, disk, apis);
+        Accept(apis.Dispatcher(), settings, trace);
         LocalBrokers.Add(_find = Find);
     }
 
-    /// <summary>Where clients connect to.</summary>
-    public IPEndPoint Address => _listener.Address;
+    /// <summary>The configured listeners, with their bound ports.</summary>
+    public IReadOnlyList<BrokerListener> Listeners => _acceptor.Listeners;
+
+    /// <summary>The address of the first listener.</summary>
+    public IPEndPoint Address => Listeners[0].Address;
+
+    /// <summary>The address for clients in this process: no limit or advertised address applies to them.</summary>
+    public IPEndPoint InProcessAddress => _acceptor.InProcessAddress;
+
+    /// <summary>The number of HTTP connections that the limit of open files leaves room for.</summary>
+    public static int MaxHttpConnections => OpenFiles.ForHttp;
 
     /// <summary>The clients that were heard of their metrics, with what each pushed last (KIP-714).</summary>
     public IReadOnlyList<ClientState> Clients => _parts.Telemetry.States();
 
-    /// <summary>Makes the runtime ready for <see cref="Start"/>, on another thread than what comes before it.</summary>
+    /// <summary>Makes the runtime ready for the start, on another thread than what comes before it.</summary>
     public static void Prepare() => Rehearsal.Run();
 
     /// <summary>All metrics of the broker: <see cref="BrokerMetrics.Tables"/>. From any thread.</summary>
@@ -116,30 +123,30 @@ public sealed class Node : IDisposable
         return passed.Task;
     }));
 
+    /// <summary>Starts a broker with one listener.</summary>
+    public static Node Start(string path, IPEndPoint address, BrokerSettings settings, Action<Notice> log) =>
+        Start(path, [new BrokerListener(BrokerListener.DefaultName, address)], settings, log);
+
     /// <summary>Starts a broker on the logs in <paramref name="path"/>, which is made if it is not there.</summary>
     /// <param name="trace">Takes a line for each request; null for none.</param>
     /// <exception cref="DataDirectoryException">The directory can't be used.</exception>
     /// <exception cref="InvalidConfigException">A setting can't be used.</exception>
-    /// <exception cref="System.Net.Sockets.SocketException">The address can't be had.</exception>
+    /// <exception cref="ListenerException">An address cannot be bound.</exception>
     /// <exception cref="IOException">A log can't be read or written.</exception>
-    public static Node Start(string path, IPEndPoint address, BrokerSettings settings, Action<Notice> log,
+    public static Node Start(
+        string path, IReadOnlyList<BrokerListener> listeners, BrokerSettings settings, Action<Notice> log,
         Action<Notice>? trace = null)
     {
         var directory = DataDirectory.Open(path, settings.NodeId, Randomness.Machine, settings.Text("cluster.id"));
-        Listener? listener = null;
+        Acceptor? acceptor = null;
         try
         {
-            listener = new Listener(address, log)
-            {
-                Trace = trace is null ? null : new RequestTrace(trace),
-                SendBufferBytes = settings.Int("socket.send.buffer.bytes"),
-                ReceiveBufferBytes = settings.Int("socket.receive.buffer.bytes"),
-            };
-            return new Node(directory, listener, settings, log);
+            acceptor = new Acceptor(listeners, log);
+            return new Node(directory, acceptor, settings, log, trace);
         }
         catch
         {
-            listener?.Dispose();
+            acceptor?.Dispose();
             directory.Dispose();
             throw;
         }
@@ -148,7 +155,7 @@ public sealed class Node : IDisposable
     public void Dispose()
     {
         LocalBrokers.Remove(_find);
-        _listener.Dispose();
+        _acceptor.Dispose();
         foreach (var loop in _loops)
             loop.Dispose();
         _background.Dispose();
@@ -160,7 +167,21 @@ public sealed class Node : IDisposable
         _directory.Dispose();
     }
 
-    private Connection? Find(IPEndPoint client, IPEndPoint server) => server.Port != Address.Port ? null
+    private void Accept(RequestDispatcher dispatcher, BrokerSettings settings, Action<Notice>? trace)
+    {
+        var limits = new ConnectionLimits(
+            settings.Int("socket.request.max.bytes"), InFlightRequests, UnsentBytes,
+            settings.Long(ConnectionConfigs.MaxIdle));
+        var quotas = new ConnectionQuotas(
+            new ConnectionSettings(settings, () => _parts.Controller.Image.Configs, _log),
+            OpenFiles.ForClients(_loops.Length));
+        _acceptor.Start(
+            _loops,
+            new ConnectionSetup(dispatcher, limits, quotas, _log, trace is null ? null : new RequestTrace(trace)),
+            settings.Int("socket.send.buffer.bytes"), settings.Int("socket.receive.buffer.bytes"));
+    }
+
+    private Connection? Find(IPEndPoint client, IPEndPoint server) => !_acceptor.HasPort(server.Port) ? null
         : _loops.Select(loop => loop.Find(client, server)).FirstOrDefault(connection => connection is not null);
 
     private void MarkShutdown(bool isClean)
@@ -180,21 +201,4 @@ public sealed class Node : IDisposable
     }
 
     private static long CacheBytes(long setting) => setting == 0 ? CachedPages.DefaultBudget : setting;
-
-    /// <summary>
-    /// The host and port of <c>advertised.listeners</c>, with or without Kafka's <c>PLAINTEXT://</c>.
-    /// </summary>
-    /// <exception cref="InvalidConfigException">It is no address.</exception>
-    internal static (string? Host, int Port) AdvertisedAddress(BrokerSettings settings)
-    {
-        const string Key = "advertised.listeners";
-        var text = settings.Text(Key);
-        if (text.Length == 0)
-            return (null, 0);
-        var address = text[(text.IndexOf("://", StringComparison.Ordinal) is var scheme and >= 0 ? scheme + 3 : 0)..];
-        var colon = address.LastIndexOf(':');
-        return colon > 0 && int.TryParse(address[(colon + 1)..], out var port) && port is > 0 and < 65536
-            ? (address[..colon].Trim('[', ']'), port)
-            : throw new InvalidConfigException(Key, text, "must be HOST:PORT or PLAINTEXT://HOST:PORT");
-    }
 }

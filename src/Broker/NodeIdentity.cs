@@ -1,12 +1,22 @@
 namespace Millrace.Broker;
 
-/// <summary>Who this node is, and where clients are told to find it.</summary>
+/// <summary>Who this node is, and where clients find it.</summary>
 /// <param name="ClusterId">The cluster's id, made when the data directory was first used.</param>
 /// <param name="NodeId">The node's number.</param>
-/// <param name="AdvertisedHost">Null: the address by which the client came.</param>
-/// <param name="AdvertisedPort">0: the port by which the client came.</param>
-internal sealed record NodeIdentity(string ClusterId, int NodeId, string? AdvertisedHost, int AdvertisedPort)
+internal sealed record NodeIdentity(string ClusterId, int NodeId)
 {
-    public (string Host, int Port) AddressFor(IConnection connection) =>
-        AdvertisedHost is null ? (connection.LocalHost, connection.LocalPort) : (AdvertisedHost, AdvertisedPort);
+    /// <summary>The configured listeners with their bound ports; empty on a simulated machine.</summary>
+    public IReadOnlyList<BrokerListener> Listeners { get; init; } = [];
+
+    /// <summary>The advertised address of the connection's listener, else the address that the client used.</summary>
+    public (string Host, int Port) AddressFor(IConnection connection)
+    {
+        foreach (var listener in Listeners)
+        {
+            if (listener.Name == connection.ListenerName && listener.AdvertisedHost is not null)
+                return listener.Advertised;
+        }
+
+        return (connection.LocalHost, connection.LocalPort);
+    }
 }

@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Millrace;
 
-/// <summary>SIGINT and SIGTERM, which ask the process to stop in order.</summary>
+/// <summary>
+/// SIGINT, SIGTERM and SIGHUP, which request a clean shutdown. The runtime leaves a signal ignored that was ignored at
+/// the start, as SIGHUP is under nohup.
+/// </summary>
 internal sealed class StopSignal : IDisposable
 {
     private readonly CancellationTokenSource _requested = new();
@@ -13,6 +16,7 @@ internal sealed class StopSignal : IDisposable
         [
             PosixSignalRegistration.Create(PosixSignal.SIGINT, Request),
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, Request),
+            PosixSignalRegistration.Create(PosixSignal.SIGHUP, Request),
         ];
 
     public CancellationToken Token => _requested.Token;

@@ -175,11 +175,10 @@ public sealed class MillraceBroker : IAsyncDisposable
         _parts.Recover(new NodeState(_clusterId, Randomness.Machine.NewUuid())
         {
             WasCleanlyShutDown = wasCleanlyShutDown,
-            Host = address.Address.ToString(),
-            Port = address.Port,
+            Endpoints = [(BrokerListener.DefaultName, address.Address.ToString(), address.Port)],
         });
         _parts.StartTasks();
-        var dispatcher = _parts.Apis(new NodeIdentity(_clusterId.ToString(), _settings.NodeId, null, 0)).Dispatcher();
+        var dispatcher = _parts.Apis(new NodeIdentity(_clusterId.ToString(), _settings.NodeId)).Dispatcher();
         var loop = _loop;
         loop.Accept = socket => new ClientConnection(socket, loop, dispatcher, _faults, _options.Log);
         return true;

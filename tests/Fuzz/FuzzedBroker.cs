@@ -56,11 +56,10 @@ internal sealed class FuzzedBroker : IFlushQueue
         _parts.Recover(new NodeState(new Uuid(2, 2), ids.NewUuid())
         {
             WasCleanlyShutDown = wasCleanlyShutDown,
-            Host = "127.0.0.1",
-            Port = 9092,
+            Endpoints = [(BrokerListener.DefaultName, "127.0.0.1", 9092)],
         });
         _parts.StartTasks();
-        Dispatcher = _parts.Apis(new NodeIdentity(new Uuid(1, 1).ToString(), settings.NodeId, null, 0)).Dispatcher();
+        Dispatcher = _parts.Apis(new NodeIdentity(new Uuid(1, 1).ToString(), settings.NodeId)).Dispatcher();
         Loop.RunPosted();
     }
 

@@ -13,12 +13,6 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>What one connection may take.</summary>
-/// <param name="RequestBytes">Largest frame: <c>socket.request.max.bytes</c>.</param>
-/// <param name="InFlight">Requests without a response, after which nothing more is read.</param>
-/// <param name="UnsentBytes">Response bytes that the client has not taken, after which nothing more is read.</param>
-internal sealed record ConnectionLimits(int RequestBytes, int InFlight, int UnsentBytes);
-
 /// <summary>
 /// One client: cuts its bytes into frames, hands each to the dispatcher, and sends the responses in the order of the
 /// requests.
@@ -28,9 +22,10 @@ internal sealed record ConnectionLimits(int RequestBytes, int InFlight, int Unse
 /// <see cref="CloseAfter"/> and <see cref="Take"/> runs on the loop. 2. Responses leave in the order in which the
 /// requests came. 3. A frame is not parsed while the client leaves more than the limits unanswered or unread, or a
 /// handler holds it back. 4. Memory for a frame grows with the bytes that have come, never by the announced size. 5. An
-/// idle connection holds no buffer. 6. What a handler used is recycled when its answer is written, on the loop.</para>
+/// idle connection holds no buffer. 6. What a handler used is recycled when its answer is written, on the loop.
+/// 7. A request is handled only when <see cref="RequestOrder"/> allows it.</para>
 /// </remarks>
-internal sealed class Connection : IConnection, IWatched, ILocalRequests
+internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
 {
     private const int SizeBytes = 4;
 
@@ -55,6 +50,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     private readonly Loop _loop;
     private readonly RequestDispatcher _dispatcher;
     private readonly ConnectionLimits _limits;
+    private readonly ConnectionQuotas _quotas;
     private readonly Action<Notice> _log;
     private readonly RequestTrace? _trace;
     private readonly Queue<PendingRequest> _inFlight = new();
@@ -73,64 +69,72 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     private bool _isHandling;
     private int _postedAnswers; // on their way from other threads: the last to come sends them all
     private int _heldBack;
+    private bool _isNextWaiting; // a whole request waits for the responses to those before it
     private bool _isEnding;
     private bool _isClosed;
 
-    private Connection(
-        Accepted accepted, Loop loop, RequestDispatcher dispatcher, ConnectionLimits limits, Action<Notice> log,
-        RequestTrace? trace)
+    public Connection(Accepted accepted, BrokerListener listener, Loop loop, ConnectionSetup setup)
     {
         (_descriptor, _client, _local) = accepted;
-        _loop = loop;
-        _dispatcher = dispatcher;
-        _limits = limits;
-        _log = log;
-        _trace = trace;
+        (_dispatcher, _limits, _quotas, _log, _trace) = setup;
+        (Listener, _loop, _isOfThisProcess) = (listener, loop, listener.IsInProcess);
     }
+
+    public BrokerListener Listener { get; }
+
+    public string ListenerName => Listener.Name;
+
+    public IPAddress ClientAddress => _client.Address;
 
     public ILoop Loop => _loop;
 
-    public string ClientHost => field ??= "/" + Plain(_client.Address);
+    public string ClientHost => field ??= "/" + _client.Address;
 
     public int ClientPort => _client.Port;
 
     public ClientSoftware Software { get; set; } = ClientSoftware.Unknown;
 
-    public string LocalHost => field ??= Plain(_local.Address);
+    public string LocalHost => field ??= _local.Address.ToString();
 
     public int LocalPort => _local.Port;
 
     private long UnsentBytes => _out?.Unsent ?? 0;
 
-    private bool IsOverLimit => _heldBack > 0 || _inFlight.Count >= _limits.InFlight
+    private bool IsOverLimit => _heldBack > 0 || _inFlight.Count >= (_isNextWaiting ? 1 : _limits.InFlight)
         || _parsedBytes >= MostParsedBytes || UnsentBytes >= _limits.UnsentBytes;
 
     public bool IsBetween(IPEndPoint client, IPEndPoint server) => IsSame(client, _client) && IsSame(server, _local);
 
-    /// <summary>Begins to serve an accepted socket. On the loop.</summary>
-    public static void Start(
-        Accepted accepted, Loop loop, RequestDispatcher dispatcher, ConnectionLimits limits, Action<Notice> log,
-        RequestTrace? trace)
+    /// <summary>Begins to serve the socket. On the loop.</summary>
+    public void Start()
     {
-        var connection = new Connection(accepted, loop, dispatcher, limits, log, trace);
         try
         {
-            loop.Watch(accepted.Descriptor, connection, Epoll.Readable);
+            _loop.Watch(_descriptor, this, Epoll.Readable);
+            StartIdleTimer();
         }
         catch (Win32Exception refused)
         {
-            log($"The connection of {connection.ClientHost.As("connection_client_host")} can't be served: "
+            _log($"Cannot serve the connection from {ClientHost.As("connection_client_host")}: "
                 + $"{refused.Message.As("refused_message")}");
-            ListeningSocket.Close(accepted.Descriptor);
+            _isClosed = true;
+            _quotas.Release(this);
+            ListeningSocket.Close(_descriptor);
         }
     }
 
     public void OnReady(uint ready)
     {
         if ((ready & Epoll.Writable) != 0)
+        {
+            ActiveAt = Stopwatch.GetTimestamp();
             Send();
+        }
+
         if (_isEnding && (ready & Epoll.Gone) != 0)
             Close();
+        if (!_isClosed && !_hasHungUp && (ready & Epoll.Hangup) != 0 && (_isEnding || IsOverLimit))
+            OnHangUp();
         if (!_isClosed && (ready & ~Epoll.Writable) != 0)
             Receive(isGone: (ready & Epoll.Gone) != 0);
         Settle();
@@ -164,6 +168,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     public void GoOn()
     {
         _heldBack--;
+        ActiveAt = Stopwatch.GetTimestamp();
         Settle();
     }
 
@@ -273,7 +278,8 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     /// <summary>Its answer is written, of which the size is 0 if there is none.</summary>
     private void Answered(PendingRequest request, int bytes, List<ErrorCode> errors)
     {
-        var duration = Stopwatch.GetElapsedTime(request.ReceivedAt);
+        ActiveAt = Stopwatch.GetTimestamp();
+        var duration = Stopwatch.GetElapsedTime(request.ReceivedAt, ActiveAt);
         _loop.Figures.Answered(request.Header.ApiKey, request.Bytes, bytes, duration, errors);
         _trace?.Answered(request, bytes, duration, errors);
         RequestSpans.Answered(request, bytes, duration, errors);
@@ -309,7 +315,8 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
             return;
         }
 
-        var interest = (_isEnding || IsOverLimit ? 0 : Epoll.Readable) | (_out is null ? 0 : Epoll.Writable);
+        var whilePaused = _hasHungUp ? 0 : Epoll.Hangup;
+        var interest = (_isEnding || IsOverLimit ? whilePaused : Epoll.Readable) | (_out is null ? 0 : Epoll.Writable);
         if (interest != _interest)
             _loop.Change(_descriptor, _interest = interest);
     }
@@ -386,7 +393,7 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
     {
         if (count > 0)
         {
-            _receivedAt = Stopwatch.GetTimestamp();
+            ActiveAt = _receivedAt = Stopwatch.GetTimestamp();
             return count;
         }
 
@@ -465,7 +472,12 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
 
             if (bytes.Length - consumed - SizeBytes < size)
                 break;
-            HandleFrame(bytes.Slice(consumed + SizeBytes, size));
+            var frame = bytes.Slice(consumed + SizeBytes, size);
+            _isNextWaiting = size >= sizeof(short)
+                && !RequestOrder.MayStart(BinaryPrimitives.ReadInt16BigEndian(frame.Span), _inFlight);
+            if (_isNextWaiting)
+                break;
+            HandleFrame(frame);
             consumed += SizeBytes + size;
         }
 
@@ -553,6 +565,8 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
         if (_isClosed)
             return;
         _isClosed = true;
+        _expiry?.Cancel();
+        _quotas.Release(this);
         _loop.Forget(_descriptor);
         ListeningSocket.Close(_descriptor);
         if (!_isHandling)
@@ -570,7 +584,4 @@ internal sealed class Connection : IConnection, IWatched, ILocalRequests
 
     private static bool IsSame(IPEndPoint one, IPEndPoint other) =>
         one.Port == other.Port && one.Address.MapToIPv6().Equals(other.Address.MapToIPv6());
-
-    private static string Plain(IPAddress address) =>
-        (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 }

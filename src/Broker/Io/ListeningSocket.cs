@@ -1,6 +1,8 @@
+using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Millrace.Protocol;
 
 namespace Millrace.Broker.Io;
 
@@ -21,32 +23,32 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
     private const int ReuseAddress = 2;
     private const int SendBuffer = 7;
     private const int ReceiveBuffer = 8;
+    private const int KeepAlive = 9;
     private const int Tcp = 6;
     private const int NoDelay = 1;
     private const int Congestion = 13;
     private const int IPv6Level = 41;
     private const int IPv6Only = 26;
+    private const int AddressBytes = 28; // sockaddr_in6
 
-    private readonly SocketAddress _client;
-
-    /// <summary>Takes the address; connections are refused until <see cref="Listen"/>.</summary>
-    /// <exception cref="SocketException">The address can't be had.</exception>
-    public ListeningSocket(IPEndPoint address)
+    private ListeningSocket(IPEndPoint address, bool isDualStack)
     {
-        var isV6 = address.AddressFamily == AddressFamily.InterNetworkV6;
+        var bound = isDualStack ? new IPEndPoint(IPAddress.IPv6Any, address.Port) : address;
+        var isV6 = bound.AddressFamily == AddressFamily.InterNetworkV6;
         Descriptor = Check(socket(isV6 ? InterNetworkV6 : InterNetwork, StreamNonBlockingCloseOnExec, 0));
         try
         {
             Set(SocketLevel, ReuseAddress, 1); // of connections that are closed, not of another who listens
-            Set(Tcp, NoDelay, 1); // for those that are accepted, too
+            Set(SocketLevel, KeepAlive, 1); // Accepted sockets inherit this and the next.
+            Set(Tcp, NoDelay, 1);
             if (IPAddress.IsLoopback(address.Address))
                 SendUnpaced(Descriptor);
             if (isV6)
-                Set(IPv6Level, IPv6Only, 1);
-            _client = address.Serialize();
-            fixed (byte* bytes = _client.Buffer.Span)
-                Check(bind(Descriptor, bytes, _client.Size));
-            Address = LocalOf(Descriptor);
+                Set(IPv6Level, IPv6Only, isDualStack ? 0 : 1);
+            var serialized = bound.Serialize();
+            fixed (byte* bytes = serialized.Buffer.Span)
+                Check(bind(Descriptor, bytes, serialized.Size));
+            Address = new IPEndPoint(address.Address, (LocalOf(Descriptor) ?? throw Failure()).Port);
         }
         catch
         {
@@ -59,6 +61,57 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
 
     /// <summary>Where it listens, with the port that was given for 0.</summary>
     public IPEndPoint Address { get; }
+
+    /// <summary>
+    /// Binds the address; connections are refused until <see cref="Listen"/>. With <paramref name="isDualStack"/>, a
+    /// wildcard address serves IPv4 and IPv6, as in Java, or only its own family where the other is unavailable.
+    /// </summary>
+    /// <exception cref="SocketException">The address cannot be bound.</exception>
+    public static ListeningSocket Bind(IPEndPoint address, bool isDualStack, Action<Notice> log)
+    {
+        if (!isDualStack || !BrokerListener.IsWildcard(address.Address))
+            return new ListeningSocket(address, isDualStack: false);
+        try
+        {
+            return new ListeningSocket(address, isDualStack: true);
+        }
+        catch (SocketException failure)
+        {
+            var socket = new ListeningSocket(address, isDualStack: false);
+            if (failure.SocketErrorCode == SocketError.AddressAlreadyInUse)
+                log($"{address.As("address")} serves only its own IP version: the other version's port is in use.");
+            return socket;
+        }
+    }
+
+    /// <summary>Whether this process holds the client's end of the connection.</summary>
+    public static bool IsFromThisProcess(Accepted accepted)
+    {
+        // The client's descriptor is nearly always just below the accepted one, which saves the listing.
+        for (var descriptor = accepted.Descriptor - 1; descriptor >= 0; descriptor--)
+        {
+            if (IsClient(descriptor))
+                return true;
+        }
+
+        return OpenFiles.Descriptors().Any(IsClient);
+
+        bool IsClient(int descriptor) =>
+            accepted.Client.Equals(LocalOf(descriptor)) && accepted.Local.Equals(PeerOf(descriptor));
+    }
+
+    /// <summary>What an operator can do about a failure of <see cref="TryAccept"/>.</summary>
+    public static string RemedyFor(Win32Exception failure) => failure.NativeErrorCode switch
+    {
+        Errno.TooManyFiles => "Raise the process's limit of open files (ulimit -n, or LimitNOFILE of the service).",
+        Errno.TooManyFilesInSystem => "Raise the system's limit of open files (sysctl fs.file-max).",
+        _ => "It keeps trying.",
+    };
+
+    /// <summary>Whether an error of accept(2) concerns only the connection that it would have returned.</summary>
+    public static bool IsConnectionError(int errno) => errno is Errno.ConnectionAborted or Errno.ConnectionReset
+        or Errno.TimedOut or Errno.NetworkDown or Errno.NetworkUnreachable or Errno.NoNetwork or Errno.HostDown
+        or Errno.HostUnreachable or Errno.Protocol or Errno.NoProtocolOption or Errno.NotSupported;
 
     /// <summary>Of what is accepted; before <see cref="Listen"/>, for the handshake bounds them.</summary>
     public void SetBuffers(int sendBytes, int receiveBytes)
@@ -82,49 +135,56 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
 
     public void Listen(int backlog) => Check(listen(Descriptor, backlog));
 
-    /// <summary>False when none waits.</summary>
-    /// <exception cref="SocketException">It can't be accepted now, most likely for want of descriptors.</exception>
+    /// <summary>False when no connection waits, or the next one has failed already.</summary>
+    /// <exception cref="Win32Exception">The process or the system lacks resources.</exception>
     public bool TryAccept(out Accepted accepted)
     {
-        while (true)
+        accepted = default;
+        var size = AddressBytes;
+        var client = stackalloc byte[AddressBytes];
+        var descriptor = accept4(Descriptor, client, &size, NonBlockingCloseOnExec);
+        if (descriptor < 0)
         {
-            var size = _client.Buffer.Length;
-            int descriptor;
-            fixed (byte* bytes = _client.Buffer.Span)
-                descriptor = accept4(Descriptor, bytes, &size, NonBlockingCloseOnExec);
-            if (descriptor >= 0)
-            {
-                var local = Address.Address.Equals(IPAddress.Any) || Address.Address.Equals(IPAddress.IPv6Any)
-                    ? LocalOf(descriptor)
-                    : Address;
-                accepted = new Accepted(descriptor, (IPEndPoint)Address.Create(_client), local);
-                return true;
-            }
-
-            accepted = default;
-            switch (Marshal.GetLastPInvokeError())
-            {
-                case Errno.Again:
-                    return false;
-                case Errno.Interrupted or Errno.ConnectionAborted:
-                    continue; // the client is gone before it was accepted
-                default:
-                    throw Failure();
-            }
+            var errno = Marshal.GetLastPInvokeError();
+            return errno is Errno.Again or Errno.Interrupted || IsConnectionError(errno) ? false
+                : throw new Win32Exception(errno);
         }
+
+        var local = BrokerListener.IsWildcard(Address.Address) ? LocalOf(descriptor) : null;
+        accepted = new Accepted(descriptor, EndPointOf(client)!, local ?? Address);
+        return true;
     }
 
     public void Dispose() => Close(Descriptor);
 
     public static void Close(int descriptor) => _ = close(descriptor);
 
-    private IPEndPoint LocalOf(int descriptor)
+    /// <summary>Null unless the descriptor is an IP socket.</summary>
+    private static IPEndPoint? LocalOf(int descriptor)
     {
-        var address = new SocketAddress(_client.Family, _client.Size);
-        var size = address.Size;
-        fixed (byte* bytes = address.Buffer.Span)
-            Check(getsockname(descriptor, bytes, &size));
-        return (IPEndPoint)new IPEndPoint(IPAddress.Any, 0).Create(address);
+        var size = AddressBytes;
+        var address = stackalloc byte[AddressBytes];
+        return getsockname(descriptor, address, &size) == 0 ? EndPointOf(address) : null;
+    }
+
+    private static IPEndPoint? PeerOf(int descriptor)
+    {
+        var size = AddressBytes;
+        var address = stackalloc byte[AddressBytes];
+        return getpeername(descriptor, address, &size) == 0 ? EndPointOf(address) : null;
+    }
+
+    /// <summary>Reads a sockaddr. The IPv4 clients of a dual-stack socket get their IPv4 form.</summary>
+    private static IPEndPoint? EndPointOf(byte* sockaddr)
+    {
+        var family = *(ushort*)sockaddr;
+        if (family is not (InterNetwork or InterNetworkV6))
+            return null;
+        var address = new SocketAddress(
+            family == InterNetwork ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6, AddressBytes);
+        new Span<byte>(sockaddr, AddressBytes).CopyTo(address.Buffer.Span);
+        var end = (IPEndPoint)new IPEndPoint(IPAddress.Any, 0).Create(address);
+        return end.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(end.Address.MapToIPv4(), end.Port) : end;
     }
 
     private void Set(int level, int option, int value) =>
@@ -148,9 +208,19 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
         public const int AccessDenied = 13;
         public const int TooManyFilesInSystem = 23;
         public const int TooManyFiles = 24;
+        public const int NoNetwork = 64;
+        public const int Protocol = 71;
+        public const int NoProtocolOption = 92;
+        public const int NotSupported = 95;
         public const int AddressInUse = 98;
         public const int AddressNotAvailable = 99;
+        public const int NetworkDown = 100;
+        public const int NetworkUnreachable = 101;
         public const int ConnectionAborted = 103;
+        public const int ConnectionReset = 104;
+        public const int TimedOut = 110;
+        public const int HostDown = 112;
+        public const int HostUnreachable = 113;
     }
 
     [LibraryImport("libc", SetLastError = true)]
@@ -170,6 +240,9 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int getsockname(int socket, void* address, int* size);
+
+    [LibraryImport("libc")]
+    private static partial int getpeername(int socket, void* address, int* size);
 
     [LibraryImport("libc")]
     private static partial int close(int descriptor);

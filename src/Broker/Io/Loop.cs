@@ -18,7 +18,7 @@ internal interface IWatched
 /// A thread that serves the connections it was given: receives, parses, handles and replies inline.
 /// </summary>
 /// <remarks>
-/// <para>Owned by the <see cref="Listener"/>. 1. Watched objects, timers and the receive buffer are touched on this
+/// <para>Owned by the node. 1. Watched objects, timers and the receive buffer are touched on this
 /// thread alone; other threads only post. 2. No flush runs on a connection's loop, nor a fetch's read of records that
 /// are not in memory. 3. A posted piece of work runs once, in the order of posting.</para>
 /// </remarks>
@@ -74,8 +74,7 @@ internal sealed class Loop : ILoop, IDisposable
     /// <summary>What it has answered.</summary>
     public RequestFigures Figures { get; } = new();
 
-    /// <summary>Connections, and the port that is listened to. From any thread, for who wants to know about how many.
-    /// </summary>
+    /// <summary>The number of its connections. Other threads may read a stale value.</summary>
     public int Watched => _watched.Count;
 
     public bool IsCurrent => Thread.CurrentThread == _thread;

@@ -2,26 +2,49 @@ using System.Runtime.InteropServices;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>How many files and sockets this process may have open.</summary>
+/// <summary>Divides the files and sockets that this process may have open among their users.</summary>
+/// <remarks>The runtime aborts when it cannot open a pipe for a new thread, so the limit must not be reached.</remarks>
 internal static partial class OpenFiles
 {
     private const int ResourceOpenFiles = 7;
     private const int Unknown = 1024;
-    private const int FewestForLogs = 64;
+    private const int FewestForLogs = 16;
     private const int MostForLogs = 1024;
+
+    /// <summary>The runtime keeps two descriptors for each assembly that it has loaded.</summary>
+    private const int ForRuntime = 320;
+
+    private const int MinClients = 16;
 
     /// <summary>The soft limit, which .NET raises to the hard one at the start.</summary>
     public static int Limit =>
         GetLimit(ResourceOpenFiles, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : Unknown;
 
     /// <summary>
-    /// How many of them the logs keep: a quarter, for they may need twice that for a while, and connections the rest.
+    /// How many of them the logs keep: an eighth, because they may need twice that for a while.
     /// More than a thousand gain nothing, for opening a file again costs microseconds.
     /// </summary>
-    public static int ForLogs => Math.Clamp(Limit / 4, FewestForLogs, MostForLogs);
+    public static int ForLogs => Math.Clamp(Limit / 8, FewestForLogs, MostForLogs);
 
     /// <summary>How many files responses on the way may keep open, whatever becomes of them, for each loop.</summary>
     public static int ToLendPerLoop => ForLogs / 8;
+
+    /// <summary>The maximum number of HTTP connections.</summary>
+    public static int ForHttp => Math.Clamp(Limit / 16, 8, 4096);
+
+    /// <summary>No Kafka client keeps a descriptor with a higher number, whoever holds the lower ones.</summary>
+    public static int LastForClients => Limit - ForHttp - ForLogs - ForConnectors;
+
+    private static int ForConnectors => Math.Min(Limit / 32, 1024);
+
+    /// <summary>The maximum number of Kafka client connections: what all other users leave.</summary>
+    public static int ForClients(int loops) => Math.Max(
+        Limit - ForRuntime - ForConnectors - ForHttp - (2 * ForLogs) - Math.Min(loops * ToLendPerLoop, Limit / 8),
+        MinClients);
+
+    /// <summary>The descriptors that are open now.</summary>
+    public static IEnumerable<int> Descriptors() => Directory.EnumerateFileSystemEntries("/proc/self/fd")
+        .Select(path => int.Parse(Path.GetFileName(path)));
 
     [StructLayout(LayoutKind.Sequential)]
     private struct ResourceLimit

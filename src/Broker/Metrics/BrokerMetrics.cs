@@ -37,7 +37,23 @@ public static class BrokerMetrics
 
     internal static readonly MetricTable<NodeMetrics> Clients = new("What is kept for clients, and the limits of it")
     {
-        { Counter, "millrace_connections_accepted_total", "Connections since the start.", it => it.Listener.Accepted },
+        { Counter, "millrace_connections_accepted_total", "Connections since the start.", it => it.Acceptor.Accepted },
+        {
+            Counter, "millrace_connections_refused_total", "Connections closed because of max.connections.per.ip, "
+            + "max.connections or the limit of open files.", it => it.Acceptor.Refused
+        },
+        {
+            Counter, "millrace_connections_expired_total", "Connections closed after connections.max.idle.ms.",
+            it => it.Acceptor.Quotas.Expired
+        },
+        {
+            Counter, "millrace_connections_blocked_seconds_total", "Time for which listeners left new connections "
+            + "waiting, as at max.connections or max.connection.creation.rate.", it => it.Acceptor.BlockedSeconds
+        },
+        {
+            Gauge, "millrace_connections_capacity", "Client connections that the limit of open files leaves room for.",
+            it => it.Acceptor.Quotas.Descriptors
+        },
         { Gauge, "millrace_connections", "Clients that are connected.", it => it.Connections },
         { Gauge, "millrace_connections_limit", "Files and sockets that the process may open.", _ => OpenFiles.Limit },
         {

@@ -8,17 +8,17 @@ namespace Millrace.Broker.Metrics;
 
 /// <summary>The parts of a node that its metrics are read from, by any thread.</summary>
 internal sealed record NodeMetrics(
-    Listener Listener, IReadOnlyList<Loop> Loops, Committer Committer, FailStopDisk Disk, ApiTable Apis)
+    Acceptor Acceptor, IReadOnlyList<Loop> Loops, Committer Committer, FailStopDisk Disk, ApiTable Apis)
 {
     /// <summary>As read last: what did not move since need not be looked up again.</summary>
     private volatile Dictionary<(string, TopicPartition), GroupLag> _lags = [];
 
-    /// <summary>Where clients are sent to.</summary>
-    public string Address => Apis.Node.AdvertisedHost is { } host ? $"{host}:{Apis.Node.AdvertisedPort}"
-        : Listener.Address.ToString();
+    /// <summary>The advertised address of the first listener.</summary>
+    public string Address => Acceptor.Listeners[0] is { AdvertisedHost: { } host } first
+        ? $"{host}:{first.Advertised.Port}"
+        : Acceptor.Listeners[0].Address.ToString();
 
-    /// <summary>The loops watch them, and the port that is listened to.</summary>
-    public int Connections => Loops.Sum(loop => loop.Watched) - 1;
+    public int Connections => Loops.Sum(loop => loop.Watched);
 
     /// <summary>Of the data directory's volume, in bytes; -1 where that is not known.</summary>
     public (long Total, long Usable) Space => Apis.LogDirectory.Space();

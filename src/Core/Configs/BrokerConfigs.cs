@@ -15,7 +15,14 @@ internal static class BrokerConfigs
         new("log.dirs", ConfigType.String, "millrace-data", "The data directory; it is made if it is not there.",
             OneDirectory),
         new("listeners", ConfigType.String, "127.0.0.1:9092",
-            "Where Kafka clients connect to, HOST:PORT; Kafka's PLAINTEXT://:PORT is every address of the machine."),
+            "Where Kafka clients connect: HOST:PORT, or a list of NAME://HOST:PORT. An empty HOST, 0.0.0.0 and [::] "
+            + "mean every IPv4 and IPv6 address of the machine."),
+        new("listener.security.protocol.map", ConfigType.String, "PLAINTEXT:PLAINTEXT",
+            "The protocol of each listener, as NAME:PROTOCOL. Listeners for clients must be PLAINTEXT."),
+        new("inter.broker.listener.name", ConfigType.String, null,
+            "Among several listeners, the one that max.connections never blocks; PLAINTEXT if it is not set."),
+        new("controller.listener.names", ConfigType.List, "",
+            "Listeners that are not opened, because the controller runs inside the broker."),
         new("http.listeners", ConfigType.String, "127.0.0.1:8083", "Where HTTP clients connect to, HOST:PORT."),
         new("http.host.names", ConfigType.String, "",
             "Names by which browsers may open the console, besides localhost and addresses: a,b."),
@@ -32,7 +39,8 @@ internal static class BrokerConfigs
         new("logging.format", ConfigType.String, "text",
             "text or json: an object a line, with the values of the message by name.", Among("text", "json")),
         new("advertised.listeners", ConfigType.String, "",
-            "The host:port that clients are told to come to; empty means the address by which each of them came."),
+            "The address that the clients of each listener are sent to: HOST:PORT, or a list of NAME://HOST:PORT. "
+            + "Empty means the address that each client connected to."),
         new("num.network.threads", ConfigType.Int, "2", "Loops that serve connections.", Between(1, 256)),
         new("socket.request.max.bytes", ConfigType.Int, "104857600",
             "Largest request frame; a larger one closes the connection.", AtLeast(1024)),
@@ -145,17 +153,19 @@ internal static class BrokerConfigs
         ["log.retention.ms", "log.roll.ms", "log.roll.jitter.ms", "log.flush.interval.ms"];
 
     public static IReadOnlyList<ConfigDefinition> All { get; } =
-        [.. Own.Concat(GroupConfigs.OfBroker).Concat(ShareConfigs.OfBroker)
+        [.. Own.Concat(GroupConfigs.OfBroker).Concat(ShareConfigs.OfBroker).Concat(ConnectionConfigs.OfBroker)
             .Concat(TopicConfigs.All.Concat(GroupConfigs.All)
                 .Where(config => config.BrokerSynonym is not null).Select(AsBroker))
             .OrderBy(config => config.Name, StringComparer.Ordinal)];
 
     private static readonly Dictionary<string, ConfigDefinition> ByName = All.ToDictionary(config => config.Name);
 
-    public static ConfigDefinition? Find(string name) => ByName.GetValueOrDefault(name);
+    public static ConfigDefinition? Find(string name) =>
+        ByName.GetValueOrDefault(name) ?? ConnectionConfigs.FindOfListener(name);
 
-    /// <summary>Whether it may change while the broker runs: those may that give topics their defaults.</summary>
-    public static bool IsDynamic(string name) => TopicConfigs.All.Any(topic => topic.BrokerSynonym == name);
+    /// <summary>Whether it may change while the broker runs, as topics' defaults and connection limits may.</summary>
+    public static bool IsDynamic(string name) =>
+        ConnectionConfigs.IsDynamic(name) || TopicConfigs.All.Any(topic => topic.BrokerSynonym == name);
 
     private static ConfigDefinition AsBroker(ConfigDefinition topic) => topic with
     {

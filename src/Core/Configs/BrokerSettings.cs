@@ -42,6 +42,9 @@ public sealed class BrokerSettings
     /// <summary>The given settings that only Kafka has. DescribeConfigs returns them.</summary>
     internal IReadOnlyDictionary<string, string> WithoutEffect { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The settings that were given.</summary>
+    internal IReadOnlyDictionary<string, string> Given => _given;
+
     internal int NodeId => Int("node.id");
 
     internal int Int(string key) => int.Parse(Text(key));

@@ -70,7 +70,7 @@ internal sealed class ConfigRule
     private readonly Func<string, bool> _holds;
     private readonly string _demand;
 
-    private ConfigRule(string demand, Func<string, bool> holds)
+    public ConfigRule(string demand, Func<string, bool> holds)
     {
         _demand = demand;
         _holds = holds;

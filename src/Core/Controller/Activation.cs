@@ -23,9 +23,8 @@ internal sealed record NodeState(Uuid DirectoryId, Uuid IncarnationId)
     /// <summary>The offset that the first decided record gets.</summary>
     public long LogEndOffset { get; init; }
 
-    public string Host { get; init; } = "";
-
-    public int Port { get; init; }
+    /// <summary>The advertised address of each listener.</summary>
+    public ImmutableArray<(string Listener, string Host, int Port)> Endpoints { get; init; } = [("PLAINTEXT", "", 0)];
 
     /// <summary>Topics of a data directory that has no metadata.</summary>
     public ImmutableArray<AdoptedTopic> Adopted { get; init; } = [];
@@ -96,7 +95,10 @@ internal sealed class Activation(int nodeId, NodeState node, ClusterImage image,
             BrokerEpoch = epoch,
             EndPoints =
             [
-                new() { Name = "PLAINTEXT", Host = node.Host, Port = (ushort)node.Port, SecurityProtocol = Plaintext },
+                .. node.Endpoints.Select(it => new RegisterBrokerRecord.BrokerEndpoint
+                {
+                    Name = it.Listener, Host = it.Host, Port = (ushort)it.Port, SecurityProtocol = Plaintext,
+                }),
             ],
             Features =
             [

@@ -24,7 +24,8 @@ internal sealed class BrokerDescription(BrokerSettings settings, ConfigsImage cl
             .Select(held => Describe(held.Key, [(held.Key, held.Value, ConfigSource.DynamicDefaultBroker)]));
 
     public IEnumerable<DescribedConfig> OfThisBroker(Func<string, bool> isWanted) => AlwaysDescribed
-        .Union(settings.WithoutEffect.Keys).Union(_ofThisBroker.Keys).Union(cluster.OfAllBrokers.Keys)
+        .Union(settings.Given.Keys).Union(settings.WithoutEffect.Keys)
+        .Union(_ofThisBroker.Keys).Union(cluster.OfAllBrokers.Keys)
         .Where(isWanted).Order(StringComparer.Ordinal).Select(name => Describe(name, Synonyms(name)));
 
     private static DescribedConfig Describe(string name, List<Synonym> synonyms)

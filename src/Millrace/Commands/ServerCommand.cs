@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Hosting.Systemd;
@@ -46,20 +45,23 @@ internal static class ServerCommand
     /// <summary>The broker comes first: nothing of HTTP or of connectors is loaded before it serves.</summary>
     private static int Serve(ServerSettings settings)
     {
-        var (kafka, http, data) = (settings.Kafka, settings.Http, settings.Broker.Text("log.dirs"));
+        var (listeners, http, data) = (settings.Listeners, settings.Http, settings.Broker.Text("log.dirs"));
         using var stop = new StopSignal();
         Node node;
         try
         {
             using var starting = new StartingServer(http);
             node = Node.Start(
-                data, kafka, settings.Broker, Log.Line, settings.Broker.Boolean("trace.requests") ? Log.Write : null);
+                data, listeners, settings.Broker, Log.Line,
+                settings.Broker.Boolean("trace.requests") ? Log.Write : null);
         }
         catch (SocketException taken)
         {
-            return Failure.Usage(taken.SocketErrorCode == SocketError.AddressNotAvailable
-                ? $"--kafka {kafka}: this machine has no such address. Give one of its own, or 0.0.0.0 for all."
-                : $"--kafka {kafka}: {taken.Message}. Stop what uses the port, or give another address.");
+            var listener = (taken as ListenerException)?.Listener ?? listeners[0];
+            var where = listeners.Count == 1 ? "--kafka " : $"listeners: {listener.Name}://";
+            return Failure.Usage(where + listener.Address + (taken.SocketErrorCode == SocketError.AddressNotAvailable
+                ? ": this machine has no such address. Give one of its own, or 0.0.0.0 for all."
+                : $": {taken.Message}. Stop what uses the port, or give another address."));
         }
         catch (IOException unreadable)
         {
@@ -76,13 +78,14 @@ internal static class ServerCommand
     {
         var (http, data) = (settings.Http, settings.Broker.Text("log.dirs"));
         var providers = new ConfigProviders(settings.Given.Select(value => (value.Key, value.Text)));
-        await using var connectors = new Connectors(settings.Connectors, Reachable(node.Address), providers);
+        await using var connectors = new Connectors(settings.Connectors, $"{node.InProcessAddress}", providers);
         WebServer web;
         try
         {
             web = await WebServer.StartAsync(
-                http, connectors, node, new ConsoleSource(Reachable(node.Address), connectors, Log.Line)
+                http, connectors, node, new ConsoleSource($"{node.InProcessAddress}", connectors, Log.Line)
                 {
+                    BrokerAddress = Shown(node.Listeners[0]),
                     RecentLog = () => Log.Recent,
                     HostNames = settings.Broker.Text("http.host.names").Split(',', StringSplitOptions.TrimEntries),
                     SchemaRegistry = new[] { "schema.registry.url", "schema.registry.basic.auth.user.info" }
@@ -101,6 +104,8 @@ internal static class ServerCommand
             connectors.Start(hasStored: Directory.Exists(Path.Combine(data, $"{IConnectors.Topic}-0")));
             Log.Line(Notice.Info($"serving {data.As("data")}; connectors from files: "
                 + $"{settings.Connectors.Count.As("settings_connectors_count")}"));
+            foreach (var listener in node.Listeners.Skip(1))
+                Log.Line(Notice.Info($"listening on {listener.Name.As("listener")}://{listener.Address.As("at")}"));
             Console.WriteLine($"ready kafka={node.Address} http={web.Address}");
             var systemd = new SystemdNotifier(); // silent where another started the process
             systemd.Notify(ServiceState.Ready);
@@ -117,9 +122,9 @@ internal static class ServerCommand
     private static IDisposable Export(Node node, Connectors connectors) =>
         OtlpExport.Start(() => MetricCatalogue.Read(node, connectors));
 
-    /// <summary>The address by which this process reaches its own broker.</summary>
-    private static string Reachable(IPEndPoint address) =>
-        (address.Address.Equals(IPAddress.Any) ? new IPEndPoint(IPAddress.Loopback, address.Port)
-            : address.Address.Equals(IPAddress.IPv6Any) ? new IPEndPoint(IPAddress.IPv6Loopback, address.Port)
-            : address).ToString();
+    /// <summary>An address at which clients reach the listener.</summary>
+    private static (string Host, int Port) Shown(BrokerListener listener) =>
+        listener.AdvertisedHost is null && BrokerListener.IsWildcard(listener.Address.Address)
+            ? ("localhost", listener.Address.Port)
+            : listener.Advertised;
 }

@@ -40,6 +40,9 @@ internal sealed class GivenSettings
     /// <summary>Each setting once, as it was written.</summary>
     public Dictionary<string, GivenValue> Chosen { get; }
 
+    /// <summary>The same with references resolved, without the connectors' properties.</summary>
+    public IReadOnlyDictionary<string, GivenValue> Resolved => _resolved;
+
     /// <summary>The valid values of Millrace's settings.</summary>
     public Dictionary<string, string> Applied { get; } = [];
 

@@ -18,8 +18,8 @@ internal sealed class ServerSettings
         _settings = new GivenSettings([.. given], report);
         _given = _settings.Chosen;
         Broker = OfBroker();
-        Kafka = Address("listeners");
         Http = Address("http.listeners");
+        Listeners = ListenerSettings.Read(_settings.Resolved, Http, report);
         CheckPlaces();
         Connectors = ServerConnectors.Read(_given.Values, connectorFiles, report);
     }
@@ -29,7 +29,10 @@ internal sealed class ServerSettings
 
     public BrokerSettings Broker { get; }
 
-    public IPEndPoint Kafka { get; }
+    public IReadOnlyList<BrokerListener> Listeners { get; }
+
+    /// <summary>The address of the first listener.</summary>
+    public IPEndPoint Kafka => Listeners[0].Address;
 
     public IPEndPoint Http { get; }
 
@@ -64,34 +67,15 @@ internal sealed class ServerSettings
 
     private BrokerSettings OfBroker()
     {
-        var values = _settings.Applied;
         try
         {
-            ChooseListener(values);
-            var settings = new BrokerSettings(values) { WithoutEffect = _settings.WithoutEffect };
-            _ = Node.AdvertisedAddress(settings);
-            return settings;
+            return new BrokerSettings(_settings.Applied) { WithoutEffect = _settings.WithoutEffect };
         }
         catch (InvalidConfigException wrong)
         {
             _report.Problems.Add($"{Origin(wrong.Key)}{wrong.Message}");
             return new BrokerSettings([]);
         }
-    }
-
-    /// <summary>Kafka's lists of listeners become the one address that clients connect to, and are told.</summary>
-    private void ChooseListener(Dictionary<string, string> values)
-    {
-        string Text(string key) => _given.TryGetValue(key, out var given) ? given.Text : "";
-
-        var isGiven = values.TryGetValue("listeners", out var listeners);
-        var chosen = KafkaListener.OfClients(
-            isGiven ? listeners! : BrokerConfigs.Find("listeners")!.Default!,
-            Text("controller.listener.names"), Text("listener.security.protocol.map"));
-        if (isGiven)
-            values["listeners"] = chosen.Address;
-        if (values.TryGetValue("advertised.listeners", out var advertised) && advertised.Length > 0)
-            values["advertised.listeners"] = chosen.Advertised(advertised);
     }
 
     private IPEndPoint Address(string key)
@@ -106,14 +90,6 @@ internal sealed class ServerSettings
     /// <summary>What is well written, and yet no server can work with.</summary>
     private void CheckPlaces()
     {
-        static bool IsEvery(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
-
-        if (IPAddress.TryParse(Node.AdvertisedAddress(Broker).Host, out var advertised) && IsEvery(advertised))
-            Add(_given["advertised.listeners"], "no client can come to that: name this machine, or leave it out");
-        if (Http.Port != 0 && Http.Port == Kafka.Port && Http.AddressFamily == Kafka.AddressFamily
-            && (Http.Equals(Kafka) || IsEvery(Http.Address) || IsEvery(Kafka.Address)))
-            Add(_given.GetValueOrDefault("http.listeners") ?? _given["listeners"],
-                "each of listeners and http.listeners needs a port of its own");
         if (Broker.Text("log.dirs") is var data && File.Exists(data))
             _report.Problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "
                 + "give the name of a directory.");

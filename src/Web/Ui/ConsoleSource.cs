@@ -10,6 +10,9 @@ namespace Millrace.Web.Ui;
 /// <param name="Log">Gets a line for what goes wrong.</param>
 public sealed record ConsoleSource(string BootstrapServers, IConnectors Connectors, Action<Notice> Log)
 {
+    /// <summary>The broker's address for outside clients, which the pages show.</summary>
+    public (string Host, int Port)? BrokerAddress { get; init; }
+
     /// <summary>By which browsers may open it, besides localhost and addresses.</summary>
     public IReadOnlyCollection<string> HostNames { get; init; } = [];
 
@@ -20,8 +23,8 @@ public sealed record ConsoleSource(string BootstrapServers, IConnectors Connecto
     public IReadOnlyDictionary<string, string> SchemaRegistry { get; init; } = new Dictionary<string, string>();
 
     internal void AddTo(IServiceCollection services) => services.AddSingleton(this)
-        .AddSingleton(_ => new KafkaCluster(BootstrapServers, SchemaRegistry)).AddSingleton<ClusterWatch>()
-        .AddSingleton(Connectors);
+        .AddSingleton(_ => new KafkaCluster(BootstrapServers, SchemaRegistry) { DescribedAddress = BrokerAddress })
+        .AddSingleton<ClusterWatch>().AddSingleton(Connectors);
 }
 
 /// <summary>A line of the server's log.</summary>

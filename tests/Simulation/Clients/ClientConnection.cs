@@ -24,9 +24,9 @@ internal sealed class ClientConnection : IConnection
     private long _lastToBroker;
     private long _lastToClient;
     private int _correlationId;
-    private readonly Queue<Call> _heldBack = new();
+    private readonly Queue<Call> _received = new();
     private bool _isHandling;
-    private bool _isHeldBack;
+    private int _heldBack;
     private bool _isEnding;
 
     public ClientConnection(World world, SimBroker broker, int number)
@@ -73,13 +73,12 @@ internal sealed class ClientConnection : IConnection
         return call.Answer.Task;
     }
 
-    public void HoldBack() => _isHeldBack = true;
+    public void HoldBack() => _heldBack++;
 
     public void GoOn()
     {
-        _isHeldBack = false;
-        while (!_isHeldBack && _heldBack.TryDequeue(out var call))
-            Receive(call);
+        _heldBack--;
+        HandleReceived();
     }
 
     public void Complete(PendingRequest request, IMessage response)
@@ -127,14 +126,19 @@ internal sealed class ClientConnection : IConnection
 
     private void Receive(Call call)
     {
-        if (IsClosed || _isEnding)
-            return;
-        if (_isHeldBack)
-        {
-            _heldBack.Enqueue(call);
-            return;
-        }
+        _received.Enqueue(call);
+        HandleReceived();
+    }
 
+    private void HandleReceived()
+    {
+        while (!IsClosed && !_isEnding && !_isHandling && _heldBack == 0 && _received.TryPeek(out var next)
+            && RequestOrder.MayStart(next.Header.ApiKey, _inFlight))
+            Handle(_received.Dequeue());
+    }
+
+    private void Handle(Call call)
+    {
         var request = Recycled<PendingRequest>.Take();
         request.Begin(this, call.Header);
         _calls[request] = call;
@@ -167,8 +171,10 @@ internal sealed class ClientConnection : IConnection
 
         request.Response = response;
         request.IsDone = true;
-        if (!_isHandling)
-            Settle();
+        if (_isHandling)
+            return;
+        Settle();
+        HandleReceived();
     }
 
     private void Settle()

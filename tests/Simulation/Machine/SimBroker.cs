@@ -84,11 +84,10 @@ internal sealed class SimBroker
         _parts.Recover(new NodeState(new Uuid(2, 2), _world.Ids.NewUuid())
         {
             WasCleanlyShutDown = WasCleanlyShutDown,
-            Host = "127.0.0.1",
-            Port = 9092,
+            Endpoints = [(BrokerListener.DefaultName, "127.0.0.1", 9092)],
         });
         _parts.StartTasks();
-        var identity = new NodeIdentity(new Uuid(1, 1).ToString(), settings.NodeId, null, 0);
+        var identity = new NodeIdentity(new Uuid(1, 1).ToString(), settings.NodeId);
         Dispatcher = new RequestDispatcher(PlantedBugs.Into(_world.Bug, _parts.Apis(identity).Handlers()));
 
         // As if somebody used each at once: what recovers a log must stand a machine that stops in the middle of it.

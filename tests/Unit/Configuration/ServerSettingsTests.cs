@@ -47,12 +47,9 @@ public sealed class ServerSettingsTests
         }), []);
 
         Assert.Equal("0.0.0.0:19092", settings.Kafka.ToString());
-        Assert.Equal("kafka.example:19092", settings.Broker.Text("advertised.listeners"));
+        Assert.Equal(("kafka.example", 19092), Assert.Single(settings.Listeners).Advertised);
         Assert.Equal("8", settings.Broker.Text("node.id"));
-        Assert.Contains(
-            "controller.listener.names, controller.quorum.voters, inter.broker.listener.name: no effect, "
-            + "there is one node",
-            settings.Notices);
+        Assert.Contains("controller.quorum.voters: no effect, there is one node", settings.Notices);
     }
 
     /// <summary>What Kafka 4 ships for a node that is broker and controller; Kafka 3 with ZooKeeper.</summary>
@@ -107,7 +104,7 @@ public sealed class ServerSettingsTests
 
     [Theory]
     [InlineData("listeners", "SSL://:9092", "SSL is not there yet")]
-    [InlineData("listeners", "A://:9092,B://:9093", "there is one listener")]
+    [InlineData("listeners", "A://:9092,B://:9093", "A has no security protocol")]
     [InlineData("listeners", "nonsense", "give it as HOST:PORT")]
     [InlineData("advertised.listeners", "nowhere", "must be HOST:PORT")]
     [InlineData("advertised.listeners", "0.0.0.0:9092", "no client can come to")]
@@ -126,8 +123,8 @@ public sealed class ServerSettingsTests
 
     [Fact]
     public void AnAdvertisedListenerWithoutAHostHasTheMachinesName() => Assert.Equal(
-        $"{Dns.GetHostName()}:9092",
-        Of(new GivenValue("advertised.listeners", "PLAINTEXT://:9092", "x:1")).Broker.Text("advertised.listeners"));
+        (Dns.GetHostName(), 9092),
+        Of(new GivenValue("advertised.listeners", "PLAINTEXT://:9092", "x:1")).Listeners[0].Advertised);
 
     [Fact]
     public void AFileIsNoDataDirectory() =>

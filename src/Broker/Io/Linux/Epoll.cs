@@ -11,7 +11,10 @@ internal sealed partial class Epoll : IDisposable
 
     /// <summary>An error, or both directions are closed.</summary>
     public const uint Gone = 0x018;
-    private const uint Hangup = 0x2000;
+
+    /// <summary>The peer has closed its sending direction.</summary>
+    public const uint Hangup = 0x2000;
+
     private const uint EdgeTriggered = 1u << 31;
     private const int Add = 1;
     private const int Delete = 2;

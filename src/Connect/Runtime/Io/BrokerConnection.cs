@@ -37,6 +37,7 @@ internal sealed class BrokerConnection : IDisposable
     private SslStream? _tls;
     private ILocalRequests? _local;
     private bool _isLookedFor;
+    private bool _isLoggedIn;
     private long _used = Environment.TickCount64;
     private long _expires = long.MaxValue;
     private int _correlationId;
@@ -80,7 +81,8 @@ internal sealed class BrokerConnection : IDisposable
         {
             connection.Dispose();
             throw new OtherProtocolException(
-                $"it closes the connection at once; if its listener wants TLS, {SetTls}", closed);
+                $"it closes the connection at once; if its listener wants TLS, {SetTls}; otherwise the broker may be "
+                + "at a connection limit, which its log names", closed);
         }
         catch
         {
@@ -119,7 +121,8 @@ internal sealed class BrokerConnection : IDisposable
         var version = Math.Min(theirs, highest);
         if (version < lowest)
             throw new NotSupportedException($"the broker speaks no version of {key} that Millrace does");
-        if (_awaited.Count == 0 && IsStale)
+        // A broker may close an idle connection at any time, by its connections.max.idle.ms.
+        if (_awaited.Count == 0 && (IsStale || (_isLoggedIn && _local is null && IsClosed)))
             Reconnect();
         _used = Environment.TickCount64;
         var header = new RequestHeader((short)key, version, ++_correlationId, _kafka.ClientId);
@@ -219,7 +222,7 @@ internal sealed class BrokerConnection : IDisposable
         _socket.Dispose();
         _tls?.Dispose();
         _socket = NewSocket();
-        (_local, _isLookedFor) = (null, false);
+        (_local, _isLookedFor, _isLoggedIn) = (null, false, false);
         Connect();
         LogIn();
     }
@@ -254,6 +257,7 @@ internal sealed class BrokerConnection : IDisposable
         (_used, _expires) = (Environment.TickCount64, long.MaxValue);
         if (_kafka.UsesSasl && KafkaLogin.Run(this, _kafka) is var lifetime and > 0)
             _expires = Environment.TickCount64 + (lifetime * 4 / 5);
+        _isLoggedIn = true;
     }
 
     private void Fill(Span<byte> bytes)

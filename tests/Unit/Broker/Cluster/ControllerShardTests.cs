@@ -166,7 +166,7 @@ public sealed class ControllerShardTests
         _client.Quota = new ClientQuota(
             null, null, null, new MutationCredit(new QuotaWindows(1, 1000)) { Limit = 1 });
         var metadata = new MetadataHandler(
-            _fixture.Topics, _controller, new NodeIdentity("cluster", 1, null, 0), new BrokerSettings([]));
+            _fixture.Topics, _controller, new NodeIdentity("cluster", 1), new BrokerSettings([]));
         var request = new MetadataRequest
         {
             Topics = [.. "tuv".Select(name => new MetadataRequest.Topic { Name = $"{name}" })],

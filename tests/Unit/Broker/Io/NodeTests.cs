@@ -318,7 +318,9 @@ public sealed class NodeTests : IDisposable
         patient.Send(writer.WrittenSpan);
         AwaitUsage(node, "queued_responses", value => value > 131072);
 
-        Assert.True(IsClosed(client, writer.WrittenSpan));
+        client.Send(writer.WrittenSpan);
+        Assert.True(SpinWait.SpinUntil(() => lines.Count > 0, PatienceMs)); // Reading earlier would take the responses.
+        Assert.True(IsClosed(client, []));
 
         Assert.Equal(ErrorCode.None, Produce(other));
         Assert.Contains("queued.max.response.bytes", Assert.Single(lines), StringComparison.Ordinal);

@@ -13,7 +13,7 @@ public sealed class DispatcherTests
 {
     private readonly SimConnection _connection = new(new SimLoop());
     private readonly ApiVersionsHandler _handler = new(
-        new NodeIdentity("cluster", 1, null, 0), () => (FeaturesImage.OfNewCluster, 3));
+        new NodeIdentity("cluster", 1), () => (FeaturesImage.OfNewCluster, 3));
     private readonly RequestDispatcher _dispatcher;
 
     public DispatcherTests()

@@ -25,7 +25,7 @@ public sealed class DescribeTopicPartitionsTests
         }
 
         _handler = new DescribeTopicPartitionsHandler(
-            _fixture.Topics, new NodeIdentity("cluster", 1, null, 0), new BrokerSettings([]));
+            _fixture.Topics, new NodeIdentity("cluster", 1), new BrokerSettings([]));
     }
 
     [Theory]
