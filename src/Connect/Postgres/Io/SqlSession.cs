@@ -7,7 +7,7 @@ namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>Opens Npgsql's sessions with the same server, TLS, authentication and <see cref="SessionSettings"/> as a
 /// <see cref="ReplicationConnection"/>.</summary>
-internal static partial class SqlSession
+internal static class SqlSession
 {
     /// <param name="endpoint">The server; of a list, the primary is used.</param>
     /// <param name="applicationName">Names the session in pg_stat_activity.</param>

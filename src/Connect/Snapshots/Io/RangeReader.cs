@@ -16,6 +16,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
     SnapshotContext context, SourcePosition position) : IRecordWriter, IAsyncDisposable
 {
     private readonly RowChange _row = new() { Operation = Operation.Read };
+    private readonly TextConverter? _converter = TextConverter.For(sql.ServerEncoding);
     private ChangePublisher? _publisher;
     private SnapshotRows _rows = new(new TransactionPart());
     private SourcePosition _position = position;
@@ -59,7 +60,8 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
 
     private async Task ReadRowsAsync(SnapshotRange range, CancellationToken cancellation)
     {
-        await sql.SendAsync('Q', Encoding.UTF8.GetBytes($"COPY ({range.Query}) TO STDOUT\0"), cancellation);
+        var copy = ServerEncodings.Copy(range.Query, sql.ServerEncoding);
+        await sql.SendAsync('Q', Encoding.UTF8.GetBytes(copy + '\0'), cancellation);
         Memory<byte>? held = null;
         PostgresServerException? error = null;
         var isFirst = true;
@@ -85,7 +87,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
                         await EncodeAsync(range, row, cancellation);
                     isFirst = false;
                 }
-                held = MemoryMarshal.AsMemory(body[..^1]);
+                held = MemoryMarshal.AsMemory(_converter?.Convert(body[..^1]) ?? body[..^1]);
                 if (_rows.Records.IsFull)
                     await HandOnAsync(range, cancellation);
             }

@@ -18,7 +18,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
 
     private const int AttemptsPerNotice = 250;
     private static readonly TimeSpan RunningPause = TimeSpan.FromMilliseconds(20);
-    private readonly NpgsqlConnection _sql = new(Address(endpoint, config));
+    private readonly NpgsqlConnection _sql = new();
 
     /// <summary>The name by which transactions take it on.</summary>
     public string Name { get; private set; } = "";
@@ -32,14 +32,14 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
     /// <summary>Takes on the snapshot that a slot exported at its consistent point.</summary>
     public async Task OpenAsync(string exported, Lsn consistentPoint, CancellationToken cancellation)
     {
-        await OpenAsync(_sql, config, cancellation);
+        await LogInAsync(cancellation);
         await BeginAsync(exported, consistentPoint, cancellation);
     }
 
     /// <summary>Makes a snapshot of its own, one that shows every published transaction.</summary>
     public async Task OpenAsync(PublishedTransactions? published, Action<Notice> log, CancellationToken cancellation)
     {
-        await OpenAsync(_sql, config, cancellation);
+        await LogInAsync(cancellation);
         for (var attempt = 1; ; attempt++)
         {
             var seen = await BeginAsync(null, null, cancellation);
@@ -135,15 +135,11 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
 
     public ValueTask DisposeAsync() => _sql.DisposeAsync();
 
-    private static string Address(PostgresEndpoint endpoint, ConnectorConfig config) =>
-        endpoint.ConnectionString($"millrace {config.Name} snapshot", 0);
-
-    private static async Task OpenAsync(
-        NpgsqlConnection connection, ConnectorConfig config, CancellationToken cancellation)
+    private async Task LogInAsync(CancellationToken cancellation)
     {
-        await SqlSession.OpenAsync(connection, cancellation);
+        await SqlSession.OpenAsync(_sql, endpoint, $"millrace {config.Name} snapshot", 0, cancellation);
         await using var command = new NpgsqlCommand(
-            SessionSettings + config.String("database.initial.statements"), connection);
+            SessionSettings + config.String("database.initial.statements"), _sql);
         await command.ExecuteNonQueryAsync(cancellation);
     }
 
