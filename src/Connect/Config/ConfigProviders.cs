@@ -8,7 +8,7 @@ namespace Millrace.Connect.Config;
 /// </summary>
 public sealed partial class ConfigProviders
 {
-    private const string Setting = "config.providers";
+    public const string Setting = "config.providers";
     private const int MaxLinks = 40;
     private readonly Dictionary<string, string> _settings;
     private readonly Dictionary<string, UserPattern> _variables;
@@ -18,10 +18,15 @@ public sealed partial class ConfigProviders
     public ConfigProviders(IEnumerable<(string Key, string Value)> settings)
     {
         _settings = settings.Where(s => s.Key.StartsWith(Setting, StringComparison.Ordinal))
-            .ToDictionary(s => s.Key, s => s.Value.Trim(), StringComparer.Ordinal);
+            .GroupBy(s => s.Key).ToDictionary(same => same.Key, same => same.Last().Value.Trim());
         _variables = _settings.Where(s => s.Key.EndsWith(".param.allowlist.pattern", StringComparison.Ordinal))
             .ToDictionary(s => s.Key, s => new UserPattern(s.Key, s.Value), StringComparer.Ordinal);
     }
+
+    /// <summary>Whether a setting of the server has an effect here.</summary>
+    public static bool Uses(string key) => key.Split('.') is ["config", "providers"]
+        or ["config", "providers", _, "class"] or ["config", "providers", _, "param", "allowlist", "pattern"]
+        or ["config", "providers", _, "param", "allowed", "paths"];
 
     /// <summary>Resolves and checks properties. Errors quote the references, not their values.</summary>
     /// <param name="properties">The properties as they are stored.</param>

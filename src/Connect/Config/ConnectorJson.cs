@@ -95,7 +95,7 @@ public sealed class ConnectorJson
         {
             var (key, line) = (Text(ref reader), _places.LineOf(reader.TokenStartIndex));
             if (lines.TryGetValue(key, out var earlier))
-                Warn(line, $"{key} is given twice, also in line {earlier}; the last value counts");
+                Warn(line, $"{Secrets.ShownKey(key)} is given twice, also in line {earlier}; the last value counts");
             lines[key] = line;
             reader.Read();
             if (isEnvelope)

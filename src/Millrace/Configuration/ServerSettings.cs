@@ -21,6 +21,7 @@ internal sealed class ServerSettings
         Http = Address("http.listeners");
         Listeners = ListenerSettings.Read(_settings.Resolved, Http, report);
         CheckPlaces();
+        CheckProviders();
         Connectors = ServerConnectors.Read(_given.Values, connectorFiles, report);
     }
 
@@ -44,6 +45,7 @@ internal sealed class ServerSettings
     /// <summary>Warnings, and the settings without effect: a line for each reason.</summary>
     public IEnumerable<string> Notices => _report.Warnings.Distinct().Concat(
         from key in _settings.WithoutEffect.Keys.Order(StringComparer.Ordinal)
+        where !ConfigProviders.Uses(key)
         group key by KafkaOnlySettings.WhyIgnored(key) into keys
         where keys.Key is not null
         select $"{string.Join(", ", keys)}: no effect, {keys.Key}");
@@ -93,6 +95,19 @@ internal sealed class ServerSettings
         if (Broker.Text("log.dirs") is var data && File.Exists(data))
             _report.Problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "
                 + "give the name of a directory.");
+    }
+
+    private void CheckProviders()
+    {
+        try
+        {
+            if (_given.Keys.Any(ConfigProviders.Uses))
+                _ = new ConfigProviders(Given.Select(value => (value.Key, value.Text)));
+        }
+        catch (ConfigException wrong)
+        {
+            _report.Problems.Add($"{Origin(wrong.Key)}{wrong.Message}");
+        }
     }
 
     private void Add(GivenValue value, string problem) => _report.Refuse(value, problem);

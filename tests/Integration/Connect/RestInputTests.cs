@@ -63,6 +63,12 @@ public sealed class RestInputTests
             """));
         Assert.Equal(201, created.Code);
         Assert.DoesNotContain("hunter2", created.Text, Exact);
+        Assert.DoesNotContain("config.providers", server.Errors, Exact);
+        await using (var preflight = MillraceServer.Run("cdc", "preflight", "a", "--bootstrap", server.Bootstrap))
+        {
+            Assert.Equal(2, await preflight.Exit(TestContext.Current.CancellationToken));
+            Assert.Contains("--config FILE", preflight.Errors, Exact);
+        }
         await server.Kill();
         await server.StartAgain();
         await Poll.Until(async () => (await SendAsync(server, HttpMethod.Get, "connectors/a/status", []))

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Millrace.Admin;
 using Millrace.Configuration;
+using Millrace.Connect.Config;
 using Millrace.Protocol;
 
 namespace Millrace.Commands.Cdc;
@@ -22,21 +23,37 @@ internal static class GivenConnector
     public static async Task<GivenProperties> PropertiesAsync(
         ParseResult result, string given, CancellationToken cancelled)
     {
+        IEnumerable<GivenValue> server = EnvironmentSettings.Read(Environment.GetEnvironmentVariables());
         if (result.GetValue(ServerFile) is { } path)
         {
             var report = new SettingsReport();
-            var variables = EnvironmentSettings.Read(Environment.GetEnvironmentVariables());
-            var settings = ServerSettings.Of([.. SettingsFile.OfServer(path, report), .. variables], [], report);
+            var settings = ServerSettings.Of([.. SettingsFile.OfServer(path, report), .. server], [], report);
             report.PrintWarnings();
             if (settings.Connectors.FirstOrDefault(connector => connector.Name == given) is { } found)
                 return new(found.Given);
+            server = settings.Given;
         }
 
         if (File.Exists(given) || given.Contains('/') || SettingsFormats.OfName(given) is not null)
             return new GivenProperties().WithConnectorFile(given);
-        return new((await StoredAsync(result, cancelled)).GetValueOrDefault(given)?.Properties
+        var stored = (await StoredAsync(result, cancelled)).GetValueOrDefault(given)
             ?? throw new UsageException($"{given} is no file, and no connector of the console, of REST or in "
-                + "--config. Give its file of properties, or the server's with --config."));
+                + "--config. Give its file of properties, or the server's with --config.");
+        return new(Resolved(stored, server));
+    }
+
+    /// <summary>Anyone with access to the server can store a connector, so its allow-list holds here too.</summary>
+    private static IReadOnlyDictionary<string, string> Resolved(StoredConnector stored, IEnumerable<GivenValue> server)
+    {
+        var providers = new ConfigProviders(server.Select(value => (value.Key, value.Text)));
+        try
+        {
+            return providers.Resolve(stored.Properties, stored.IsFromOlderVersion).Config.Given;
+        }
+        catch (ConfigException wrong) when (wrong.Message.Contains(ConfigProviders.Setting, StringComparison.Ordinal))
+        {
+            throw new UsageException($"{wrong.Message}\nGive this command the server's settings with --config FILE.");
+        }
     }
 
     private static async Task<Dictionary<string, StoredConnector>> StoredAsync(
