@@ -46,7 +46,7 @@ public sealed class RecordCommandTests(Clusters clusters)
         var cli = await Cli();
         await cli.Feed("old\n", $"produce {prefix}.first");
         await using var reader = MillraceServer.Run(
-            $"consume ^{prefix} last.{prefix} -f %t=%s\\n -b {cli.Bootstrap}{options}".Split(' '));
+            $"consume --wait ^{prefix} last.{prefix} -f %t=%s\\n -b {cli.Bootstrap}{options}".Split(' '));
         await Poll.Until(() => reader.Errors.Contains("Waiting", StringComparison.Ordinal), () => reader.Errors);
         using var deadline = ChildProcess.Deadline();
         foreach (var topic in new[] { $"last.{prefix}", $"{prefix}.second" })
@@ -57,9 +57,10 @@ public sealed class RecordCommandTests(Clusters clusters)
     }
 
     [Fact]
-    public async Task ACommandThatEndsWaitsOnlyIfAskedTo()
+    public async Task AScriptWaitsOnlyIfAskedTo()
     {
         var cli = await Cli();
+        Assert.Equal(5, (await cli.Try("", "consume awaited")).Code);
         Assert.Equal(5, (await cli.Try("", "consume awaited --exit")).Code);
         Assert.Equal(5, (await cli.Try("", "consume ^awaited --max 1")).Code);
         await using var reader = MillraceServer.Run("consume", "awaited", "--wait", "-n", "1", "-b", cli.Bootstrap);

@@ -19,8 +19,8 @@ internal static class ConsumeCommand
 
     private static readonly Option<bool> Wait = new("--wait")
     {
-        Description = "Wait for a topic that does not exist yet, also with --exit, --until or --max, which otherwise "
-            + "end with exit code 5.",
+        Description = "Wait for a topic that does not exist yet. On a terminal this is the default, unless --exit, "
+            + "--until or --max is given.",
     };
 
     private static readonly Option<Position?> From = PositionText.Option("--from",
@@ -125,8 +125,8 @@ internal static class ConsumeCommand
     }
 
     /// <summary>
-    /// The topics to begin with; null if a signal ended the wait. A command that would end by itself fails for a
-    /// missing topic unless --wait is given, because scripts rely on its exit code.
+    /// The topics to begin with; null if a signal ended the wait. Without --wait, a missing topic fails the command
+    /// unless a person is watching, because scripts rely on the exit code.
     /// </summary>
     private static async Task<IReadOnlyList<Topic>?> FindAsync(
         ClusterRun run, TopicSelection topics, bool isFollowing, CancellationToken stop)
@@ -134,7 +134,7 @@ internal static class ConsumeCommand
         var present = await topics.FindAsync(run.Cluster.Topics, run.Cancelled);
         if (topics.Missing(present) is not { } missing)
             return present;
-        if (!run.Get(Wait) && (!isFollowing || run.Get(Most) is not null))
+        if (!run.Get(Wait) && (!isFollowing || run.Get(Most) is not null || Console.IsOutputRedirected))
             throw new ClusterException(missing.Code, $"{missing.Message}. --wait waits until it is created.");
         await Console.Error.WriteLineAsync($"{missing.Message}. Waiting until it is created; Ctrl-C ends.");
         while (!isFollowing && topics.Missing(present) is not null) // a reader that follows looks for topics itself
