@@ -29,7 +29,7 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
         var mapping = new TypeMapping(_modes, types);
         var key = relation is null ? filter.Keys.Of(table) : filter.Keys.Of(table, relation);
         var (all, plain, captured) = (new List<TableColumn>(), new List<TableColumn>(), new List<TableColumn>());
-        foreach (var shape in relation is null ? FromCatalog(table) : FromStream(table, relation))
+        foreach (var shape in relation is null ? FromCatalog(table, key) : FromStream(table, relation))
         {
             var column = Column(shape, all.Count, mapping);
             all.Add(column);
@@ -63,8 +63,8 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
             : new ColumnDescription(column.Name, column.TypeOid, column.TypMod) { IsInherited = true });
 
     /// <summary>A generated column is read only if it is part of a key and the stream has it too.</summary>
-    public static IEnumerable<ColumnDescription> FromCatalog(TableDescription table) =>
-        table.Columns.Where(c => !c.Generated || (c.IsStreamable && table.KeyColumns.Contains(c.Name)));
+    private static IEnumerable<ColumnDescription> FromCatalog(TableDescription table, IReadOnlyList<string> key) =>
+        table.Columns.Where(c => !c.Generated || (c.IsStreamable && key.Concat(table.KeyColumns).Contains(c.Name)));
 
     /// <summary>The named columns; null if there are none or one is missing, because a part of a key is the key of
     /// other rows too.</summary>

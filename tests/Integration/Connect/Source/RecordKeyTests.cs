@@ -68,6 +68,13 @@ public sealed class RecordKeyTests(Servers servers)
             ["{shop:1,upper:A} r {shop:1,code:a}", "{shop:1,upper:B} c {shop:1,code:b}", "{shop:1,upper:A} d",
                 "{shop:1,upper:A}"],
             await database.RecordsAsync(connector, "key_whole.public.t"));
+
+        var chosen = await CapturedDatabase.CreateAsync(servers, "key_chosen", Generated
+            + "ALTER TABLE t DROP CONSTRAINT t_pkey, REPLICA IDENTITY FULL", "message.key.columns=public.t:upper");
+        await using var second = await chosen.StartAsync();
+        await chosen.SqlAsync("DELETE FROM t");
+        Assert.Equal(["{upper:A} r {shop:1,code:a}", "{upper:A} d", "{upper:A}"],
+            await chosen.RecordsAsync(second, "key_chosen.public.t"));
     }
 
     [Theory]
