@@ -99,10 +99,6 @@ internal sealed class TableFilter
     }
 
     /// <summary>Whether the last version of each row of a table is kept.</summary>
-    public bool KeepsRows(string schema, string table) =>
-        _rowState.Count > 0 && _rowState.Any(e => e.IsMatch($"{schema}.{table}"));
-
-    /// <summary>The same, also by a rule for one of its parents.</summary>
     public bool KeepsRows(TableDescription table) => _rowState.Any(e => table.RuleNames.Any(e.IsMatch));
 
     private static bool Passes(string name, IReadOnlyList<UserPattern> include, IReadOnlyList<UserPattern> exclude) =>
