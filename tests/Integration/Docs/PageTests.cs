@@ -110,7 +110,7 @@ public sealed class PageTests
     public Task Configuration() => Follow("configuration", [], server: "");
 
     [Fact]
-    public Task Console() => FollowWithPostgres("console", MakeShop, server: "");
+    public Task RestApi() => FollowWithPostgres("rest-api", MakeShop, server: "");
 
     /// <summary>With the package for this machine, as it is published, under systemd. <c>./dev full</c> runs it.
     /// </summary>
