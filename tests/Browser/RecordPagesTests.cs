@@ -52,7 +52,7 @@ public sealed class RecordPagesTests(Chromium chromium)
         await using var server = await StartAsync();
         await RunAsync(server, "produce events -i json", """{"key":{"base64":"AAAAKg=="},"value":{"total":5}}""");
         var page = await chromium.OpenAsync($"http://{server.Http}/ui/topics/events");
-        await Expect(Rows(page).Locator("td.key")).ToHaveTextAsync("int32 42");
+        await Expect(Rows(page).Locator("td.key")).ToHaveAccessibleNameAsync("int32 42");
         await Rows(page).ClickAsync();
         var labels = page.Locator(".detail .decoder");
         await Expect(labels).ToHaveTextAsync(["int32", "JSON"]);
@@ -60,7 +60,7 @@ public sealed class RecordPagesTests(Chromium chromium)
         await page.GetByLabel("Key decoder").First.ClickAsync();
         await page.Locator(".mud-popover-open").GetByText("hex", new() { Exact = true }).ClickAsync();
         await Expect(labels).ToHaveTextAsync(["hex", "JSON"]);
-        await Expect(Rows(page).Locator("td.key")).ToHaveTextAsync("hex 0000002a");
+        await Expect(Rows(page).Locator("td.key")).ToHaveAccessibleNameAsync("hex 0000002a");
         Assert.EndsWith("?key=hex", page.Url, StringComparison.Ordinal);
 
         await page.GotoAsync($"http://{server.Http}/ui/topics/events?key=int64&filter=value.totl == null");
