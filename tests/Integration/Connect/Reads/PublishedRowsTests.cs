@@ -63,7 +63,7 @@ public sealed class PublishedRowsTests(Servers servers)
         connector.Send(Signal.Parse(
             """{"type":"execute-snapshot","data":{"type":"blocking","data-collections":["public.*"]}}""")!);
         await connector.UntilAsync(
-            () => connector.Log.Count(line => line.StartsWith("snapshot of", StringComparison.Ordinal)) == 2);
+            () => connector.Log.Count(line => line.Contains("snapshot of 3", StringComparison.Ordinal)) == 2);
 
         Assert.Equal(string.Join(' ', tables.SelectMany(t => Enumerable.Repeat($"{t}:r1", 3))),
             await scene.EventsAsync(connector));
