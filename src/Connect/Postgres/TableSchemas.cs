@@ -47,7 +47,7 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
         var leaves = table.Partitions.Where(p => p.Kind == 'r').ToList();
         return new TableSchema(names, captured, Whole(key, all) ?? [], _converters, KeyConstant(table))
         {
-            Identity = Whole(table.KeyColumns, all) ?? plain,
+            Identity = Whole(table.KeyColumns, all) ?? (captured.Count > 0 ? captured : plain),
             Row = all,
             OldKey = OldKey(table, relation, all),
             HasWholeOldRows = table.Kind == 'p' ? leaves.Count > 0 && leaves.All(p => p.ReplicaIdentity == 'f') : null,
