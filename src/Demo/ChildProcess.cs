@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Millrace.Demo;
 
 /// <summary>
-/// A process that the demo started and is responsible for. Its standard input stays open as long as the demo lives:
-/// children of our own end when it closes. Its standard error goes to a file.
+/// A child process of the demo. Its standard input stays open while the demo runs, and our own programs exit when it
+/// closes. Its standard error goes to a file.
 /// </summary>
 internal sealed class ChildProcess : IDisposable
 {
@@ -25,13 +25,13 @@ internal sealed class ChildProcess : IDisposable
 
     public bool HasExited => _process.HasExited;
 
-    /// <summary>It ended although nobody asked it to.</summary>
+    /// <summary>The process exited without being asked to.</summary>
     public bool HasFailed => !_ending && _process.HasExited;
 
-    /// <param name="name">What to call it.</param>
+    /// <param name="name">The name used in messages.</param>
     /// <param name="command">The program and its arguments.</param>
-    /// <param name="errors">The file that gets its standard error, behind what is there.</param>
-    /// <param name="onLine">Gets each line of its standard output.</param>
+    /// <param name="errors">The file to which its standard error is appended.</param>
+    /// <param name="onLine">Receives each line of its standard output.</param>
     public static ChildProcess Start(string name, IEnumerable<string> command, string errors, Action<string> onLine)
     {
         var words = command.ToList();
@@ -66,7 +66,7 @@ internal sealed class ChildProcess : IDisposable
         return new ChildProcess(process, name, errors);
     }
 
-    /// <summary>This program, to be started once more with other arguments.</summary>
+    /// <summary>The command that starts this program again with other arguments.</summary>
     public static IEnumerable<string> ThisProgram(params IEnumerable<string> arguments)
     {
         var host = Environment.ProcessPath!;
@@ -114,11 +114,11 @@ internal sealed class ChildProcess : IDisposable
         }
         catch (IOException)
         {
-            // It has ended; who reads its reports learns that.
+            // The process has exited, which the reader of its reports notices.
         }
     }
 
-    /// <summary>SIGKILL: no chance to put anything in order.</summary>
+    /// <summary>Sends SIGKILL, which allows no clean shutdown.</summary>
     public void Kill()
     {
         _ending = true;
@@ -127,20 +127,20 @@ internal sealed class ChildProcess : IDisposable
         _process.WaitForExit(TimeSpan.FromSeconds(10));
     }
 
-    /// <summary>Closes its standard input, the sign for our own children to end; kills what does not listen.</summary>
-    public void End(TimeSpan patience)
+    /// <summary>Closes the process's standard input, which asks it to exit, and kills it after the timeout.</summary>
+    public void End(TimeSpan timeout)
     {
         _ending = true;
         _process.StandardInput.Close();
-        if (!_process.WaitForExit(patience))
+        if (!_process.WaitForExit(timeout))
             Kill();
     }
 
-    /// <summary>Why it ended by itself, with the last of its standard error.</summary>
+    /// <summary>The error for an unexpected exit, with the end of the process's standard error.</summary>
     public DemoException Failure() =>
-        new($"{Name} ended by itself with exit code {_process.ExitCode}. Its last words:\n{LastWords}");
+        new($"{Name} exited unexpectedly with code {_process.ExitCode}. Its last output:\n{LastOutput}");
 
-    public string LastWords => File.Exists(_errors) ? string.Join('\n', File.ReadLines(_errors).TakeLast(15)) : "";
+    public string LastOutput => File.Exists(_errors) ? string.Join('\n', File.ReadLines(_errors).TakeLast(15)) : "";
 
     public void Dispose()
     {

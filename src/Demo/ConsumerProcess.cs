@@ -4,8 +4,9 @@ using Millrace.Demo.Services;
 
 namespace Millrace.Demo;
 
-/// <summary>One service as the demo sees it: its process, and what that reports. A new process after a crash goes on
-/// where the journal of the old one ends.</summary>
+/// <summary>
+/// One service's process and its reports. After a crash, the new process resumes from the old one's journal.
+/// </summary>
 internal sealed class ConsumerProcess(string name, string bootstrap, string directory, Guard guard) : IDisposable
 {
     private readonly Lock _lock = new();
@@ -30,10 +31,10 @@ internal sealed class ConsumerProcess(string name, string bootstrap, string dire
         }
     }
 
-    /// <summary>Nothing is down or catching up: latencies count as those of normal running.</summary>
+    /// <summary>No process is down or catching up, so latencies count as normal operation.</summary>
     public bool IsCalm { get; set; }
 
-    /// <summary>The present process has partitions.</summary>
+    /// <summary>The current process has assigned partitions.</summary>
     public bool IsConsuming { get; private set; }
 
     public void ThrowIfFailed()
@@ -65,7 +66,7 @@ internal sealed class ConsumerProcess(string name, string bootstrap, string dire
         Forget(_process);
     }
 
-    /// <summary>In order: it saves what it has.</summary>
+    /// <summary>Shuts the service down cleanly, so that it saves its copy.</summary>
     public void End()
     {
         if (_process is null)
@@ -102,7 +103,7 @@ internal sealed class ConsumerProcess(string name, string bootstrap, string dire
     private void Receive(int generation, string line)
     {
         if (!line.EndsWith("}}", StringComparison.Ordinal))
-            return; // what a killed process had begun to write
+            return; // a partial line from a killed process
         var report = JsonSerializer.Deserialize<ConsumerReport>(line)!;
         lock (_lock)
         {

@@ -1,7 +1,7 @@
 namespace Millrace.Demo;
 
-/// <summary>A kill -9 and what followed.</summary>
+/// <summary>The recovery times after one kill -9.</summary>
 /// <param name="What">Which part was killed.</param>
-/// <param name="Serves">From the kill until it served again.</param>
-/// <param name="Flows">From the kill until changes committed after that had reached every service.</param>
+/// <param name="Serves">The time from the kill until the process served again.</param>
+/// <param name="Flows">The time from the kill until later changes had reached every service.</param>
 internal sealed record Crash(string What, TimeSpan Serves, TimeSpan Flows);

@@ -3,7 +3,7 @@ using HdrHistogram;
 
 namespace Millrace.Demo;
 
-/// <summary>What there is to see of a running demo; numbers are read as they are at the moment.</summary>
+/// <summary>The live metrics of a running demo.</summary>
 internal sealed class Dashboard(OrderApplication application, IReadOnlyList<ConsumerProcess> consumers)
 {
     private readonly Stopwatch _clock = Stopwatch.StartNew();
@@ -19,7 +19,7 @@ internal sealed class Dashboard(OrderApplication application, IReadOnlyList<Cons
     /// <summary>Row changes of committed transactions.</summary>
     public long Changes => application.ChangesIn(Shop.Tables);
 
-    /// <summary>Records that the topics hold, as far as the services know.</summary>
+    /// <summary>The number of records in the topics, as the services report it.</summary>
     public long Records => consumers.Sum(c => c.Report.Position + c.Report.Lag);
 
     public IReadOnlyList<string> Events
@@ -37,7 +37,7 @@ internal sealed class Dashboard(OrderApplication application, IReadOnlyList<Cons
             _events.Add($"{Elapsed.TotalSeconds,5:0.0} s  {happened}");
     }
 
-    /// <summary>Transactions a second since it was last asked.</summary>
+    /// <summary>Transactions per second since the last call.</summary>
     public double TakeRate()
     {
         var now = (At: Elapsed, application.Committed);

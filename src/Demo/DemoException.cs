@@ -1,4 +1,4 @@
 namespace Millrace.Demo;
 
-/// <summary>The demo can't go on; the message says why and what to do.</summary>
+/// <summary>The demo cannot continue; the message says why and what to do.</summary>
 internal sealed class DemoException(string message) : Exception(message);

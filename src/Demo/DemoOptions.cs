@@ -1,6 +1,6 @@
 namespace Millrace.Demo;
 
-/// <summary>What the command line asks of the demo.</summary>
+/// <summary>The demo's command-line options.</summary>
 /// <param name="Duration">How long the application takes orders.</param>
 /// <param name="Rate">Transactions a second.</param>
 /// <param name="Keep">Leave the directory with databases, logs and copies.</param>

@@ -3,13 +3,12 @@ using Millrace.Demo.Services;
 
 namespace Millrace.Demo;
 
-/// <summary>The demo from beginning to end. Owns every process and the directory; whatever happens, neither outlives
-/// it.</summary>
+/// <summary>One run of the demo. It owns every process and the directory, and removes them however it ends.</summary>
 internal sealed class DemoRun : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan StandstillPatience = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan SettlePatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(5);
 
     private readonly DemoOptions _options;
     private readonly CancellationToken _cancelled;
@@ -41,13 +40,13 @@ internal sealed class DemoRun : IDisposable
         await _screen.ShowAsync(dashboard, WorkAsync());
         foreach (var service in _services)
             service.End();
-        _screen.Tell("comparing each service's copy with the tables");
+        _screen.Report("comparing each service's copy with the tables");
         var verdicts = new List<ServiceVerdict>();
         foreach (var service in _services)
             verdicts.Add(await Verdict.OfAsync(service, _application, _postgres, _cancelled));
         Summary.Write(dashboard, verdicts, _crashes);
         if (_options.Keep)
-            _screen.Tell($"Databases, logs and copies are in {_directory}");
+            _screen.Report($"Databases, logs and copies are in {_directory}");
         return verdicts.All(verdict => verdict.IsRight);
     }
 
@@ -64,21 +63,21 @@ internal sealed class DemoRun : IDisposable
     {
         var clock = Stopwatch.StartNew();
         var programs = await PostgresPrograms.FindAsync(
-            _options.PostgresPrograms, _directory, _screen.Tell, _cancelled);
+            _options.PostgresPrograms, _directory, _screen.Report, _cancelled);
         _postgres = await PrivatePostgres.CreateAsync(programs, _directory, _guard, _cancelled);
         await Shop.CreateAsync(_postgres, _cancelled);
-        _screen.Tell($"PostgreSQL ({programs}) serves on 127.0.0.1:{_postgres.Port}");
+        _screen.Report($"PostgreSQL ({programs}) serves on 127.0.0.1:{_postgres.Port}");
         _millrace = new PrivateMillrace(_postgres, _directory, _guard);
         await _millrace.StartAsync(_cancelled);
-        _screen.Tell($"Millrace serves Kafka clients on {_millrace.Bootstrap} and captures "
+        _screen.Report($"Millrace serves Kafka clients on {_millrace.Bootstrap} and captures "
             + $"{Shop.Tables.Length} tables");
         _services = [.. ServiceNames.All.Select(Service)];
         foreach (var service in _services)
             service.Start();
         await UntilAsync("the services have the initial rows", () => _services.All(service =>
             service.IsConsuming && service.Report.Applied >= Shop.FirstRowsOf(service.Tables)));
-        _screen.Tell($"three services have the {Shop.FirstRowsOf(Shop.Tables)} initial rows; "
-            + $"all is up after {clock.Elapsed.TotalSeconds:0.0} s");
+        _screen.Report($"three services have the {Shop.FirstRowsOf(Shop.Tables)} initial rows; "
+            + $"started in {clock.Elapsed.TotalSeconds:0.0} s");
     }
 
     private ConsumerProcess Service(string name)
@@ -88,7 +87,7 @@ internal sealed class DemoRun : IDisposable
         return new ConsumerProcess(name, _millrace.Bootstrap, state, _guard);
     }
 
-    /// <summary>The application takes orders, part after part is killed, the services catch up.</summary>
+    /// <summary>Runs the application, kills one process after another, and lets the services catch up.</summary>
     private async Task WorkAsync()
     {
         var clock = Stopwatch.StartNew();
@@ -106,7 +105,7 @@ internal sealed class DemoRun : IDisposable
         await CrashAsync("PostgreSQL", _postgres.Kill, () => _postgres.StartAsync(_cancelled));
         await UntilAtAsync(clock, 1);
         await _application.StopAsync();
-        _screen.Tell($"the application stopped after {_application.Committed} commits; services catch up");
+        _screen.Report($"the application stopped after {_application.Committed} commits; services catch up");
         await CatchUpAsync();
     }
 
@@ -115,24 +114,25 @@ internal sealed class DemoRun : IDisposable
         SetCalm(false);
         var clock = Stopwatch.StartNew();
         kill();
-        _screen.Tell($"killed {what} (kill -9)");
+        _screen.Report($"killed {what} (kill -9)");
         await restart();
         var serves = clock.Elapsed;
-        _screen.Tell($"{what} serves again after {serves.TotalMilliseconds:0} ms");
+        _screen.Report($"{what} serves again after {serves.TotalMilliseconds:0} ms");
         var mark = NowMicros();
         await UntilAsync($"changes flow again after the crash of {what}", () => _services.All(IsBeyond(mark)));
-        _screen.Tell($"changes flow again after {clock.Elapsed.TotalMilliseconds:0} ms");
+        _screen.Report($"changes flow again after {clock.Elapsed.TotalMilliseconds:0} ms");
         _crashes.Add(new Crash(what, serves, clock.Elapsed));
         await SettleAsync();
         SetCalm(true);
     }
 
-    /// <summary>What had piled up is through, in every partition; where the machine is too busy for that, it is not
-    /// waited for long.</summary>
+    /// <summary>
+    /// Waits until the backlog of every partition is consumed, or until the timeout on a busy machine.
+    /// </summary>
     private async Task SettleAsync()
     {
         var clock = Stopwatch.StartNew();
-        for (var mark = NowMicros(); clock.Elapsed < SettlePatience;)
+        for (var mark = NowMicros(); clock.Elapsed < SettleTimeout;)
         {
             await WatchAsync();
             if (_services.All(IsBeyond(mark)) && _services.Sum(service => service.Report.Lag) < _options.Rate)
@@ -142,7 +142,9 @@ internal sealed class DemoRun : IDisposable
         await Task.Delay(TimeSpan.FromMilliseconds(500), _cancelled);
     }
 
-    /// <summary>Each service has every committed change, or nothing has come for long: the comparison tells.</summary>
+    /// <summary>
+    /// Waits until each service has every committed change, or stalls. The comparison reports a stall's effect.
+    /// </summary>
     private async Task CatchUpAsync()
     {
         var clock = Stopwatch.StartNew();
@@ -151,17 +153,17 @@ internal sealed class DemoRun : IDisposable
         {
             if (_services.Sum(s => s.Report.Position) is var now && now != position)
                 (position, since) = (now, clock.Elapsed);
-            if (clock.Elapsed - since > StandstillPatience)
+            if (clock.Elapsed - since > StallTimeout)
             {
-                _screen.Tell("not everything has arrived, and nothing has come "
-                    + $"for {StandstillPatience.TotalSeconds:0} s");
+                _screen.Report("changes are missing, and none has arrived "
+                    + $"for {StallTimeout.TotalSeconds:0} s");
                 return;
             }
 
             await WatchAsync();
         }
 
-        _screen.Tell($"every service has caught up after {clock.Elapsed.TotalMilliseconds:0} ms");
+        _screen.Report($"every service has caught up after {clock.Elapsed.TotalMilliseconds:0} ms");
     }
 
     private async Task UntilAtAsync(Stopwatch clock, double share)
@@ -175,14 +177,14 @@ internal sealed class DemoRun : IDisposable
         var clock = Stopwatch.StartNew();
         while (!isSo())
         {
-            if (clock.Elapsed > Patience)
-                throw new DemoException($"Waited {Patience.TotalSeconds:0} s in vain until {what}. "
-                    + $"Millrace's last words:\n{_millrace.LastWords}");
+            if (clock.Elapsed > WaitTimeout)
+                throw new DemoException($"Timed out after {WaitTimeout.TotalSeconds:0} s waiting until {what}. "
+                    + $"Millrace's last output:\n{_millrace.LastOutput}");
             await WatchAsync();
         }
     }
 
-    /// <summary>A moment later, if nothing has ended that was not to end.</summary>
+    /// <summary>Waits briefly, and throws if a process has exited unexpectedly.</summary>
     private async Task WatchAsync()
     {
         await Task.Delay(10, _cancelled);
@@ -197,7 +199,7 @@ internal sealed class DemoRun : IDisposable
         }
         catch (DemoException)
         {
-            // Ctrl-C reaches every process of a terminal: then they end because the demo is to end.
+            // Ctrl-C reaches every process of the terminal, so an exit just before the cancellation is expected.
             await Task.Delay(TimeSpan.FromMilliseconds(300), _cancelled);
             throw;
         }

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Millrace.Demo;
 
-/// <summary>Ports of 127.0.0.1 that nobody listens on.</summary>
+/// <summary>Finds unused ports on 127.0.0.1.</summary>
 internal static class FreePort
 {
     public static int Next()

@@ -1,15 +1,15 @@
 namespace Millrace.Demo;
 
 /// <summary>
-/// A small process that outlives the demo by a moment: when the demo is gone, however that came about, it kills the
-/// processes that are still there and removes the directory. With setsid it has a session of its own, so that
-/// it survives what kills the demo's process group.
+/// A small process that cleans up when the demo exits or is killed: it kills the remaining processes and removes the
+/// directory. It runs in its own session (setsid), so it survives a kill of the demo's process group.
 /// </summary>
 internal sealed class Guard : IDisposable
 {
-    /// <summary>Each line on its input is the whole list of process ids; the end of the input is the end of the demo.
-    /// It turns deaf to the signals that a terminal sends to all, and removes the diagnostics pipes that the demo
-    /// leaves when it is killed.</summary>
+    /// <summary>
+    /// The guard's script. Each input line is the full list of process ids, and the end of the input means that the
+    /// demo has exited. It ignores terminal signals, and removes the diagnostics pipes of a killed demo.
+    /// </summary>
     private const string Script = """
         trap '' INT TERM HUP
         while read -r line; do pids=$line; done
@@ -21,7 +21,7 @@ internal sealed class Guard : IDisposable
     private readonly ChildProcess _process;
     private readonly HashSet<int> _pids = [];
 
-    /// <param name="directory">What to remove in the end.</param>
+    /// <param name="directory">The directory to remove at the end.</param>
     /// <param name="keep">Remove nothing.</param>
     public Guard(string directory, bool keep)
     {
@@ -37,7 +37,7 @@ internal sealed class Guard : IDisposable
         lock (_pids)
         {
             _pids.Add(pid);
-            Tell();
+            Report();
         }
     }
 
@@ -46,7 +46,7 @@ internal sealed class Guard : IDisposable
         lock (_pids)
         {
             _pids.Remove(pid);
-            Tell();
+            Report();
         }
     }
 
@@ -56,5 +56,5 @@ internal sealed class Guard : IDisposable
         _process.Dispose();
     }
 
-    private void Tell() => _process.WriteLine(string.Join(' ', _pids));
+    private void Report() => _process.WriteLine(string.Join(' ', _pids));
 }

@@ -4,17 +4,17 @@ using Npgsql;
 namespace Millrace.Demo;
 
 /// <summary>
-/// The order-taking application: several writers, each with a connection, together at a given rate.
+/// The order-taking application: several writers, each with a connection, at a given total rate.
 /// 1. A transaction counts when its COMMIT was acknowledged.
-/// 2. Where the answer to a COMMIT is lost, the writer asks the database before it goes on, so no count is a guess.
+/// 2. If the response to a COMMIT is lost, the writer queries the outcome before it continues.
 /// </summary>
 internal sealed class OrderApplication(PrivatePostgres postgres, int rate)
 {
     private const int Writers = 8;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>What the writers were kept from doing longer ago than this is not made up for.</summary>
-    private static readonly TimeSpan MostCatchUp = TimeSpan.FromSeconds(1);
+    /// <summary>Writers make up for at most this much delay.</summary>
+    private static readonly TimeSpan MaxCatchUp = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, long> _changes = Shop.Tables.ToDictionary(table => table, _ => 0L);
     private readonly CancellationTokenSource _stop = new();
@@ -31,7 +31,7 @@ internal sealed class OrderApplication(PrivatePostgres postgres, int rate)
     /// <summary>Transactions that a crash of the database ended before their COMMIT.</summary>
     public long Interrupted => Interlocked.Read(ref _interrupted);
 
-    /// <summary>COMMITs whose answer was lost; each was settled by reading.</summary>
+    /// <summary>COMMITs whose response was lost, and whose outcome was queried.</summary>
     public long InDoubt => Interlocked.Read(ref _inDoubt);
 
     public bool HasFailed => _running.IsFaulted;
@@ -72,7 +72,7 @@ internal sealed class OrderApplication(PrivatePostgres postgres, int rate)
             for (var number = 1L; !_stop.IsCancellationRequested; number++)
             {
                 connection = await ExecuteAsync(connection, writer, number, book.Next(), cancelled);
-                due = Later(due + period, clock.Elapsed - MostCatchUp);
+                due = Later(due + period, clock.Elapsed - MaxCatchUp);
                 if (due > clock.Elapsed)
                     await Task.Delay(due - clock.Elapsed, cancelled);
             }
@@ -84,7 +84,7 @@ internal sealed class OrderApplication(PrivatePostgres postgres, int rate)
         }
     }
 
-    /// <summary>Returns the connection for the next one.</summary>
+    /// <summary>Executes one transaction, and returns the connection for the next.</summary>
     private async Task<NpgsqlConnection> ExecuteAsync(NpgsqlConnection? connection, int writer, long number,
         ShopTransaction transaction, CancellationToken cancelled)
     {

@@ -1,12 +1,12 @@
 namespace Millrace.Demo;
 
 /// <summary>
-/// What one writer of the application does next: it takes orders, changes them, ships them, cancels them, looks after
-/// customers. Each writer has ids and orders of its own. Not thread-safe.
+/// Chooses one writer's next transaction: it places, changes, ships or cancels an order, or updates a customer. Each
+/// writer has its own ids and orders. Not thread-safe.
 /// </summary>
 internal sealed class OrderBook(int writer, int writers)
 {
-    private const int MostOpenOrders = 400;
+    private const int MaxOpenOrders = 400;
 
     private readonly Random _random = new(writer);
     private readonly List<Order> _open = [];
@@ -22,10 +22,10 @@ internal sealed class OrderBook(int writer, int writers)
         < 50 when _open.Count > 0 => ChangeQuantity(),
         < 54 when _open.Count > 0 => MoveLine(),
         < 64 when _open.Count > 0 => CancelOrder(),
-        _ => _open.Count < MostOpenOrders ? PlaceOrder(isRolledBack: false) : CancelOrder(),
+        _ => _open.Count < MaxOpenOrders ? PlaceOrder(isRolledBack: false) : CancelOrder(),
     };
 
-    /// <summary>Products are taken in the order of their ids, so that no two writers wait for each other.</summary>
+    /// <summary>Locks products in the order of their ids, so that writers cannot deadlock.</summary>
     private ShopTransaction PlaceOrder(bool isRolledBack)
     {
         var order = new Order(Shop.Orders + NextId(ref _orders), []);

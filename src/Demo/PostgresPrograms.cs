@@ -1,6 +1,6 @@
 namespace Millrace.Demo;
 
-/// <summary>Finds the programs of a PostgreSQL server, or gets them.</summary>
+/// <summary>Finds or installs the PostgreSQL server programs.</summary>
 internal static class PostgresPrograms
 {
     private const string Remedy = "Install a PostgreSQL server (Debian, Ubuntu: apt-get install postgresql), "
@@ -10,7 +10,7 @@ internal static class PostgresPrograms
 
     /// <returns>The directory that holds initdb and postgres.</returns>
     public static async Task<string> FindAsync(
-        string? chosen, string directory, Action<string> tell, CancellationToken cancelled)
+        string? chosen, string directory, Action<string> report, CancellationToken cancelled)
     {
         if (chosen is not null)
             return Path.GetFullPath(chosen);
@@ -18,14 +18,14 @@ internal static class PostgresPrograms
             return found;
         if (Environment.IsPrivilegedProcess && ChildProcess.IsOnPath("apt-get"))
         {
-            tell("no PostgreSQL server here: installing one with apt-get");
-            if (await FromDebianAsync(tell, cancelled) is { } installed)
+            report("no PostgreSQL server here: installing one with apt-get");
+            if (await FromDebianAsync(report, cancelled) is { } installed)
                 return installed;
         }
 
         if (CondaPrograms.FirstOrDefault(ChildProcess.IsOnPath) is { } conda)
         {
-            tell($"no PostgreSQL server here: {conda} gets one from conda-forge");
+            report($"no PostgreSQL server here: {conda} gets one from conda-forge");
             return await FromCondaForgeAsync(conda, Path.Combine(directory, "postgresql"), cancelled);
         }
 
@@ -36,7 +36,7 @@ internal static class PostgresPrograms
     public static bool IsServer(string directory) =>
         IsThere(Path.Combine(directory, "initdb")) && IsThere(Path.Combine(directory, "postgres"));
 
-    /// <summary>The newest that the distribution brings.</summary>
+    /// <summary>The directory of the distribution's newest PostgreSQL; null if there is none.</summary>
     private static string? Installed()
     {
         var debian = Directory.Exists("/usr/lib/postgresql") ? Directory.GetDirectories("/usr/lib/postgresql") : [];
@@ -49,7 +49,7 @@ internal static class PostgresPrograms
     private static int VersionOf(string directory) =>
         int.TryParse(Path.GetFileName(directory).Split('-')[^1], out var version) ? version : 0;
 
-    private static async Task<string?> FromDebianAsync(Action<string> tell, CancellationToken cancelled)
+    private static async Task<string?> FromDebianAsync(Action<string> report, CancellationToken cancelled)
     {
         try
         {
@@ -59,7 +59,7 @@ internal static class PostgresPrograms
         }
         catch (DemoException failure)
         {
-            tell(failure.Message);
+            report(failure.Message);
         }
 
         return Installed();
@@ -72,7 +72,7 @@ internal static class PostgresPrograms
         return Path.Combine(home, "bin");
     }
 
-    /// <summary>A link counts only with what it points to.</summary>
+    /// <summary>Whether the file exists; a dangling symbolic link does not count.</summary>
     private static bool IsThere(string file) =>
         File.Exists(file) && (File.ResolveLinkTarget(file, returnFinalTarget: true)?.Exists ?? true);
 }

@@ -2,11 +2,10 @@ using System.Globalization;
 
 namespace Millrace.Demo;
 
-/// <summary>Millrace as the demo's child: a server with one connector, on ports of its own that stay the same over a
-/// crash.</summary>
+/// <summary>The demo's Millrace server with one connector. It keeps its ports across a crash.</summary>
 internal sealed class PrivateMillrace : IDisposable
 {
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
     private readonly string _directory;
     private readonly string _connector;
@@ -41,10 +40,10 @@ internal sealed class PrivateMillrace : IDisposable
 
     public static string TopicPrefix => "shop";
 
-    /// <summary>Where Kafka clients connect to.</summary>
+    /// <summary>The bootstrap address for Kafka clients.</summary>
     public string Bootstrap { get; }
 
-    public string LastWords => _process?.LastWords ?? "";
+    public string LastOutput => _process?.LastOutput ?? "";
 
     public void ThrowIfFailed()
     {
@@ -52,7 +51,7 @@ internal sealed class PrivateMillrace : IDisposable
             throw failed.Failure();
     }
 
-    /// <summary>Returns when it says that it serves.</summary>
+    /// <summary>Starts the server and waits for its ready line.</summary>
     public async Task StartAsync(CancellationToken cancelled)
     {
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -69,8 +68,8 @@ internal sealed class PrivateMillrace : IDisposable
         for (var waited = TimeSpan.Zero; !ready.Task.IsCompleted; waited += TimeSpan.FromMilliseconds(100))
         {
             ThrowIfFailed();
-            if (waited > StartPatience)
-                throw new DemoException("Millrace does not say that it serves.");
+            if (waited > StartTimeout)
+                throw new DemoException("Timed out waiting for Millrace to become ready.");
             await Task.WhenAny(ready.Task, Task.Delay(100, cancelled));
             cancelled.ThrowIfCancellationRequested();
         }

@@ -10,7 +10,7 @@ namespace Millrace.Demo;
 internal sealed class PrivatePostgres : IDisposable
 {
     private const string Password = "millrace";
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
     private readonly string _programs;
     private readonly string _directory;
@@ -42,7 +42,7 @@ internal sealed class PrivatePostgres : IDisposable
         SslMode = SslMode.Disable,
     }.ConnectionString;
 
-    /// <summary>The connector's view of it, in Debezium's property names.</summary>
+    /// <summary>The connector's connection properties for this server.</summary>
     public string ConnectorProperties => string.Create(CultureInfo.InvariantCulture, $"""
         database.hostname=127.0.0.1
         database.port={Port}
@@ -82,26 +82,28 @@ internal sealed class PrivatePostgres : IDisposable
         return postgres;
     }
 
-    /// <summary>Returns when the server takes connections. After a kill it may have to wait until the last of the
-    /// old server's processes has let go of the shared memory; it just tries again.</summary>
+    /// <summary>
+    /// Starts the server and waits until it accepts connections. It retries, because the processes of a killed server
+    /// may still hold the shared memory.
+    /// </summary>
     public async Task StartAsync(CancellationToken cancelled)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        patience.CancelAfter(StartPatience);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        deadline.CancelAfter(StartTimeout);
         try
         {
             while (true)
             {
                 if (_server is null || _server.HasExited)
                     Launch();
-                if (await AnswersAsync(patience.Token))
+                if (await AnswersAsync(deadline.Token))
                     return;
-                await Task.Delay(50, patience.Token);
+                await Task.Delay(50, deadline.Token);
             }
         }
         catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
         {
-            throw new DemoException($"PostgreSQL does not start:\n{LastWords()}");
+            throw new DemoException($"PostgreSQL did not start:\n{LastOutput()}");
         }
     }
 
@@ -175,7 +177,7 @@ internal sealed class PrivatePostgres : IDisposable
         }
     }
 
-    private string LastWords() =>
+    private string LastOutput() =>
         string.Join('\n', File.ReadLines(Path.Combine(_directory, "postgres.log")).TakeLast(10));
 
     private static async Task<(string Uid, string Gid)?> UnprivilegedUserAsync(CancellationToken cancelled)

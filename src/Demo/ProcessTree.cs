@@ -4,7 +4,7 @@ using System.Globalization;
 
 namespace Millrace.Demo;
 
-/// <summary>The processes that a process started, as /proc tells.</summary>
+/// <summary>Finds a process's descendants in /proc.</summary>
 internal static class ProcessTree
 {
     public static List<int> ChildrenOf(int parent)
@@ -32,12 +32,14 @@ internal static class ProcessTree
             }
             catch (Exception gone) when (gone is ArgumentException or InvalidOperationException or Win32Exception)
             {
-                // It went with its parent.
+                // The process exited with its parent.
             }
         }
     }
 
-    /// <summary>The second field after the name, which stands in parentheses and may hold anything.</summary>
+    /// <summary>
+    /// Reads the second field after the process's name, which is in parentheses and may contain any character.
+    /// </summary>
     private static int ParentOf(int pid)
     {
         try

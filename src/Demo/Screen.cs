@@ -4,8 +4,7 @@ using Spectre.Console.Rendering;
 namespace Millrace.Demo;
 
 /// <summary>
-/// What the user sees: a live table in a terminal, a line every few seconds elsewhere. What happens is told at once, in
-/// the table's lower part while it is shown.
+/// The demo's output: a live table in a terminal, otherwise a line every few seconds. Events are shown at once.
 /// </summary>
 internal sealed class Screen
 {
@@ -15,7 +14,7 @@ internal sealed class Screen
     /// <summary>Columns left free at the right, so that the terminal's echo of Ctrl-C wraps no line.</summary>
     private const int Margin = 4;
 
-    /// <summary>The services' columns, each with the width from which on there is room for it.</summary>
+    /// <summary>The services' columns, each with the terminal width that it needs.</summary>
     private static readonly (string Header, int From, Func<ConsumerProcess, string> Cell)[] Columns =
     [
         ("service", 0, service => service.Name),
@@ -31,7 +30,7 @@ internal sealed class Screen
     private readonly bool _isTerminal = !Console.IsOutputRedirected && AnsiConsole.Profile.Capabilities.Ansi;
     private Dashboard? _shown;
 
-    public void Tell(string text)
+    public void Report(string text)
     {
         _shown?.Add(text);
         if (_shown is null)
@@ -40,7 +39,7 @@ internal sealed class Screen
             Console.WriteLine(_shown.Events[^1]);
     }
 
-    /// <summary>Shows how it goes until the work is done, whatever its outcome.</summary>
+    /// <summary>Shows the progress until the work completes or fails.</summary>
     public async Task ShowAsync(Dashboard dashboard, Task work)
     {
         _shown = dashboard;
@@ -81,7 +80,7 @@ internal sealed class Screen
             + $"p50 {calm.Milliseconds(0.5):0.0} ms, p99 {calm.Milliseconds(0.99):0.0} ms";
     }
 
-    /// <summary>The newest events for which the terminal has room.</summary>
+    /// <summary>Renders the table and as many recent events as fit the terminal.</summary>
     private static IRenderable Frame(Dashboard dashboard)
     {
         var profile = AnsiConsole.Profile;

@@ -14,8 +14,10 @@ internal static class Shop
     /// <summary>The tables whose changes are captured.</summary>
     public static readonly string[] Tables = ["customers", "products", "orders", "order_lines"];
 
-    /// <summary>In application_progress each writer notes, within the transaction, which of its transactions that is:
-    /// after a broken connection it reads there whether the last one was committed.</summary>
+    /// <summary>
+    /// The tables. Each writer stores its transaction's number in application_progress, to find out after a lost
+    /// connection whether the last transaction committed.
+    /// </summary>
     private const string Schema = """
         CREATE TABLE customers (
             id bigint PRIMARY KEY, name text NOT NULL, email text NOT NULL, version int NOT NULL DEFAULT 1);
@@ -47,7 +49,7 @@ internal static class Shop
             FROM orders o CROSS JOIN generate_series(1, @lines) line JOIN products p ON p.id = o.id + line - 1;
         """;
 
-    /// <summary>The rows that are there before the application begins.</summary>
+    /// <summary>The number of rows before the application starts.</summary>
     public static long FirstRowsOf(IEnumerable<string> tables) => tables.Sum(table => table switch
     {
         "customers" => Customers,

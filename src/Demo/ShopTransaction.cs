@@ -2,13 +2,12 @@ using Npgsql;
 
 namespace Millrace.Demo;
 
-/// <summary>One transaction of the application: its statements, and what follows for the application when it is
-/// committed.</summary>
+/// <summary>One transaction of the application: its statements, and the action to run after its commit.</summary>
 internal sealed class ShopTransaction
 {
     private readonly List<(string Table, string Sql, object[] Values)> _statements = [];
 
-    /// <summary>To be rolled back at the end, as applications do that find out late.</summary>
+    /// <summary>The transaction ends with ROLLBACK.</summary>
     public bool IsRolledBack { get; init; }
 
     public Action OnCommitted { get; init; } = () => { };

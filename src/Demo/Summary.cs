@@ -1,6 +1,6 @@
 namespace Millrace.Demo;
 
-/// <summary>The last words of the demo.</summary>
+/// <summary>The demo's final summary.</summary>
 internal static class Summary
 {
     public static void Write(Dashboard dashboard, IReadOnlyList<ServiceVerdict> verdicts, IReadOnlyList<Crash> crashes)

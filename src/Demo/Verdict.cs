@@ -3,23 +3,23 @@ using Npgsql;
 
 namespace Millrace.Demo;
 
-/// <summary>What the comparison of one service's durable copy with the database shows.</summary>
-/// <param name="Service">Which one.</param>
+/// <summary>The result of comparing one service's durable copy with the database.</summary>
+/// <param name="Service">The service's name.</param>
 /// <param name="Expected">Row changes committed in its tables, the initial rows included.</param>
-/// <param name="Totals">What it counted.</param>
+/// <param name="Totals">The service's own counts.</param>
 /// <param name="Rows">Rows of its tables.</param>
 /// <param name="Differences">Rows, or derived values, that are missing, surplus or different.</param>
-/// <param name="Example">One of them.</param>
+/// <param name="Example">One of the differences.</param>
 internal sealed record ServiceVerdict(
     string Service, long Expected, JournalCommit Totals, long Rows, long Differences, string? Example)
 {
-    /// <summary>How many of the expected are initial rows.</summary>
+    /// <summary>The number of initial rows among the expected changes.</summary>
     public long InitialRows => Shop.FirstRowsOf(ServiceNames.View(Service).Tables);
 
-    /// <summary>Committed changes that it did not get.</summary>
+    /// <summary>Committed changes that the service did not receive.</summary>
     public long Lost => Math.Max(Totals.Gaps, Math.Max(0, Expected - Totals.Applied));
 
-    /// <summary>Changes that it got and nobody committed.</summary>
+    /// <summary>Changes that the service received but that were never committed.</summary>
     public long Surplus => Math.Max(0, Totals.Applied - Expected);
 
     public bool IsRight => Lost == 0 && Surplus == 0 && Differences == 0;

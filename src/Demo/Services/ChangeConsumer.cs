@@ -6,12 +6,12 @@ using HdrHistogram;
 namespace Millrace.Demo.Services;
 
 /// <summary>
-/// A service's process: an ordinary Kafka consumer in a group of its own. Saves its copy a few times a second and only
-/// then stores the offsets that Kafka's client commits: what a crash comes between is delivered again, not lost.
+/// A service's process: an ordinary Kafka consumer in its own group. It saves its copy a few times a second before it
+/// stores the offsets, so a crash in between causes redelivery and no loss.
 /// </summary>
 internal sealed class ChangeConsumer : IDisposable
 {
-    private const int MostRecordsBetweenSaves = 5000;
+    private const int MaxRecordsBetweenSaves = 5000;
     private static readonly TimeSpan SaveInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(200);
 
@@ -49,14 +49,14 @@ internal sealed class ChangeConsumer : IDisposable
         _consumer.Subscribe(_copy.View.Tables.Select(table => $"{topicPrefix}.public.{table}"));
     }
 
-    /// <summary>Consumes until told to stop; then what it has is saved and its offsets are committed.</summary>
+    /// <summary>Consumes until cancelled, then saves the copy and commits the offsets.</summary>
     public void Run(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
             if (Next() is { } record)
                 Take(record);
-            if (_unsaved >= MostRecordsBetweenSaves || _sinceSave.Elapsed >= SaveInterval)
+            if (_unsaved >= MaxRecordsBetweenSaves || _sinceSave.Elapsed >= SaveInterval)
                 Save();
             if (_sinceReport.Elapsed >= ReportInterval)
                 Report();
@@ -91,7 +91,7 @@ internal sealed class ChangeConsumer : IDisposable
         var partition = Name(record.TopicPartition);
         if (record.IsPartitionEOF)
         {
-            _copy.Passed(partition, record.Offset); // behind the last record stands the mark of its transaction
+            _copy.Passed(partition, record.Offset); // a transaction marker follows the last record
             return;
         }
 
@@ -120,7 +120,7 @@ internal sealed class ChangeConsumer : IDisposable
             }
             catch (KafkaException)
             {
-                // The partition was taken away: whoever has it now begins at the committed offset.
+                // The partition was revoked, and its new owner starts at the committed offset.
             }
         }
 
@@ -132,7 +132,7 @@ internal sealed class ChangeConsumer : IDisposable
         _sinceReport.Restart();
         var assignment = _consumer.Assignment;
         var totals = _copy.Totals;
-        // The copy's offsets, not the client's: that has none for a partition from which nothing came since a restart.
+        // Use the copy's offsets: the client has none for a partition that was idle since a restart.
         var lag = assignment.Sum(partition => Math.Max(0, _consumer.GetWatermarkOffsets(partition).High.Value
             - totals.Offsets.GetValueOrDefault(Name(partition))));
         Console.WriteLine(JsonSerializer.Serialize(new ConsumerReport(totals.Applied, totals.Reread, totals.Repeated,

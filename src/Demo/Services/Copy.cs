@@ -1,9 +1,9 @@
 namespace Millrace.Demo.Services;
 
 /// <summary>
-/// A service's copy of the tables it follows, with what it derives from them. Owned by the consuming thread.
-/// 1. A change is applied once: one whose position is not beyond the row's is counted and passed over.
-/// 2. What is applied counts only once it is in the journal.
+/// A service's copy of its tables, with the values derived from them. Owned by the consuming thread.
+/// 1. A change is applied once: one at or before the row's position is counted and skipped.
+/// 2. An applied change counts only when it is in the journal.
 /// </summary>
 internal sealed class Copy(IView view) : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class Copy(IView view) : IDisposable
 
     public IView View => view;
 
-    /// <summary>The rows that are there, by key.</summary>
+    /// <summary>The existing rows of a table, by key.</summary>
     public IEnumerable<KeyValuePair<string, string>> RowsOf(string table) =>
         _rows.Values.Where(row => row.Table == table && row.Text is not null)
             .Select(row => KeyValuePair.Create(row.Key, row.Text!));
@@ -29,7 +29,7 @@ internal sealed class Copy(IView view) : IDisposable
         return copy;
     }
 
-    /// <summary>For reading only; the service has ended.</summary>
+    /// <summary>Loads the copy of a stopped service, read-only.</summary>
     public static Copy Load(IView view, string directory)
     {
         var copy = new Copy(view);

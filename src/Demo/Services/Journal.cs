@@ -2,15 +2,16 @@ using System.Text.Json;
 
 namespace Millrace.Demo.Services;
 
-/// <summary>A row as a service knows it. It stays, without text, when the row is gone: an old change that comes again
-/// must not bring it back.</summary>
+/// <summary>
+/// A row in a service's copy. A deleted row stays without text, so that a redelivered change cannot restore it.
+/// </summary>
 internal sealed record KnownRow(string Table, string Key, long Lsn, bool IsSnapshot, int Version, string? Text);
 
-/// <summary>What stands behind each group of rows in the journal.</summary>
+/// <summary>The commit line that ends each group of rows in the journal.</summary>
 /// <param name="Applied">Row changes applied so far.</param>
 /// <param name="Reread">Records that the service had already applied and was given again.</param>
-/// <param name="Repeated">Changes that stand more than once in the topics.</param>
-/// <param name="Gaps">Changes that a row's version says should have come.</param>
+/// <param name="Repeated">Changes that occur more than once in the topics.</param>
+/// <param name="Gaps">Missing changes, detected by the rows' versions.</param>
 /// <param name="Offsets">The next offset of each partition.</param>
 internal sealed record JournalCommit(
     long Applied, long Reread, long Repeated, long Gaps, Dictionary<string, long> Offsets)
@@ -19,9 +20,8 @@ internal sealed record JournalCommit(
 }
 
 /// <summary>
-/// The durable copy of a service: a file to which groups of rows are appended, each closed by a commit line and on disk
-/// before the group's offsets are committed: the file is written through, so a write that returns is on disk and one
-/// that fails says so. What a crash left of an unfinished group is cut off.
+/// The durable copy of a service: an append-only, write-through file of row groups. Each group ends with a commit line
+/// and is on disk before its offsets are committed. Opening truncates an unfinished group.
 /// </summary>
 internal sealed class Journal : IDisposable
 {

@@ -5,18 +5,18 @@ using Confluent.Kafka;
 
 namespace Millrace.Demo.Services;
 
-/// <summary>A row change as a consumer finds it in a record: what a Debezium event tells.</summary>
+/// <summary>A row change, parsed from a Debezium event.</summary>
 /// <param name="Table">The changed table.</param>
 /// <param name="Key">The row's primary key; the parts of a composite one joined by a slash.</param>
-/// <param name="Lsn">Where PostgreSQL's log holds the change; grows with each change of a row.</param>
+/// <param name="Lsn">The change's WAL position, which grows with each change of a row.</param>
 /// <param name="CommitMicros">When its transaction was committed.</param>
 /// <param name="Operation">c, u, d, or r for a row of the snapshot.</param>
-/// <param name="IsKeyChange">One half of a change of the primary key, which is told as delete and create.</param>
+/// <param name="IsKeyChange">The event is the delete or the create of a primary key change.</param>
 /// <param name="After">The row as it is now; null if it is gone.</param>
 internal sealed record RowChange(
     string Table, string Key, long Lsn, long CommitMicros, char Operation, bool IsKeyChange, JsonElement? After)
 {
-    /// <summary>Null for a tombstone, which only tells compaction that the key is gone.</summary>
+    /// <summary>Parses a record; returns null for a tombstone.</summary>
     public static RowChange? Read(ConsumeResult<byte[]?, byte[]?> record)
     {
         if (record.Message.Key is not { } keyBytes || record.Message.Value is not { } valueBytes)

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Millrace.Demo.Services;
 
-/// <summary>What was sold of each product: order lines, pieces, money.</summary>
+/// <summary>Sales per product: order lines, quantity and amount.</summary>
 internal sealed class SalesRollup : IView
 {
     private readonly Dictionary<string, (long Lines, long Pieces, decimal Amount)> _products = [];

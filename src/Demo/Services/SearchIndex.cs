@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Millrace.Demo.Services;
 
-/// <summary>Which customers and products have a word in their name.</summary>
+/// <summary>An index from words to the customers and products whose names contain them.</summary>
 internal sealed class SearchIndex : IView
 {
     private readonly SortedDictionary<string, SortedSet<string>> _words = new(StringComparer.Ordinal);

@@ -3,12 +3,12 @@ using Millrace.Protocol;
 
 namespace Millrace.Bench;
 
-/// <summary>Why a benchmark can't be run or its result not be believed; the message is for who runs it.</summary>
+/// <summary>A benchmark cannot run, or its result is invalid. The message is shown to the user.</summary>
 internal sealed class BenchException(string message, Exception? cause = null) : Exception(message, cause)
 {
-    /// <summary>Of the program.</summary>
+    /// <summary>The program's exit code.</summary>
     public int Code { get; init; } = ExitCode.Failure;
 
-    /// <summary>What the broker answered, where that is the reason.</summary>
+    /// <summary>The broker's error code, if that is the cause.</summary>
     public ErrorCode Error { get; init; }
 }

@@ -105,7 +105,7 @@ public sealed class BenchTests
             if (await program.Exit(deadline.Token) == 0)
                 return JsonDocument.Parse(output);
             Assert.True(
-                seconds < MostSeconds && program.Errors.Contains("--seconds more", StringComparison.Ordinal),
+                seconds < MostSeconds && program.Errors.Contains("increase --seconds", StringComparison.Ordinal),
                 program.Errors);
         }
     }

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Millrace.Bench.Brokers;
 
-/// <summary>A new directory for brokers that are measured; deleted with all that they wrote.</summary>
+/// <summary>A temporary data directory for the measured brokers; disposing deletes it.</summary>
 internal sealed class BrokerData : IDisposable
 {
     private const string DropCaches = "/proc/sys/vm/drop_caches";
@@ -17,16 +17,15 @@ internal sealed class BrokerData : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    /// <exception cref="BenchException">This user may not.</exception>
+    /// <exception cref="BenchException">The user is not root.</exception>
     public static void EmptyPageCache()
     {
         if (!TryEmptyPageCache())
-            throw new BenchException("--cold: the page cache can be emptied by root only.");
+            throw new BenchException("--cold: only root can empty the page cache.");
     }
 
     /// <summary>
-    /// Writes what is dirty and gives up the page cache, so that who comes next finds the memory as who came before.
-    /// False where this user may not.
+    /// Syncs and drops the page cache, so that each measurement starts in the same state. Returns false without root.
     /// </summary>
     public static bool TryEmptyPageCache()
     {

@@ -15,11 +15,11 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
 
     public int Id => process.Id;
 
-    /// <summary>Since it was started.</summary>
+    /// <summary>The time since the process was started.</summary>
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(began);
 
-    /// <summary>Waits until it answers a request; the time since it was started.</summary>
-    /// <exception cref="BenchException">It ended, or does not answer.</exception>
+    /// <summary>Waits for the broker's first response, and returns the time since its start.</summary>
+    /// <exception cref="BenchException">The broker exited, or did not respond in time.</exception>
     public TimeSpan WaitUntilServing()
     {
         while (Elapsed < Patience)
@@ -27,7 +27,7 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
             if (process.HasExited)
             {
                 var last = File.Exists(output) ? File.ReadLines(output).LastOrDefault() : null;
-                throw new BenchException($"The broker ended with exit code {process.ExitCode}: {last}");
+                throw new BenchException($"The broker exited with code {process.ExitCode}: {last}");
             }
 
             try
@@ -42,7 +42,7 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
         }
 
         throw new BenchException(
-            $"The broker does not answer at {address} after {Patience.TotalSeconds:0} s; see {output}.");
+            $"The broker did not respond at {address} after {Patience.TotalSeconds:0} s; see {output}.");
     }
 
     /// <summary>SIGKILL.</summary>
@@ -52,7 +52,7 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
         process.WaitForExit();
     }
 
-    /// <summary>SIGTERM, as an operator ends it; SIGKILL if it does not end.</summary>
+    /// <summary>Sends SIGTERM, and SIGKILL after a timeout.</summary>
     public void Stop()
     {
         if (process.HasExited)

@@ -13,7 +13,7 @@ internal sealed partial record PerfTool(string Text)
     private const double BytesInMib = 1 << 20;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
-    /// <summary>Its output.</summary>
+    /// <summary>Runs the tool and returns its output.</summary>
     /// <exception cref="BenchException">It failed.</exception>
     public string Run(string tool, string arguments)
     {
@@ -28,7 +28,7 @@ internal sealed partial record PerfTool(string Text)
         if (!process.WaitForExit(Patience))
         {
             process.Kill(entireProcessTree: true);
-            throw new BenchException($"{tool} has not ended after {Patience.TotalSeconds:0} s.");
+            throw new BenchException($"{tool} timed out after {Patience.TotalSeconds:0} s.");
         }
 
         return process.ExitCode == 0
@@ -48,7 +48,7 @@ internal sealed partial record PerfTool(string Text)
         var line = output.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split(',');
         return line.Length > fetchedAt
             ? Number(line[fetchedAt]) * BytesInMib / 1e6
-            : throw new BenchException($"ConsumerPerformance printed no figure: {output}");
+            : throw new BenchException($"ConsumerPerformance printed no result: {output}");
     }
 
     /// <summary>Milliseconds, as EndToEndLatency prints them.</summary>
@@ -56,7 +56,7 @@ internal sealed partial record PerfTool(string Text)
 
     private static double Last(Regex pattern, string output) => pattern.Matches(output) is { Count: > 0 } found
         ? Number(found[^1].Groups[1].Value)
-        : throw new BenchException($"A tool printed no figure: {output}");
+        : throw new BenchException($"A tool printed no result: {output}");
 
     private static double Number(string text) => double.Parse(text.Trim(), CultureInfo.InvariantCulture);
 

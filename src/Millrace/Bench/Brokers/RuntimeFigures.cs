@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Millrace.Bench.Brokers;
 
-/// <summary>What the runtime of a broker of .NET tells at <c>/metrics</c>, in the text format of Prometheus.</summary>
+/// <summary>The .NET runtime's metrics, read from a broker's <c>/metrics</c>.</summary>
 internal sealed record RuntimeFigures(double AllocatedBytes, double Collections)
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10) };
 
-    /// <exception cref="BenchException">Nobody answers there, or without the figures.</exception>
+    /// <exception cref="BenchException">The endpoint does not respond, or lacks the metrics.</exception>
     public static RuntimeFigures Read(Uri metrics)
     {
         try
@@ -19,11 +19,11 @@ internal sealed record RuntimeFigures(double AllocatedBytes, double Collections)
         }
         catch (Exception silent) when (silent is HttpRequestException or TaskCanceledException or FormatException)
         {
-            throw new BenchException($"No figures of the runtime at {metrics}: {silent.Message}", silent);
+            throw new BenchException($"Cannot read runtime metrics from {metrics}: {silent.Message}", silent);
         }
     }
 
-    /// <exception cref="FormatException">A figure is not there.</exception>
+    /// <exception cref="FormatException">A metric is missing.</exception>
     public static RuntimeFigures Parse(string text) => new(
         Sum(text, "dotnet_gc_heap_total_allocated_bytes_total"), Sum(text, "dotnet_gc_collections_total"));
 

@@ -4,11 +4,11 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary><c>millrace bench</c>: how fast a Kafka cluster is, beside how fast it could be on this machine.</summary>
+/// <summary><c>millrace bench</c>: measures a Kafka cluster and the limits of this machine.</summary>
 internal static class BenchCommand
 {
     public static Command Create() => new("bench",
-        "Measure a Kafka cluster: throughput, latency, CPU and memory, beside the limits of the machine.")
+        "Measure a Kafka cluster: throughput, latency, CPU and memory, compared with the limits of the machine.")
     {
         ProduceBench.Create(),
         FetchBench.Create(),
@@ -21,7 +21,7 @@ internal static class BenchCommand
         CompareBench.Create(),
     };
 
-    /// <summary>Runs a benchmark; what went wrong is one line on stderr and an exit code.</summary>
+    /// <summary>Runs a benchmark, and turns a failure into one line on stderr and an exit code.</summary>
     public static int Run(Func<int> bench)
     {
         try

@@ -4,7 +4,7 @@ using System.Globalization;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary>Options of benchmarks, which say in one line what is wrong with a value.</summary>
+/// <summary>Creates benchmark options that report an invalid value in one line.</summary>
 internal static class BenchOption
 {
     public const string Librdkafka = "librdkafka";
@@ -25,7 +25,7 @@ internal static class BenchOption
         Parsed(name, description, ordinary, $"a size from {lowest} bytes to {highest}, such as 16KiB",
             (string text, out long value) => ByteSize.TryParse(text, out value) && lowest <= value && value <= highest);
 
-    /// <summary>Who makes the load.</summary>
+    /// <summary>The option that selects the load generator.</summary>
     public static Option<string> Client()
     {
         var client = new Option<string>("--client")

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary>How a benchmark is told which broker to start.</summary>
+/// <summary>The options that select the broker to start.</summary>
 internal static class BrokerOptions
 {
     public static Argument<string> Command(string name) => new(name)
@@ -15,7 +15,7 @@ internal static class BrokerOptions
 
     public static Option<string> DataParent() => new("--data-dir")
     {
-        Description = "Where the broker's data directory is made, and deleted in the end.",
+        Description = "The parent of the broker's temporary data directory.",
         HelpName = "DIR",
         DefaultValueFactory = _ => Path.GetTempPath(),
     };

@@ -20,21 +20,21 @@ internal static class CompareBench
         var a = new Argument<string>("A") { Description = "HOST:PORT, or a shell command that starts a broker." };
         var b = new Argument<string?>("B")
         {
-            Description = "The other: what A is divided by; A alone is measured without it.",
+            Description = "The baseline broker. Without it, only A is measured.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var rows = new Option<string>("--rows")
         {
-            Description = $"Which workloads: {string.Join(',', RowNames)}",
+            Description = $"The workloads to run: {string.Join(',', RowNames)}",
             DefaultValueFactory = _ => "all",
         };
         var rounds = BenchOption.Number("--rounds", "How often A-B-B-A is run.", 1, 1, 100);
         var data = BrokerOptions.DataParent();
         var tool = Text("--kafka-tool",
             "A shell command for Kafka's performance tools, with {tool} and {arguments} in it.", "COMMAND");
-        var metrics = Text("--metrics", "Where A tells its runtime's figures, with {port+1} in it.", "URL");
-        var goals = Text("--goals", "A file of goals, a line each, that the report says are met or not.", "FILE");
-        var write = Text("--write", "A document to write the report into, between its marks.", "FILE");
+        var metrics = Text("--metrics", "The URL of A's runtime metrics; may contain {port+1}.", "URL");
+        var goals = Text("--goals", "A file of targets for the report to check, one per line.", "FILE");
+        var write = Text("--write", "A document to write the report into, between its markers.", "FILE");
         var window = new WindowOptions();
         var report = new ReportOptions();
         var command = new DocumentedCommand("compare",
@@ -91,7 +91,7 @@ internal static class CompareBench
         }
     }
 
-    /// <summary>A text with a blank in it is a command.</summary>
+    /// <summary>Parses a broker argument: a text with a space is a command, any other an address.</summary>
     private static Contender Contender(string text) => text.Contains(' ', StringComparison.Ordinal)
         ? new Contender(new BrokerCommand(text), null)
         : new Contender(null, BrokerAddress.Parse(text) ?? throw new UsageException(
@@ -103,7 +103,7 @@ internal static class CompareBench
             return RowNames;
         var asked = names.Split(',').ToList();
         return asked.Find(name => !RowNames.Contains(name)) is { } unknown
-            ? throw new UsageException($"--rows {unknown}: there are {string.Join(", ", RowNames)}.")
+            ? throw new UsageException($"--rows {unknown}: use one of {string.Join(", ", RowNames)}.")
             : asked;
     }
 }

@@ -15,7 +15,7 @@ internal static class ConnectionsBench
         var target = new TargetOptions(hasTopic: false);
         var count = BenchOption.Number("--count", "Connections.", 1000, 1, 60_000);
         var command = new DocumentedCommand("connections",
-            "Open connections that make one request each and stay; then one more request on each.",
+            "Measure idle connections: open many, send a request on each, then send another.",
             "millrace bench connections --count 10000 --pid 4711")
         {
             count,
@@ -29,8 +29,8 @@ internal static class ConnectionsBench
         return command;
     }
 
-    /// <param name="address">Where.</param>
-    /// <param name="count">Connections.</param>
+    /// <param name="address">The broker's address.</param>
+    /// <param name="count">The number of connections.</param>
     /// <param name="pid">The broker's process; null if it is not known.</param>
     public static BenchReport Measure(BrokerAddress address, int count, int? pid)
     {

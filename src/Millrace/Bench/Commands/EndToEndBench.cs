@@ -18,13 +18,13 @@ internal static class EndToEndBench
     {
         var target = new TargetOptions();
         var window = new WindowOptions();
-        var rate = BenchOption.Number("--rate", "Records a second.", 1000, 1, 100_000);
+        var rate = BenchOption.Number("--rate", "Records per second.", 1000, 1, 100_000);
         var record = BenchOption.Size("--record-size", "Bytes of a record.", "100", 8, LargestRecord);
         var acks = new Option<string>("--acks") { Description = "all or 1.", DefaultValueFactory = _ => "1" };
         acks.AcceptOnlyFromAmong("all", "1");
         var client = BenchOption.Client();
         var command = new DocumentedCommand("e2e",
-            "Send records at a fixed rate and fetch them. Latency counts from the time when a record was due.",
+            "Send records at a fixed rate and fetch them. Latency counts from each record's scheduled time.",
             "millrace bench e2e --rate 1000 --acks all")
         {
             rate, record, acks, client,

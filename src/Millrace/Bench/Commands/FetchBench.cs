@@ -19,9 +19,9 @@ internal static class FetchBench
         var target = new TargetOptions();
         var window = new WindowOptions();
         var connections = BenchOption.Number("--connections", "Connections, a thread each.", 1, 1, 1000);
-        var size = BenchOption.Size("--fetch-size", "The most that one request asks for.", "1MiB", 1, MostFetch);
+        var size = BenchOption.Size("--fetch-size", "Maximum bytes of one fetch.", "1MiB", 1, MostFetch);
         var fill = BenchOption.Size(
-            "--fill", "What is produced first into a topic that is made.", "256MiB", 1, long.MaxValue);
+            "--fill", "Bytes to write into the temporary topic first.", "256MiB", 1, long.MaxValue);
         var record = BenchOption.Size("--record-size", "Bytes of a record produced first.", "1KiB", 8, MostFetch);
         var batch = BenchOption.Size("--batch-size", "Bytes of a batch produced first.", "64KiB", 1, MostFetch);
         var crc = new Option<bool>("--check-crc")
@@ -83,7 +83,7 @@ internal static class FetchBench
         return ProduceLoad.Run(cluster, topic, options, brokerPid: null);
     }
 
-    /// <summary>Bytes a second that the same load reaches against a broker that reads nothing.</summary>
+    /// <summary>The throughput of this load against the null broker, in bytes per second.</summary>
     public static double NullThroughput(
         Func<Cluster, TopicPartitions, FetchOptions, int?, LoadResult> run, FetchOptions options, BatchSpec spec,
         int partitions, TimeSpan time)

@@ -4,7 +4,7 @@ using Millrace.Commands;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary><c>millrace bench limits</c>: what this machine gives to anybody.</summary>
+/// <summary><c>millrace bench limits</c>: measures this machine without a broker.</summary>
 internal static class LimitsBench
 {
     private const int LargestChunk = 64 << 20;
@@ -12,9 +12,9 @@ internal static class LimitsBench
     public static Command Create()
     {
         var report = new ReportOptions();
-        var chunk = BenchOption.Size("--chunk-size", "The pieces in which bytes are moved.", "64KiB", 1, LargestChunk);
+        var chunk = BenchOption.Size("--chunk-size", "The size of each read and write.", "64KiB", 1, LargestChunk);
         var pings = BenchOption.Number(
-            "--pings", "Round trips a second; 0 for one after the other.", 0, 0, 100_000);
+            "--pings", "Round trips per second; 0 for back to back.", 0, 0, 100_000);
         var command = new DocumentedCommand(
             "limits", "Measure loopback, disk, flushes and round trips of this machine.",
             "millrace bench limits --limits-dir /var/lib/millrace")

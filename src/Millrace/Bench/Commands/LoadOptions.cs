@@ -5,7 +5,7 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary>What a producing load is made of.</summary>
+/// <summary>The options of a produce load.</summary>
 internal sealed class LoadOptions
 {
     private const int MostInFlightIdempotent = 5;
@@ -18,7 +18,7 @@ internal sealed class LoadOptions
     private readonly Option<int> _connections = BenchOption.Number(
         "--connections", "Connections, a thread each.", 1, 1, 1000);
     private readonly Option<int> _inFlight = BenchOption.Number(
-        "--in-flight", "Requests that a connection has sent and that are not answered.", 5, 1, 1000);
+        "--in-flight", "Maximum requests in flight per connection.", 5, 1, 1000);
     private readonly Option<string> _acks = new("--acks")
     {
         Description = "all, 1 or 0.",
@@ -32,12 +32,12 @@ internal sealed class LoadOptions
     private readonly Option<bool> _keyed = new("--keyed") { Description = "Records have keys of 8 bytes." };
     private readonly Option<bool> _idempotent = new("--idempotent")
     {
-        Description = "With producer ids; needs --acks all.",
+        Description = "Use an idempotent producer; needs --acks all.",
     };
     private readonly Option<int> _transaction = BenchOption.Number(
         "--transaction", "Batches in a transaction; 0 for none. Needs --acks all.", 0, 0, 1_000_000);
     private readonly Option<long> _rate = BenchOption.Size(
-        "--rate", "Bytes a second of all connections; 0 for as fast as it goes.", "0", 0, long.MaxValue);
+        "--rate", "Bytes per second over all connections; 0 for unlimited.", "0", 0, long.MaxValue);
 
     public LoadOptions()
     {
@@ -52,7 +52,7 @@ internal sealed class LoadOptions
             command.Add(option);
     }
 
-    /// <exception cref="UsageException">The options do not go together.</exception>
+    /// <exception cref="UsageException">The options conflict.</exception>
     public ProduceOptions Read(ParseResult result, WindowOptions window)
     {
         var acks = result.GetValue(_acks);

@@ -18,7 +18,7 @@ internal static class PartitionsBench
         var target = new TargetOptions(hasTopic: false);
         var count = BenchOption.Number("--count", "Partitions.", 1000, 1, 100_000);
         var command = new DocumentedCommand("partitions",
-            "Make a topic of many partitions, append a record to each, and delete it.",
+            "Create a topic with many partitions, append a record to each, and delete it.",
             "millrace bench partitions --count 10000")
         {
             count,
@@ -50,7 +50,7 @@ internal static class PartitionsBench
         var report = new BenchReport("partitions") { Settings = { ["count"] = count } };
         using (topic)
         {
-            cluster.EndOffsets(topic.Topic); // answered when leaders serve, not only are told
+            cluster.EndOffsets(topic.Topic); // returns only when the leaders serve the partitions
             report.Figures["createSeconds"] = Lap();
             var created = ProcessUsage.Of(pid);
             Append(topic.Topic);

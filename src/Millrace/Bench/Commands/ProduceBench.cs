@@ -18,7 +18,7 @@ internal static class ProduceBench
         var load = new LoadOptions();
         var window = new WindowOptions();
         var command = new DocumentedCommand("produce",
-            "Produce batches that were encoded before, over plain connections. Error codes and offsets are checked.",
+            "Produce pre-encoded batches, over plain connections. Error codes and offsets are checked.",
             "millrace bench produce --record-size 1KiB --batch-size 64KiB --connections 4",
             "millrace bench produce --rate 10MiB --acks all -o json");
         var client = BenchOption.Client();
@@ -48,7 +48,7 @@ internal static class ProduceBench
         return command;
     }
 
-    /// <summary>Bytes a second that the same load reaches against a broker that stores nothing.</summary>
+    /// <summary>The throughput of this load against the null broker, in bytes per second.</summary>
     public static double NullThroughput(
         Func<Cluster, TopicPartitions, ProduceOptions, int?, LoadResult> run, ProduceOptions options, int partitions,
         TimeSpan time)

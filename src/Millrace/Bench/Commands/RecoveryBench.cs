@@ -16,7 +16,7 @@ internal static class RecoveryBench
         var report = new ReportOptions();
         var broker = BrokerOptions.Command("COMMAND");
         var data = BrokerOptions.DataParent();
-        var bytes = BenchOption.Size("--bytes", "What is appended before.", "1GiB", 1, long.MaxValue);
+        var bytes = BenchOption.Size("--bytes", "Bytes to append before the kill.", "1GiB", 1, long.MaxValue);
         var cold = BrokerOptions.Cold();
         var command = new DocumentedCommand("recovery",
             "Start a broker, append to one partition, kill -9, start again, and find every acknowledged record.",
@@ -36,7 +36,7 @@ internal static class RecoveryBench
         return command;
     }
 
-    /// <summary>Appends, kills, starts, and counts what is there.</summary>
+    /// <summary>Appends records, kills and restarts the broker, and counts the records.</summary>
     /// <exception cref="BenchException">Records are lost.</exception>
     public static BenchReport Measure(BrokerCommand command, string dataParent, long bytes, bool isCold)
     {

@@ -7,7 +7,7 @@ using Millrace.Commands.Answers;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary>How a benchmark reports, and whether it measures the machine's limits beside it.</summary>
+/// <summary>The options for a benchmark's output and for measuring the machine's limits.</summary>
 internal sealed class ReportOptions
 {
     private readonly Option<AnswerForm> _output = Answer.Option(AnswerForm.Table, AnswerForm.Json, AnswerForm.Yaml);
@@ -31,7 +31,7 @@ internal sealed class ReportOptions
         ? new MachineLimits(result.GetValue(_limitsDirectory)!, TimeSpan.FromSeconds(seconds))
         : null;
 
-    /// <summary>The limits of the machine; null where they are not wanted.</summary>
+    /// <summary>Measures the machine's limits; null if that is disabled.</summary>
     public LimitReport? Measure(ParseResult result, Func<MachineLimits, LimitReport> measure) =>
         Limits(result) is { } machine
             ? ProgressLine.During("Measuring the limits of the machine", null, () => measure(machine)) : null;
@@ -40,7 +40,7 @@ internal sealed class ReportOptions
 
     /// <param name="result">The command line.</param>
     /// <param name="json">The report for programs.</param>
-    /// <param name="text">The same for people, with a line break at the end.</param>
+    /// <param name="text">The report as text, ending with a line break.</param>
     public int Print(ParseResult result, string json, string text)
     {
         switch (result.GetValue(_output))

@@ -10,7 +10,9 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary><c>millrace bench start COMMAND</c>: from the process's start to its first answer and record.</summary>
+/// <summary>
+/// <c>millrace bench start COMMAND</c>: the time from a process's start to its first response and record.
+/// </summary>
 internal static class StartBench
 {
     private const string Topic = "millrace-bench";
@@ -40,7 +42,7 @@ internal static class StartBench
         return command;
     }
 
-    /// <summary>The first start, which may have to make a directory ready, stands apart.</summary>
+    /// <summary>Measures the starts. The first one, which may format the directory, is reported separately.</summary>
     private static BenchReport Measure(BrokerCommand command, string dataParent, int rounds, bool isCold)
     {
         using var data = new BrokerData(dataParent);
@@ -85,7 +87,7 @@ internal static class StartBench
     private static void Produce(Cluster cluster, TopicPartitions topic)
     {
         var partition = topic.Partitions[0];
-        var end = cluster.EndOffset(topic, partition); // answered when the leader serves
+        var end = cluster.EndOffset(topic, partition); // returns when the leader serves the partition
         var batch = new RecordData(new BatchSpec(100, 1).Build(0, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
         var answer = cluster.To(partition.Broker).Call<ProduceResponse>(ApiKey.Produce, new ProduceRequest
         {

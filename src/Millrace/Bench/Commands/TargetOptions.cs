@@ -6,20 +6,20 @@ using Millrace.Commands;
 
 namespace Millrace.Bench.Commands;
 
-/// <summary>What every benchmark of a cluster is told: where it is, which topic, and how to report.</summary>
-/// <param name="hasTopic">It works on a topic that may be given.</param>
+/// <summary>The options that all cluster benchmarks share: address, topic and output.</summary>
+/// <param name="hasTopic">Whether the benchmark takes a topic.</param>
 internal sealed class TargetOptions(bool hasTopic = true)
 {
     private const int MostPartitions = 100_000;
 
     private readonly Option<string?> _topic = new("--topic", "-t")
     {
-        Description = "A topic that is there and stays; without it one is made, and deleted in the end.",
+        Description = "An existing topic to use. By default a temporary topic is created.",
     };
     private readonly Option<int> _partitions =
-        BenchOption.Number("--partitions", "Partitions of the topic that is made.", 1, 1, MostPartitions);
+        BenchOption.Number("--partitions", "Partitions of the temporary topic.", 1, 1, MostPartitions);
     private readonly Option<int> _replicas =
-        BenchOption.Number("--replication-factor", "Replicas of the topic that is made; -1 for the broker's default.",
+        BenchOption.Number("--replication-factor", "Replicas of the temporary topic; -1 for the broker's default.",
             -1, -1, short.MaxValue);
     private readonly Option<int> _pid = BenchOption.Number(
         "--pid", "The broker's process on this machine, to report its CPU and memory; 0 for none.", 0, 0, int.MaxValue);
@@ -39,14 +39,14 @@ internal sealed class TargetOptions(bool hasTopic = true)
         _report.AddTo(command);
     }
 
-    /// <exception cref="UsageException">It is no address, or one of a cluster that wants TLS or a login.</exception>
+    /// <exception cref="UsageException">The address is invalid, or the cluster needs TLS or SASL.</exception>
     public BrokerAddress Bootstrap(ParseResult result)
     {
         var client = ClusterOptions.Read(result);
         var protocol = client.GetValueOrDefault("security.protocol", "PLAINTEXT").Trim();
         if (!protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase))
             throw new UsageException(
-                $"security.protocol={protocol}: a benchmark needs a listener without TLS and login.");
+                $"security.protocol={protocol}: a benchmark needs a listener without TLS and SASL.");
         var servers = client["bootstrap.servers"];
         return BrokerAddress.Parse(servers)
             ?? throw new UsageException($"--bootstrap {servers}: give it as HOST:PORT.");
@@ -57,7 +57,7 @@ internal sealed class TargetOptions(bool hasTopic = true)
     public BenchTopic Topic(ParseResult result, Cluster cluster) => BenchTopic.Open(
         cluster, result.GetValue(_topic), result.GetValue(_partitions), (short)result.GetValue(_replicas));
 
-    /// <summary>The limits of the machine; null where they are not wanted.</summary>
+    /// <summary>Measures the machine's limits; null if that is disabled.</summary>
     public LimitReport? Measure(ParseResult result, Func<MachineLimits, LimitReport> measure) =>
         _report.Measure(result, measure);
 

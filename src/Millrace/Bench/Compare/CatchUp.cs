@@ -7,8 +7,7 @@ using Millrace.Bench.Wire;
 namespace Millrace.Bench.Compare;
 
 /// <summary>
-/// A consumer that was away reads from the disk what has left the page cache, while 100 MB/s are produced elsewhere:
-/// how fast it is, and what the producer feels of it.
+/// Measures a lagging consumer that reads from disk, and its effect on the latency of a producer of 100 MB/s.
 /// </summary>
 internal static class CatchUp
 {
@@ -66,7 +65,7 @@ internal static class CatchUp
         LoadResult fetched;
         try
         {
-            // Nothing is read twice: what comes again is in memory.
+            // Read each byte once, because a second read would come from the page cache.
             var once = new LoadWindow(TimeSpan.Zero, TimeSpan.Zero, FilledBytes * 9 / 10);
             using var timer = new Timer(_ => once.End(), null, Longest, Timeout.InfiniteTimeSpan);
             fetched = FetchLoad.Run(visit.Cluster, read, new FetchOptions(1, FetchBytes), visit.Pid, once);
@@ -77,6 +76,6 @@ internal static class CatchUp
             thread.Join();
         }
 
-        return (fetched, produced ?? throw new BenchException("The producer failed beside a catch-up.", failure));
+        return (fetched, produced ?? throw new BenchException("The concurrent producer failed.", failure));
     }
 }

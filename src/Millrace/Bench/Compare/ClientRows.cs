@@ -60,7 +60,9 @@ internal static class ClientRows
         ];
     });
 
-    /// <summary>The tool counts records, not time: it gets so many for each second that is to be measured.</summary>
+    /// <summary>
+    /// The Java producer's workload. The tool takes a record count, so the duration is converted to one.
+    /// </summary>
     private static CompareRow Producer(string name, int recordBytes, int perSecond)
     {
         Figure Run(Visit visit, BrokerAddress broker, string topic, string figure)
@@ -95,9 +97,9 @@ internal static class ClientRows
         return new Figure("average ms", PerfTool.AverageMillis(output));
     }).Run(visit);
 
-    /// <param name="name">Of the row.</param>
+    /// <param name="name">The row's name.</param>
     /// <param name="run">Runs the tool against the broker of a visit.</param>
-    /// <param name="limit">What the tool reaches at most; null where that is not measured.</param>
+    /// <param name="limit">Measures the tool's own limit; null to skip that.</param>
     private static CompareRow Tool(
         string name, Func<Visit, PerfTool, TopicPartitions, Figure> run, Func<Visit, Figure>? limit = null) =>
         new(name, visit =>

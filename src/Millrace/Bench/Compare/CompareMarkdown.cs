@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Millrace.Bench.Compare;
 
-/// <summary>A comparison as the pages of a document that it is written into.</summary>
+/// <summary>Formats a comparison as Markdown.</summary>
 internal static class CompareMarkdown
 {
     private const string Begin = "<!-- figures: begin -->";
@@ -38,7 +38,7 @@ internal static class CompareMarkdown
         }
 
         if (report.Warnings.Count > 0)
-            text.AppendLine().AppendLine("Against these figures speaks:").AppendLine();
+            text.AppendLine().AppendLine("Warnings:").AppendLine();
         foreach (var warning in report.Warnings)
             text.AppendLine($"- {warning}");
         return text.ToString();
@@ -52,7 +52,7 @@ internal static class CompareMarkdown
             + $"{machine.Runtime}.");
         text.AppendLine(
             $"Rounds of {(report.B is null ? "A-A" : "A-B-B-A")}: {report.Rounds}; page cache emptied before each "
-            + $"visit: {(report.IsPageCacheEmptied ? "yes" : "no")}. Limits stand beside the figures of A.");
+            + $"visit: {(report.IsPageCacheEmptied ? "yes" : "no")}. The machine's limits are in column A.");
         text.AppendLine().AppendLine("```plain").AppendLine($"A  {report.A}");
         if (report.B is not null)
             text.AppendLine($"B  {report.B}");
@@ -82,7 +82,7 @@ internal static class CompareMarkdown
         : spread.Min == spread.Max ? Number(spread.Median)
         : $"{Number(spread.Median)} ({Number(spread.Min)}-{Number(spread.Max)})";
 
-    /// <summary>Three digits that say something.</summary>
+    /// <summary>Formats a number with three significant digits.</summary>
     private static string Number(double value) => value.ToString(
         Math.Abs(value) switch { >= 100 => "#,0", >= 10 => "0.0", >= 1 => "0.00", _ => "0.###" },
         CultureInfo.InvariantCulture);

@@ -3,29 +3,29 @@ using Millrace.Bench.Limits;
 
 namespace Millrace.Bench.Compare;
 
-/// <summary>How a comparison is made.</summary>
+/// <summary>The options of a comparison.</summary>
 /// <param name="Rounds">How often A-B-B-A is run.</param>
-/// <param name="WarmUp">Load before what is measured.</param>
-/// <param name="Duration">What is measured.</param>
-/// <param name="DataParent">Where data directories are made.</param>
+/// <param name="WarmUp">The duration of the warm-up.</param>
+/// <param name="Duration">The duration of the measurement.</param>
+/// <param name="DataParent">The parent of the data directories.</param>
 internal sealed record CompareOptions(int Rounds, TimeSpan WarmUp, TimeSpan Duration, string DataParent)
 {
     public IReadOnlyList<CompareRow> Rows { get; init; } = [];
 
-    /// <summary>Of A's first visit only.</summary>
+    /// <summary>Workloads that run only in A's first visit.</summary>
     public IReadOnlyList<CompareRow> AloneRows { get; init; } = [];
 
     public IReadOnlyList<ScaleRow> ScaleRows { get; init; } = [];
 
-    /// <summary>Of A only.</summary>
+    /// <summary>Scale workloads that run only on A.</summary>
     public IReadOnlyList<ScaleRow> AloneScaleRows { get; init; } = [];
 
-    /// <summary>Null for none.</summary>
+    /// <summary>Measures the machine's limits; null to skip them.</summary>
     public MachineLimits? Limits { get; init; }
 
-    /// <summary>Null for none.</summary>
+    /// <summary>Kafka's performance tools; null to skip their workloads.</summary>
     public PerfTool? Tool { get; init; }
 
-    /// <summary>Where A tells its runtime's figures, with {port+1} in it; null for nowhere.</summary>
+    /// <summary>The URL of A's runtime metrics, which may contain {port+1}; null if there is none.</summary>
     public string? Metrics { get; init; }
 }

@@ -6,14 +6,14 @@ using Millrace.Commands;
 
 namespace Millrace.Bench.Compare;
 
-/// <summary>What a comparison found; <c>-o json</c> prints it as it is.</summary>
-/// <param name="A">The address or command of the first.</param>
-/// <param name="B">That of the second, which the first is divided by; null if there is none.</param>
+/// <summary>The result of a comparison; <c>-o json</c> serialises it.</summary>
+/// <param name="A">The first broker's address or command.</param>
+/// <param name="B">The baseline broker's address or command; null if there is none.</param>
 /// <param name="Rounds">How often A-B-B-A was run.</param>
-/// <param name="IsPageCacheEmptied">Before each visit of a broker that was started for it.</param>
-/// <param name="Rows">By workload.</param>
-/// <param name="Limits">Those of the machine, just after.</param>
-/// <param name="Warnings">What speaks against the figures.</param>
+/// <param name="IsPageCacheEmptied">Whether the page cache was emptied before each broker start.</param>
+/// <param name="Rows">The results by workload.</param>
+/// <param name="Limits">The machine's limits, measured afterwards.</param>
+/// <param name="Warnings">Reasons to doubt the results.</param>
 internal sealed record CompareReport(
     string A, string? B, int Rounds, bool IsPageCacheEmptied, IReadOnlyList<ComparedRow> Rows, LimitReport? Limits,
     IReadOnlyList<string> Warnings)

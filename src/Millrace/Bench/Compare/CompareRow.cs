@@ -7,11 +7,11 @@ using Millrace.Bench.Wire;
 namespace Millrace.Bench.Compare;
 
 /// <summary>A workload of a comparison.</summary>
-/// <param name="Name">What <c>--rows</c> calls it.</param>
+/// <param name="Name">The name for <c>--rows</c>.</param>
 /// <param name="Run">Measures the broker of a visit.</param>
 internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> Run)
 {
-    /// <summary>What consumers read: so little that it stays in the page cache.</summary>
+    /// <summary>The bytes that consumers read, few enough to stay in the page cache.</summary>
     public const long FilledBytes = 512L << 20;
 
     private const short AllReplicas = -1;
@@ -23,7 +23,7 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
     // Kafka's message.max.bytes is 1048588.
     private static readonly BatchSpec Largest = new(1 << 10, 1_000_000);
 
-    /// <summary>In the order in which a visit runs them.</summary>
+    /// <summary>The workloads, in the order in which a visit runs them.</summary>
     public static IReadOnlyList<CompareRow> All { get; } =
     [
         EndToEnd("e2e-1000", acks: 1), // before the others, which leave the disk and the page cache busy
@@ -42,14 +42,14 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
         new("catch-up", CatchUp.Run) { IsLong = true },
     ];
 
-    /// <summary>Of the first broker alone, in one visit: too long for a broker of any speed.</summary>
+    /// <summary>Workloads that take too long to run on more than the first broker's first visit.</summary>
     public static IReadOnlyList<CompareRow> Alone { get; } =
     [
         new("produce-20G-1K-64K", Long),
         new("steady", Steady.Run),
     ];
 
-    /// <summary>It runs once a side in a round, not twice.</summary>
+    /// <summary>The workload runs once per broker and round, not twice.</summary>
     public bool IsLong { get; init; }
 
     public static IEnumerable<Figure> Figures(BenchReport report)
@@ -110,7 +110,7 @@ internal sealed record CompareRow(string Name, Func<Visit, IEnumerable<Figure>> 
         return [.. Figures(BenchReport.Of("produce", [], result, "ack", limits: null)), .. disk];
     }
 
-    /// <summary>Before the load: behind it the disk is still busy with the broker's last writes.</summary>
+    /// <summary>Measures the disk. It runs before the load, whose last writes would keep the disk busy.</summary>
     private static List<Figure> Disk(Visit visit, BatchSpec spec) =>
         [.. visit.Limit("disk MB/s", limits => limits.SustainedWrite(spec.BatchBytes))];
 

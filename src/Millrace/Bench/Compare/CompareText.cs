@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Millrace.Bench.Compare;
 
-/// <summary>A comparison for people.</summary>
+/// <summary>Formats a comparison as text.</summary>
 internal static class CompareText
 {
     public static string Of(CompareReport report)

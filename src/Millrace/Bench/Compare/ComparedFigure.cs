@@ -1,15 +1,15 @@
 namespace Millrace.Bench.Compare;
 
-/// <summary>One figure as the sides had it in each visit.</summary>
-/// <param name="Name">With its unit.</param>
-/// <param name="A">The first's; null where only the second has it.</param>
-/// <param name="B">The second's; null where only the first has it, as a limit that stands beside.</param>
+/// <summary>One measured value of both brokers, over all visits.</summary>
+/// <param name="Name">The value's name and unit.</param>
+/// <param name="A">The first broker's values; null if it has none.</param>
+/// <param name="B">The second broker's values; null if it has none, as for a machine limit.</param>
 internal sealed record ComparedFigure(string Name, Spread? A, Spread? B)
 {
-    /// <summary>A divided by B, medians; null where a side has nothing.</summary>
+    /// <summary>The ratio of the medians, A / B; null if one is missing.</summary>
     public double? Ratio => Divide(A?.Median, B?.Median);
 
-    /// <summary>The least that it may be: A's minimum by B's maximum.</summary>
+    /// <summary>The ratio's lower bound: A's minimum divided by B's maximum.</summary>
     public double? RatioMin => Divide(A?.Min, B?.Max);
 
     public double? RatioMax => Divide(A?.Max, B?.Min);

@@ -20,10 +20,10 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
     private readonly List<string> _warnings = [];
     private bool _isPageCacheEmptied = true;
 
-    /// <summary>A row could not be measured, or what came back was wrong.</summary>
+    /// <summary>A workload failed or returned wrong data.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <param name="a">The first.</param>
+    /// <param name="a">The first broker.</param>
     /// <param name="b">The second; null to measure the first alone.</param>
     public CompareReport Run(Contender a, Contender? b)
     {
@@ -57,7 +57,7 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
         using var data = new BrokerData(options.DataParent);
         _isPageCacheEmptied &= BrokerData.TryEmptyPageCache();
 
-        // The first start may have to make a directory ready, with programs of its own: the second is measured.
+        // The first start may format the directory, so the second one is measured.
         using (var first = command.Start(data.Path, BrokerCommand.FreePorts()))
         {
             first.WaitUntilServing();
@@ -91,8 +91,7 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
             Try(isA, row.Name, () => row.Run(visit));
     }
 
-    /// <summary>A program that is compiled while it runs is slow for some seconds: none of the rows is to pay for it.
-    /// </summary>
+    /// <summary>Warms the broker up, so that no workload pays for JIT compilation.</summary>
     private static IEnumerable<Figure> WarmUp(Cluster cluster)
     {
         using var topic = BenchTopic.Open(cluster, null);
@@ -122,11 +121,11 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
             Try(isA, row.Name, () => row.Run(command, options.DataParent));
     }
 
-    /// <summary>A row that can't be measured is told and has no figure; the others are measured all the same.</summary>
+    /// <summary>Runs a workload. A failure is logged and leaves the row empty; the other workloads still run.</summary>
     private void Try(bool isA, string row, Func<IEnumerable<Figure>> run)
     {
         if (Idle.Await(Quiet) is { } share and < Quiet)
-            Warn($"before {row} of {(isA ? "A" : "B")} the machine was idle for {share:0%} only");
+            Warn($"before {row} of {(isA ? "A" : "B")} the machine was only {share:0%} idle");
         try
         {
             foreach (var figure in run())
@@ -139,7 +138,7 @@ internal sealed class Comparison(CompareOptions options, Action<string> progress
         catch (BenchException failure)
         {
             HasFailed = true;
-            Warn($"{row} of {(isA ? "A" : "B")} has no figure: {failure.Message}");
+            Warn($"{row} of {(isA ? "A" : "B")} failed: {failure.Message}");
         }
     }
 

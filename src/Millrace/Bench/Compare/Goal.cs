@@ -4,18 +4,18 @@ using System.Text.RegularExpressions;
 namespace Millrace.Bench.Compare;
 
 /// <summary>
-/// What a comparison is to show, as a line of a file says: a name, a colon, and conditions of which one must hold, such
-/// as <c>A[row figure] &lt;= 5</c>, or of a quotient, <c>A[row figure] / B[row figure] &gt;= 2</c>; medians count.
-/// Lines that are empty or begin with # are none.
+/// A target for a comparison's medians. Its line has a name, a colon and conditions of which one must hold, such as
+/// <c>A[row figure] &lt;= 5</c> or <c>A[row figure] / B[row figure] &gt;= 2</c>. Empty lines and # comments are
+/// skipped.
 /// </summary>
 internal sealed partial record Goal(string Name, IReadOnlyList<GoalCondition> Conditions)
 {
-    /// <exception cref="UsageException">A line is no goal.</exception>
+    /// <exception cref="UsageException">A line is not a valid goal.</exception>
     public static List<Goal> Parse(IEnumerable<string> lines) =>
     [
         .. lines.Select(line => line.Trim())
             .Where(line => line.Length > 0 && line[0] != '#')
-            .Select(line => ParseLine(line) ?? throw new UsageException($"No goal: {line}")),
+            .Select(line => ParseLine(line) ?? throw new UsageException($"Invalid goal: {line}")),
     ];
 
     private static Goal? ParseLine(string line)
@@ -43,7 +43,7 @@ internal sealed record GoalCondition(GoalTerm Figure, GoalTerm? Divisor, bool Is
         Term(match, 1)!, Term(match, 4), match.Groups[7].Value == ">=",
         double.Parse(match.Groups[8].Value, CultureInfo.InvariantCulture));
 
-    /// <summary>Null where a figure was not measured.</summary>
+    /// <summary>The condition's measured value; null if it was not measured.</summary>
     public double? Value(IReadOnlyList<ComparedRow> rows)
     {
         var value = Median(rows, Figure);

@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Millrace.Bench.Compare;
 
-/// <summary>How much of this machine's processors nobody uses.</summary>
+/// <summary>Measures the machine's idle CPU share.</summary>
 internal static class Idle
 {
     private const int IdleAt = 3;
     private const int MostLooks = 16;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Waits a few seconds at most for a share to be idle; the last that was seen.</summary>
+    /// <summary>Waits a few seconds at most for the given idle share, and returns the last one measured.</summary>
     public static double? Await(double wanted)
     {
         var share = Share();
@@ -18,7 +18,7 @@ internal static class Idle
         return share;
     }
 
-    /// <summary>The share from 0 to 1 in a quarter of a second; null where the system does not tell.</summary>
+    /// <summary>The idle share, from 0 to 1, over a quarter of a second; null without /proc/stat.</summary>
     private static double? Share()
     {
         const string statistics = "/proc/stat";
@@ -29,7 +29,7 @@ internal static class Idle
         return Between(before, File.ReadLines(statistics).First());
     }
 
-    /// <summary>Of two looks at the first line of /proc/stat; null where no time has passed.</summary>
+    /// <summary>The idle share between two readings of /proc/stat's first line; null if no time has passed.</summary>
     public static double? Between(string before, string after)
     {
         var passed = Ticks(before).Zip(Ticks(after), (from, to) => to - from).ToList();

@@ -7,8 +7,8 @@ using Millrace.Bench.Wire;
 namespace Millrace.Bench.Compare;
 
 /// <summary>
-/// What a broker of many partitions or connections costs, and how it comes back; each with a process and a
-/// directory of its own, once a side.
+/// A workload for many partitions or connections, or for recovery. Each gets its own broker process and directory, once
+/// per side.
 /// </summary>
 internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumerable<Figure>> Run)
 {
@@ -17,7 +17,7 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
 
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(1);
 
-    /// <summary>Of both brokers.</summary>
+    /// <summary>The workloads that run on both brokers.</summary>
     public static IReadOnlyList<ScaleRow> All { get; } =
     [
         new("connections-10000", Connect),
@@ -25,7 +25,7 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
         new("partitions-2000", (command, parent) => Partitions(command, parent, 2_000)),
     ];
 
-    /// <summary>Of the first broker alone.</summary>
+    /// <summary>The workloads that run only on the first broker.</summary>
     public static IReadOnlyList<ScaleRow> Alone { get; } =
     [
         new("partitions-10000", (command, parent) => Partitions(command, parent, 10_000)),
@@ -53,7 +53,9 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
         return [new Figure("recovered ms", recovered), new Figure("of these the start ms", serving)];
     }
 
-    /// <summary>Makes them, with a record in each; restarts after kill -9, and after an end in order.</summary>
+    /// <summary>
+    /// Creates partitions with a record each, then restarts after kill -9 and after a clean shutdown.
+    /// </summary>
     private static List<Figure> Partitions(BrokerCommand command, string parent, int count)
     {
         using var data = new BrokerData(parent);
@@ -68,7 +70,7 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
             var began = Stopwatch.GetTimestamp();
             var created = cluster.CreateTopic($"partitions-{count}", count, -1);
             topic = created.Name;
-            cluster.EndOffsets(created); // answered when leaders serve, not only are told
+            cluster.EndOffsets(created); // returns only when the leaders serve the partitions
             figures.Add(new Figure("create s", Stopwatch.GetElapsedTime(began).TotalSeconds));
             PartitionsBench.Append(created);
             figures.Add(new Figure("with a record each s", Stopwatch.GetElapsedTime(began).TotalSeconds));
@@ -85,8 +87,8 @@ internal sealed record ScaleRow(string Name, Func<BrokerCommand, string, IEnumer
     }
 
     /// <summary>
-    /// From the start until a partition's end is known, and until those of all are: a broker may open a log when it is
-    /// first used. Then ends it in order.
+    /// Measures the time until one partition is served and until all are, since a broker may open logs lazily. Then it
+    /// shuts the broker down cleanly.
     /// </summary>
     private static Figure[] Restart(string name, BrokerCommand command, BrokerData data, string topic, int partitions)
     {

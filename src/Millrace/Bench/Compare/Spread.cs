@@ -1,6 +1,6 @@
 namespace Millrace.Bench.Compare;
 
-/// <summary>What several measurements of one figure came to.</summary>
+/// <summary>The median and range of several measurements.</summary>
 internal sealed record Spread(double Median, double Min, double Max)
 {
     /// <param name="values">At least one.</param>

@@ -6,8 +6,7 @@ using Millrace.Bench.Wire;
 namespace Millrace.Bench.Compare;
 
 /// <summary>
-/// Ten seconds of producing and fetching, and what the broker's runtime allocated and collected meanwhile. What the
-/// question itself costs is asked first, and taken off.
+/// Measures the broker's allocations and collections during ten seconds of load, less the cost of the scrape.
 /// </summary>
 internal static class Steady
 {
@@ -31,14 +30,14 @@ internal static class Steady
                 BytesPerSecond = BytesPerSecond,
             }, brokerPid: null, window)),
             Start(() => FetchLoad.Run(own, read.Topic, new FetchOptions(1, 64 << 10), brokerPid: null, window)));
-        RuntimeFigures.Read(metrics); // the first question costs more than the others
+        RuntimeFigures.Read(metrics); // the first scrape costs more than later ones
         Thread.Sleep(WarmUp);
         var asked = RuntimeFigures.Read(metrics);
         var before = RuntimeFigures.Read(metrics);
         Thread.Sleep(Seconds);
         var after = RuntimeFigures.Read(metrics);
         window.End();
-        loads.GetAwaiter().GetResult(); // of a load that failed there is no figure
+        loads.GetAwaiter().GetResult(); // throws if a load failed
         var allocated = after.AllocatedBytes - before.AllocatedBytes - (before.AllocatedBytes - asked.AllocatedBytes);
         return
         [

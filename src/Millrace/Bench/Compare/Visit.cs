@@ -4,24 +4,23 @@ using Millrace.Bench.Wire;
 
 namespace Millrace.Bench.Compare;
 
-/// <summary>What a workload of a comparison finds when it comes to a broker.</summary>
+/// <summary>One turn of a broker in a comparison.</summary>
 /// <param name="Cluster">The broker.</param>
 /// <param name="Pid">Its process; null where it was not started for this.</param>
-/// <param name="WarmUp">Load before what is measured.</param>
-/// <param name="Duration">What is measured.</param>
+/// <param name="WarmUp">The duration of the warm-up.</param>
+/// <param name="Duration">The duration of the measurement.</param>
 internal sealed record Visit(Cluster Cluster, int? Pid, TimeSpan WarmUp, TimeSpan Duration)
 {
-    /// <summary>Measures the limits beside a workload; null at the second broker, or where they are not wanted.
-    /// </summary>
+    /// <summary>Measures the machine's limits; null for the second broker, or if that is disabled.</summary>
     public MachineLimits? Limits { get; init; }
 
     /// <summary>Kafka's own tools; null where there are none.</summary>
     public PerfTool? Tool { get; init; }
 
-    /// <summary>Where the broker tells its runtime's figures; null where it does not.</summary>
+    /// <summary>The URL of the broker's runtime metrics; null if there is none.</summary>
     public Uri? Metrics { get; init; }
 
-    /// <summary>Runs a limit for as long as each may take; nothing where limits are not wanted.</summary>
+    /// <summary>Measures one machine limit; returns nothing if limits are disabled.</summary>
     public IEnumerable<Figure> Limit(string name, Func<MachineLimits, double> measure)
     {
         if (Limits is { } limits)

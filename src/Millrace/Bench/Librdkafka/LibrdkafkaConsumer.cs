@@ -29,7 +29,7 @@ internal sealed class LibrdkafkaConsumer : ILoadWorker
         _window = window;
         Counters = new LoadCounters(window);
         var config = LibrdkafkaReceiver.Config(bootstrap, options.FetchBytes);
-        config.FetchWaitMaxMs = 1; // it begins anew only when the fetch at the end is answered
+        config.FetchWaitMaxMs = 1; // it restarts only after the fetch at the end has returned
         _consumer = new ConsumerBuilder<byte[]?, byte[]?>(config).SetLogHandler((_, _) => { }).Build();
     }
 
@@ -47,7 +47,7 @@ internal sealed class LibrdkafkaConsumer : ILoadWorker
             }
             else if (Stopwatch.GetElapsedTime(last) > Patience)
             {
-                throw new BenchException($"Nothing came of {_topic} for {Patience.TotalSeconds:0} s.");
+                throw new BenchException($"No record of {_topic} arrived for {Patience.TotalSeconds:0} s.");
             }
         }
     }
@@ -64,7 +64,7 @@ internal sealed class LibrdkafkaConsumer : ILoadWorker
         if (record.Offset.Value != _next[partition])
         {
             throw new BenchException(
-                $"{_topic}-{partition} brought {record.Offset.Value} where {_next[partition]} was due.");
+                $"{_topic}-{partition} returned offset {record.Offset.Value} instead of {_next[partition]}.");
         }
 
         var now = Stopwatch.GetTimestamp();

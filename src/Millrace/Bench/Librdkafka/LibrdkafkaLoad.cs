@@ -4,7 +4,7 @@ using Millrace.Bench.Wire;
 
 namespace Millrace.Bench.Librdkafka;
 
-/// <summary>The same loads through a client that people use.</summary>
+/// <summary>Runs the produce, fetch and end-to-end loads through librdkafka.</summary>
 internal static class LibrdkafkaLoad
 {
     /// <exception cref="BenchException">A record was not delivered, or the topic has others than those.</exception>

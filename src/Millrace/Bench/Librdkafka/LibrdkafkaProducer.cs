@@ -6,8 +6,8 @@ using Millrace.Bench.Wire;
 namespace Millrace.Bench.Librdkafka;
 
 /// <summary>
-/// A producer of Confluent.Kafka that is fed as fast as it takes records. Its own thread counts deliveries; every 64th
-/// record tells its latency, which holds the time in the client's queue. Bytes are those of keys and values.
+/// Feeds a Confluent.Kafka producer as fast as it accepts records. Every 64th record samples the latency, including the
+/// time in the client's queue. Bytes count keys and values.
 /// </summary>
 internal sealed class LibrdkafkaProducer : ILoadWorker
 {
@@ -49,7 +49,7 @@ internal sealed class LibrdkafkaProducer : ILoadWorker
 
     public LoadCounters Counters { get; }
 
-    /// <summary>Also outside the window.</summary>
+    /// <summary>The number of records produced, including those outside the measured window.</summary>
     public long Produced { get; private set; }
 
     public void Run()

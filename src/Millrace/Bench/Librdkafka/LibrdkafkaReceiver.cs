@@ -37,7 +37,7 @@ internal sealed class LibrdkafkaReceiver : ILoadWorker
     /// <summary>Nanoseconds from a record's due time to its arrival.</summary>
     public LongHistogram Latency { get; } = LatencyReport.NewHistogram();
 
-    /// <summary>A consumer that is told what to read and commits nothing.</summary>
+    /// <summary>The configuration of a consumer with a manual assignment and no commits.</summary>
     public static ConsumerConfig Config(BrokerAddress bootstrap, int fetchBytes) => new()
     {
         BootstrapServers = bootstrap.ToString(),
@@ -65,7 +65,7 @@ internal sealed class LibrdkafkaReceiver : ILoadWorker
             }
             else if (Stopwatch.GetElapsedTime(last) > Patience)
             {
-                throw new BenchException($"{received} of {_sender.Sent} records have come.");
+                throw new BenchException($"Only {received} of {_sender.Sent} records arrived.");
             }
         }
     }

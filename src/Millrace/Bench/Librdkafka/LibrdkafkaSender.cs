@@ -8,7 +8,7 @@ using Millrace.Bench.Wire;
 
 namespace Millrace.Bench.Librdkafka;
 
-/// <summary>Sends single records at due times that nothing moves, through Confluent.Kafka without lingering.</summary>
+/// <summary>Sends single records on a fixed schedule through Confluent.Kafka, without lingering.</summary>
 internal sealed class LibrdkafkaSender : ILoadWorker
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -48,7 +48,7 @@ internal sealed class LibrdkafkaSender : ILoadWorker
 
     public int Sent => _sent;
 
-    /// <summary><see cref="Sent"/> stays as it is.</summary>
+    /// <summary>The sender has finished, so <see cref="Sent"/> is final.</summary>
     public bool IsDone => _isDone;
 
     public void Run()

@@ -50,7 +50,7 @@ internal sealed class CannedFetch
     public bool Fits(RequestHeader header, FetchRequest request) =>
         header.ApiVersion == _header.ApiVersion && Asked(request).SequenceEqual(_asked);
 
-    /// <summary>The frame, with base offsets from where the request wants to go on.</summary>
+    /// <summary>The response frame, with base offsets that start at the request's fetch offset.</summary>
     public ReadOnlySpan<byte> Bytes(RequestHeader header, FetchRequest request)
     {
         BinaryPrimitives.WriteInt32BigEndian(_frame.AsSpan(sizeof(int)), header.CorrelationId);

@@ -5,7 +5,7 @@ using Millrace.Bench.Reports;
 
 namespace Millrace.Bench.Limits;
 
-/// <summary>What the disk of a directory gives to one thread that appends to a file.</summary>
+/// <summary>Measures a directory's disk with one thread that appends to a file.</summary>
 internal static partial class DiskLimit
 {
     private const long MostBytes = 8L << 30;
@@ -18,9 +18,8 @@ internal static partial class DiskLimit
     private const uint WriteAndWait = 7;
 
     /// <summary>
-    /// Bytes a second, down to stable storage: what is written is started at once and dropped from the page cache
-    /// behind, for memory that was never used is slower than the disk on some machines. And what was written when the
-    /// last write returned.
+    /// Write throughput into the page cache and to stable storage. Written pages are flushed and evicted at once,
+    /// because on some machines untouched memory is slower than the disk.
     /// </summary>
     public static (double Written, double Flushed) BytesPerSecond(string directory, int chunkBytes, TimeSpan duration)
     {
@@ -41,9 +40,7 @@ internal static partial class DiskLimit
         return (total / written, total / Stopwatch.GetElapsedTime(began).TotalSeconds);
     }
 
-    /// <summary>
-    /// Bytes a second of a file that is on the disk alone, read in its order and dropped from the page cache behind.
-    /// </summary>
+    /// <summary>Sequential read throughput of an uncached file, in bytes per second.</summary>
     public static double ReadBytesPerSecond(string directory)
     {
         using var file = Open(directory, FileAccess.ReadWrite);
@@ -68,7 +65,7 @@ internal static partial class DiskLimit
         return ReadBytes / Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
 
-    /// <summary>How long a flush takes behind each append of the given size.</summary>
+    /// <summary>The latency of a flush after each append of the given size.</summary>
     public static LatencyReport Fdatasync(string directory, int chunkBytes, TimeSpan duration)
     {
         using var file = Open(directory);

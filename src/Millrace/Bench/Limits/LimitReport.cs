@@ -2,14 +2,13 @@ using Millrace.Bench.Reports;
 
 namespace Millrace.Bench.Limits;
 
-/// <summary>What the machine gave in the minute of a benchmark; null where it was not measured. MB = 10^6 bytes.
-/// </summary>
+/// <summary>The machine's limits during a benchmark; each is null if it was not measured. MB is 10^6 bytes.</summary>
 internal sealed record LimitReport
 {
     /// <summary>One stream over loopback, in pieces of the benchmark's requests.</summary>
     public double? LoopbackMegabytesPerSecond { get; init; }
 
-    /// <summary>The same load against a broker that stores nothing.</summary>
+    /// <summary>The benchmark's load against a broker that stores nothing.</summary>
     public double? NullBrokerMegabytesPerSecond { get; init; }
 
     /// <summary>Appending to a file, as far as the page cache.</summary>

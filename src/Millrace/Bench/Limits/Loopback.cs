@@ -8,7 +8,7 @@ using Millrace.Broker.Io;
 
 namespace Millrace.Bench.Limits;
 
-/// <summary>What this machine's loopback gives to two threads of one process over one connection.</summary>
+/// <summary>Measures one loopback connection between two threads.</summary>
 internal static class Loopback
 {
     private const int SocketBuffer = 1 << 20;
@@ -40,7 +40,7 @@ internal static class Loopback
         }
     }
 
-    /// <summary>Round trips of a hundred bytes, one after the other or so many a second.</summary>
+    /// <summary>The latency of 100-byte round trips, back to back or at the given rate.</summary>
     public static LatencyReport Ping(TimeSpan duration, int perSecond = 0)
     {
         var (client, server) = Connect();

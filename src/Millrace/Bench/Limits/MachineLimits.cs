@@ -26,14 +26,14 @@ internal sealed record MachineLimits(string Directory, TimeSpan Each)
         };
     }
 
-    /// <summary>Of a benchmark that moves few bytes: it waits for round trips, and for flushes.</summary>
+    /// <summary>Measures the limits of a latency benchmark: round trips and flushes.</summary>
     public LimitReport Latencies() => new() { PingMicros = Loopback.Ping(Each, 0), FdatasyncMicros = Fdatasync(100) };
 
     /// <summary>MB/s of one file that grows and does not stay in the page cache.</summary>
     public double SustainedWrite(int chunkBytes) =>
         Megabytes(DiskLimit.BytesPerSecond(Directory, chunkBytes, 2 * Each).Flushed);
 
-    /// <summary>A flush behind each append.</summary>
+    /// <summary>The latency of a flush after each append.</summary>
     public LatencyReport Fdatasync(int chunkBytes) => DiskLimit.Fdatasync(Directory, chunkBytes, Each);
 
     /// <summary>MB/s of one file that is not in the page cache.</summary>

@@ -6,9 +6,8 @@ using Millrace.Broker.Io;
 namespace Millrace.Bench.Limits;
 
 /// <summary>
-/// A broker in this process that stores nothing: it counts what is produced and answers, and brings the same batches to
-/// every fetch. What a generator or a client reaches against it is the most that it can reach against any broker here.
-/// A thread a connection.
+/// An in-process broker that stores nothing: it counts produced records and returns the same batches to every fetch. It
+/// shows the highest throughput that a client can reach here. It uses one thread per connection.
 /// </summary>
 internal sealed class NullBroker : IDisposable
 {
@@ -16,8 +15,8 @@ internal sealed class NullBroker : IDisposable
     private readonly NullLog _log;
     private readonly List<WireConnection> _connections = [];
 
-    /// <param name="partitions">How many each topic has.</param>
-    /// <param name="batch">What fetches bring; null for nothing.</param>
+    /// <param name="partitions">The number of partitions of each topic.</param>
+    /// <param name="batch">The batch that fetches return; null for none.</param>
     public NullBroker(int partitions, byte[]? batch = null)
     {
         ListeningSocket.SendUnpaced((int)_listener.Server.Handle);
@@ -71,7 +70,7 @@ internal sealed class NullBroker : IDisposable
             }
             catch (Exception closed) when (closed is BenchException or ObjectDisposedException)
             {
-                // The client has gone, or the broker is disposed of.
+                // The client disconnected, or the broker was disposed.
             }
         }
     }

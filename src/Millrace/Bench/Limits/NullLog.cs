@@ -7,7 +7,7 @@ namespace Millrace.Bench.Limits;
 /// <summary>The offsets of a broker that keeps no records. Shared by its connections.</summary>
 internal sealed class NullLog(BrokerAddress address, int partitions, byte[]? batch)
 {
-    /// <summary>Where a partition ends that brings the same batches for ever.</summary>
+    /// <summary>The end offset of a partition that returns the same batches forever.</summary>
     private const long FarEnd = 1L << 40;
 
     private readonly ConcurrentDictionary<(string Topic, int Partition), long> _ends = new();
@@ -18,12 +18,12 @@ internal sealed class NullLog(BrokerAddress address, int partitions, byte[]? bat
 
     public int Partitions => partitions;
 
-    /// <summary>What a fetch brings, again and again; null for nothing.</summary>
+    /// <summary>The batch that every fetch returns; null for none.</summary>
     public byte[]? Batch => batch;
 
     public long NewProducerId() => Interlocked.Increment(ref _lastProducerId);
 
-    /// <summary>Counts the batch; its base offset.</summary>
+    /// <summary>Counts the batch and returns its base offset.</summary>
     public long Append(string topic, int partition, ReadOnlySpan<byte> records)
     {
         var count = RecordBatch.TryRead(records, out var read) == RecordBatchError.None ? read.LastOffsetDelta + 1 : 0;

@@ -52,7 +52,7 @@ internal sealed class NullReplies(NullLog log) : IDisposable
         }
     }
 
-    /// <summary>What is to be sent; valid until the next request.</summary>
+    /// <summary>The responses to send; valid until the next request.</summary>
     public ReadOnlySpan<byte> Take()
     {
         var written = _writer.WrittenSpan;
@@ -90,7 +90,7 @@ internal sealed class NullReplies(NullLog log) : IDisposable
         },
         ApiKey.AddPartitionsToTxn => Added(reader.Struct<AddPartitionsToTxnRequest>(version)),
         ApiKey.EndTxn => Ended(reader.Struct<EndTxnRequest>(version)),
-        _ => throw new BenchException($"The null broker knows no {key}."),
+        _ => throw new BenchException($"The null broker does not support {key}."),
     };
 
     private static ApiVersionsResponse Versions() => new()

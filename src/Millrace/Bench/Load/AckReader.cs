@@ -11,9 +11,9 @@ namespace Millrace.Bench.Load;
 /// </summary>
 /// <param name="connection">The sender's, which owns it.</param>
 /// <param name="version">The version of Produce.</param>
-/// <param name="sender">Who sends.</param>
-/// <param name="perSecond">How often.</param>
-/// <param name="window">When.</param>
+/// <param name="sender">The sender of the records.</param>
+/// <param name="perSecond">The sender's rate.</param>
+/// <param name="window">The measured window.</param>
 internal sealed class AckReader(
     WireConnection connection, short version, EndToEndSender sender, int perSecond, LoadWindow window) : ILoadWorker
 {
@@ -34,7 +34,7 @@ internal sealed class AckReader(
                 continue;
             var reply = ProduceReply.Read(connection.Receive(), version);
             if (reply.Error != ErrorCode.None || reply.CorrelationId != answered)
-                throw new BenchException($"Record {answered} was answered with {reply.Error}.");
+                throw new BenchException($"Record {answered} failed with {reply.Error}.");
             var due = sender.Start + (answered++ * interval);
             if (window.Counts(due))
                 LatencyReport.Record(Latency, Stopwatch.GetElapsedTime(due));

@@ -22,10 +22,10 @@ internal sealed class EndToEndConsumer : ILoadWorker
     private long _next;
 
     /// <param name="exchange">With the partition's leader; owned.</param>
-    /// <param name="partition">What to fetch.</param>
+    /// <param name="partition">The partition to fetch.</param>
     /// <param name="start">The offset that the first record will have.</param>
-    /// <param name="sender">Who sends.</param>
-    /// <param name="window">When.</param>
+    /// <param name="sender">The sender of the records.</param>
+    /// <param name="window">The measured window.</param>
     public EndToEndConsumer(
         FetchExchange exchange, int partition, long start, EndToEndSender sender, LoadWindow window)
     {
@@ -53,7 +53,7 @@ internal sealed class EndToEndConsumer : ILoadWorker
             if (_next > before)
                 last = Stopwatch.GetTimestamp();
             else if (Stopwatch.GetElapsedTime(last) > Patience)
-                throw new BenchException($"{_next - _start} of {_sender.Sent} records have come.");
+                throw new BenchException($"Only {_next - _start} of {_sender.Sent} records arrived.");
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class EndToEndConsumer : ILoadWorker
     {
         var now = Stopwatch.GetTimestamp();
         if (batch.BaseOffset != _next)
-            throw new BenchException($"Offset {batch.BaseOffset} came where {_next} was due.");
+            throw new BenchException($"Received offset {batch.BaseOffset} instead of {_next}.");
         foreach (var record in batch.Records(batch.RecordBytes))
         {
             var due = BinaryPrimitives.ReadInt64BigEndian(record.Value);

@@ -4,7 +4,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Bench.Load;
 
-/// <summary>Records through a broker at a fixed rate, over one connection in and one out. An open loop.</summary>
+/// <summary>An open-loop load at a fixed rate, with one producer connection and one consumer connection.</summary>
 /// <param name="RecordBytes">The value of each record; it has no key.</param>
 /// <param name="PerSecond">Records a second.</param>
 /// <param name="Acks">-1 for all.</param>

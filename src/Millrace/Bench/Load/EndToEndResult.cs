@@ -2,9 +2,9 @@ using Millrace.Bench.Reports;
 
 namespace Millrace.Bench.Load;
 
-/// <summary>Latencies count from the time when a record was due.</summary>
-/// <param name="Load">What was sent.</param>
-/// <param name="EndToEnd">To the arrival at the consumer.</param>
-/// <param name="Ack">To the acknowledgement.</param>
-/// <param name="Late">To the sending: what the generator itself adds to both.</param>
+/// <summary>The result of an end-to-end load. Latencies count from each record's scheduled time.</summary>
+/// <param name="Load">The totals of the load.</param>
+/// <param name="EndToEnd">The time until arrival at the consumer.</param>
+/// <param name="Ack">The time until the acknowledgement.</param>
+/// <param name="Late">The generator's own delay in sending, which both latencies include.</param>
 internal sealed record EndToEndResult(LoadResult Load, LatencyReport EndToEnd, LatencyReport Ack, LatencyReport Late);

@@ -6,9 +6,8 @@ using Millrace.Bench.Wire;
 namespace Millrace.Bench.Load;
 
 /// <summary>
-/// Sends single records at due times that nothing moves: a broker that is late makes the next ones late too, which
-/// their latency shows. Each record's value begins with its due time. Owned by its thread; the readers look at
-/// <see cref="Sent"/>.
+/// Sends single records on a fixed schedule, so that a stalled broker delays later records too. Each value begins with
+/// its scheduled time. Owned by its thread; readers use <see cref="Sent"/>.
 /// </summary>
 internal sealed class EndToEndSender(
     WireConnection connection, ProduceFrame frame, int valueBytes, int perSecond, LoadWindow window) : ILoadWorker
@@ -25,10 +24,10 @@ internal sealed class EndToEndSender(
 
     public int Sent => _sent;
 
-    /// <summary>When the first record was due; known once one is sent.</summary>
+    /// <summary>The first record's scheduled time; valid once a record is sent.</summary>
     public long Start => _start;
 
-    /// <summary><see cref="Sent"/> stays as it is.</summary>
+    /// <summary>The sender has finished, so <see cref="Sent"/> is final.</summary>
     public bool IsDone => _isDone;
 
     public void Run()

@@ -2,19 +2,19 @@ using Millrace.Bench.Wire;
 
 namespace Millrace.Bench.Load;
 
-/// <summary>Many fetching connections at once, over records that are there.</summary>
+/// <summary>Fetches existing records over many connections at once.</summary>
 internal static class FetchLoad
 {
-    /// <exception cref="BenchException">The topic is empty, or what came is not what was asked for.</exception>
+    /// <exception cref="BenchException">The topic is empty, or a response is wrong.</exception>
     public static LoadResult Run(Cluster cluster, TopicPartitions topic, FetchOptions options, int? brokerPid) =>
         Run(cluster, topic, options, brokerPid, new LoadWindow(options.WarmUp, options.Duration, options.Bytes));
 
-    /// <param name="cluster">Where.</param>
-    /// <param name="topic">Of it.</param>
-    /// <param name="options">What; but when is said by the window.</param>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="topic">The topic to fetch.</param>
+    /// <param name="options">The load, apart from its timing.</param>
     /// <param name="brokerPid">Null if the broker's process is not known.</param>
-    /// <param name="window">Others may end it.</param>
-    /// <exception cref="BenchException">The topic is empty, or what came is not what was asked for.</exception>
+    /// <param name="window">The load's timing; another thread may end it.</param>
+    /// <exception cref="BenchException">The topic is empty, or a response is wrong.</exception>
     public static LoadResult Run(
         Cluster cluster, TopicPartitions topic, FetchOptions options, int? brokerPid, LoadWindow window)
     {

@@ -2,7 +2,7 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Bench.Load;
 
-/// <summary>Where a connection reads in a partition: from its start to an end that stays, and then again.</summary>
+/// <summary>A connection's position in a partition, which it reads repeatedly from its start to a fixed end.</summary>
 internal sealed class FetchRange
 {
     private readonly long _start;
@@ -20,17 +20,17 @@ internal sealed class FetchRange
     /// <summary>The offset to fetch.</summary>
     public long Next { get; private set; }
 
-    /// <summary>Takes the batch that came; it must hold <see cref="Next"/>.</summary>
+    /// <summary>Checks a received batch, which must contain <see cref="Next"/>, and advances.</summary>
     public void Accept(string topic, in RecordBatch batch, bool checksCrc)
     {
         if (batch.BaseOffset > Next || batch.LastOffset < Next)
         {
             throw new BenchException(
-                $"{topic}-{Partition} brought offsets {batch.BaseOffset} to {batch.LastOffset} where {Next} was due.");
+                $"{topic}-{Partition} returned offsets {batch.BaseOffset} to {batch.LastOffset} instead of {Next}.");
         }
 
         if (checksCrc && !batch.IsCrcValid)
-            throw new BenchException($"{topic}-{Partition} brought a batch at {batch.BaseOffset} whose CRC is wrong.");
+            throw new BenchException($"{topic}-{Partition} returned a batch at {batch.BaseOffset} whose CRC is wrong.");
         Next = batch.LastOffset + 1;
     }
 

@@ -5,14 +5,14 @@ using Millrace.Protocol.Records;
 namespace Millrace.Bench.Load;
 
 /// <summary>
-/// One fetching connection: reads its partitions in turn from their start to their end, and over again. What comes must
-/// go on where the last response ended. Owned by its thread.
+/// One fetching connection, which reads its partitions in turn, repeatedly. Each response must continue the previous
+/// one. Owned by its thread.
 /// </summary>
 /// <param name="exchange">With the leader of all <paramref name="ranges"/>; owned.</param>
 /// <param name="topic">The topic's name.</param>
-/// <param name="ranges">What to read.</param>
-/// <param name="options">How.</param>
-/// <param name="window">When.</param>
+/// <param name="ranges">The partitions to read.</param>
+/// <param name="options">The load's parameters.</param>
+/// <param name="window">The measured window.</param>
 internal sealed class FetchWorker(
     FetchExchange exchange, string topic, IReadOnlyList<FetchRange> ranges, FetchOptions options, LoadWindow window)
     : ILoadWorker
@@ -44,7 +44,7 @@ internal sealed class FetchWorker(
         }
 
         if (bytes == 0)
-            throw new BenchException($"A fetch of {topic}-{range.Partition} at {from} brought no whole batch.");
+            throw new BenchException($"A fetch of {topic}-{range.Partition} at {from} returned no complete batch.");
         range.WrapAtEnd();
         return (records, bytes);
     }

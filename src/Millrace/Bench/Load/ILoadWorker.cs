@@ -5,6 +5,6 @@ internal interface ILoadWorker : IDisposable
 {
     LoadCounters Counters { get; }
 
-    /// <summary>Works until the window is over and what was sent is answered.</summary>
+    /// <summary>Runs until the window ends and all responses have arrived.</summary>
     void Run();
 }

@@ -4,7 +4,7 @@ using Millrace.Bench.Reports;
 
 namespace Millrace.Bench.Load;
 
-/// <summary>What one thread of a load has done inside the window.</summary>
+/// <summary>One load thread's counters for the measured window.</summary>
 internal sealed class LoadCounters(LoadWindow window)
 {
     public long Requests { get; private set; }
@@ -19,7 +19,7 @@ internal sealed class LoadCounters(LoadWindow window)
     /// <summary>Nanoseconds from sending to reply.</summary>
     public LongHistogram Latency { get; } = LatencyReport.NewHistogram();
 
-    /// <summary>Notes one request; not if it is outside the window.</summary>
+    /// <summary>Counts one request, unless it is outside the window.</summary>
     public void Count(long now, long sent, long records, long bytes)
     {
         if (!window.Counts(now))

@@ -2,11 +2,11 @@ using Millrace.Bench.Reports;
 
 namespace Millrace.Bench.Load;
 
-/// <summary>What a load came to in its window.</summary>
+/// <summary>The totals of a load's measured window.</summary>
 internal sealed record LoadResult(
     double Seconds, LoadCounters Counters, ProcessReport? Broker, ProcessReport? Client)
 {
-    /// <summary>What the generator itself allocated meanwhile: next to nothing, or it may be the limit.</summary>
+    /// <summary>The generator's own allocations; a large value means that it may be the bottleneck.</summary>
     public long ClientAllocatedBytes { get; init; }
 
     public double MegabytesPerSecond => Counters.Bytes / Seconds / 1e6;

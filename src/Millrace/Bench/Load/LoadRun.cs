@@ -52,7 +52,7 @@ internal static class LoadRun
         foreach (var worker in workers)
             total.Add(worker.Counters);
         if (total.Requests == 0)
-            throw new BenchException("Nothing was answered in the time that was measured; give --seconds more.");
+            throw new BenchException("No response arrived in the measured time; increase --seconds.");
         var end = window.EndsByBytes ? total.LastReply : window.To;
         return new LoadResult(
             Stopwatch.GetElapsedTime(window.From, end).TotalSeconds, total,

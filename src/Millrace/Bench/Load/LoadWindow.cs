@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Millrace.Bench.Load;
 
 /// <summary>
-/// When a load warms up, when it is measured and when it is over; shared by its threads. Times are those of
-/// <see cref="Stopwatch.GetTimestamp"/>.
+/// The warm-up and the measured period of a load, shared by its threads. Times are <see cref="Stopwatch.GetTimestamp"/>
+/// values.
 /// </summary>
 internal sealed class LoadWindow
 {
@@ -14,9 +14,9 @@ internal sealed class LoadWindow
     private long _to;
     private volatile bool _aborted;
 
-    /// <param name="warmUp">Load before what is measured.</param>
-    /// <param name="duration">What is measured.</param>
-    /// <param name="bytes">What is measured instead of a time; 0 for none.</param>
+    /// <param name="warmUp">The duration of the warm-up.</param>
+    /// <param name="duration">The duration of the measurement.</param>
+    /// <param name="bytes">The bytes to measure instead of a duration; 0 for none.</param>
     public LoadWindow(TimeSpan warmUp, TimeSpan duration, long bytes = 0)
     {
         _warmUp = warmUp;
@@ -27,22 +27,22 @@ internal sealed class LoadWindow
 
     public long Start { get; private set; }
 
-    /// <summary>What comes from here on counts.</summary>
+    /// <summary>The start of the measured period.</summary>
     public long From { get; private set; }
 
-    /// <summary>What comes later does not count.</summary>
+    /// <summary>The end of the measured period.</summary>
     public long To
     {
         get => Volatile.Read(ref _to);
         private set => Volatile.Write(ref _to, value);
     }
 
-    /// <summary>It ends with an amount, not with a time.</summary>
+    /// <summary>The window ends after a number of bytes, not by time.</summary>
     public bool EndsByBytes { get; }
 
     public bool IsAborted => _aborted;
 
-    /// <summary>It is over now.</summary>
+    /// <summary>Ends the window now.</summary>
     public void End() => To = Stopwatch.GetTimestamp();
 
     public void Begin()
@@ -52,7 +52,7 @@ internal sealed class LoadWindow
         To = EndsByBytes ? long.MaxValue : From + Ticks(_duration);
     }
 
-    /// <summary>Whether so many more bytes belong to the load.</summary>
+    /// <summary>Whether the load may send this many more bytes.</summary>
     public bool MaySend(long now, int count)
     {
         if (_aborted || now >= To)

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Millrace.Bench.Load;
 
 /// <summary>
-/// Due times at a fixed distance, and waiting for them: asleep until shortly before, then awake, for a sleeping thread
-/// comes back late. Owned by one thread.
+/// Waits for evenly spaced times. It sleeps until shortly before each and then spins, because a sleep ends late. Owned
+/// by one thread.
 /// </summary>
 internal sealed partial class Pace(long intervalTicks)
 {

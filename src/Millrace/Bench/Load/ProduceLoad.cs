@@ -13,11 +13,11 @@ internal static class ProduceLoad
     public static LoadResult Run(Cluster cluster, TopicPartitions topic, ProduceOptions options, int? brokerPid) =>
         Run(cluster, topic, options, brokerPid, new LoadWindow(options.WarmUp, options.Duration, options.Bytes));
 
-    /// <param name="cluster">Where.</param>
-    /// <param name="topic">Of it.</param>
-    /// <param name="options">What; but when is said by the window.</param>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="topic">The topic to write.</param>
+    /// <param name="options">The load, apart from its timing.</param>
     /// <param name="brokerPid">Null if the broker's process is not known.</param>
-    /// <param name="window">Others may end it.</param>
+    /// <param name="window">The load's timing; another thread may end it.</param>
     /// <exception cref="BenchException">The broker refused a batch, or its offsets are wrong.</exception>
     public static LoadResult Run(
         Cluster cluster, TopicPartitions topic, ProduceOptions options, int? brokerPid, LoadWindow window)
@@ -38,8 +38,8 @@ internal static class ProduceLoad
         }
     }
 
-    /// <summary>Without acks, or behind the last marker of a transaction, the end is not there at once.</summary>
-    /// <exception cref="BenchException">It is elsewhere.</exception>
+    /// <summary>Waits for the expected end offset, which lags with acks=0 and after a transaction.</summary>
+    /// <exception cref="BenchException">The end offset differs.</exception>
     public static void VerifyEnd(string name, Func<long> ask, long expected)
     {
         var began = Stopwatch.GetTimestamp();
@@ -49,7 +49,7 @@ internal static class ProduceLoad
         if (end != expected)
         {
             throw new BenchException(
-                $"{name} ends at {end}, but what was acknowledged ends at {expected}. Does somebody else write there?");
+                $"{name} ends at {end}, but the acknowledged records end at {expected}. Is another producer writing?");
         }
     }
 

@@ -2,10 +2,10 @@ using Millrace.Bench.Wire;
 
 namespace Millrace.Bench.Load;
 
-/// <summary>How a producing load is made.</summary>
-/// <param name="Batch">Of what its batches are made.</param>
+/// <summary>The parameters of a produce load.</summary>
+/// <param name="Batch">The contents of its batches.</param>
 /// <param name="Connections">Each is a thread of its own.</param>
-/// <param name="InFlight">Requests that a connection has sent and that are not answered.</param>
+/// <param name="InFlight">The maximum requests in flight per connection.</param>
 /// <param name="Acks">-1 for all.</param>
 internal sealed record ProduceOptions(BatchSpec Batch, int Connections, int InFlight, short Acks)
 {
@@ -13,11 +13,12 @@ internal sealed record ProduceOptions(BatchSpec Batch, int Connections, int InFl
 
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Ends after so many bytes instead of by time; 0 for by time.</summary>
+    /// <summary>Ends the load after this many bytes; 0 ends it by time.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>All connections together; 0 for as fast as it goes. Latency then counts from the time when a request
-    /// was due.</summary>
+    /// <summary>
+    /// The rate over all connections; 0 for unlimited. With a rate, latency counts from a request's scheduled time.
+    /// </summary>
     public long BytesPerSecond { get; init; }
 
     public bool IsIdempotent { get; init; }

@@ -6,8 +6,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Bench.Load;
 
 /// <summary>
-/// One producing connection: keeps its window of requests full, reads each reply and believes none: error codes must
-/// be none and base offsets must rise by at least what was sent. Owned by its thread.
+/// One producing connection. It keeps its requests in flight and validates each response: no error code, and base
+/// offsets that rise by at least the records sent. Owned by its thread.
 /// </summary>
 internal sealed class ProduceWorker : ILoadWorker
 {

@@ -78,7 +78,7 @@ internal sealed class ProducerSession : IDisposable
 
     public void Dispose() => _coordinator?.Dispose();
 
-    /// <summary>A coordinator that is just loading, or busy with the transaction before, is asked again.</summary>
+    /// <summary>Retries a call while the coordinator is loading or is completing the previous transaction.</summary>
     private static T Retry<T>(string name, Func<T> call, Func<T, ErrorCode> errorOf)
     {
         for (var i = 0; ; i++)
@@ -89,7 +89,7 @@ internal sealed class ProducerSession : IDisposable
                 return answer;
             if (i == Tries || error is not (ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
                 or ErrorCode.NotCoordinator or ErrorCode.ConcurrentTransactions))
-                throw new BenchException($"{name} was answered with {error}.");
+                throw new BenchException($"{name} failed with {error}.");
             Thread.Sleep(Pause);
         }
     }

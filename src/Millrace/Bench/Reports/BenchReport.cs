@@ -9,8 +9,8 @@ using Millrace.Commands;
 namespace Millrace.Bench.Reports;
 
 /// <summary>
-/// What a benchmark found; <c>-o json</c> prints it as it is. Figures are named with their unit; MB is 10^6 bytes, GB
-/// 10^9. Bytes are those of record batches as they are sent.
+/// A benchmark's result; <c>-o json</c> serialises it. Names include their unit. MB is 10^6 bytes of record batches as
+/// sent.
 /// </summary>
 internal sealed record BenchReport(string Bench)
 {
@@ -29,18 +29,18 @@ internal sealed record BenchReport(string Bench)
 
     public MachineReport Machine { get; } = MachineReport.Here();
 
-    /// <summary>What was asked for.</summary>
+    /// <summary>The benchmark's options.</summary>
     public Dictionary<string, object> Settings { get; init; } = [];
 
     public Dictionary<string, double> Figures { get; init; } = [];
 
-    /// <summary>Latencies by what they are of.</summary>
+    /// <summary>The latencies by name.</summary>
     public Dictionary<string, LatencyReport> LatencyMicros { get; init; } = [];
 
-    /// <summary>Null without --pid.</summary>
+    /// <summary>The broker's resource use; null without --pid.</summary>
     public ProcessReport? Broker { get; init; }
 
-    /// <summary>This process.</summary>
+    /// <summary>This process's resource use.</summary>
     public ProcessReport? Client { get; init; }
 
     public LimitReport? Limits { get; init; }
@@ -82,7 +82,7 @@ internal sealed record BenchReport(string Bench)
         };
         if (settings.GetValueOrDefault("client") is BenchOption.Librdkafka)
         {
-            // It tells of records, not of the requests that it makes of them.
+            // librdkafka reports records, not requests.
             report.Figures.Remove("requestsPerSecond");
             report.Figures.Remove("clientAllocatedBytesPerRequest");
         }

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Millrace.Bench.Reports;
 
-/// <summary>Where a figure was measured.</summary>
+/// <summary>The hardware and software of a measurement.</summary>
 internal sealed record MachineReport(string Processor, int Cores, long MemoryBytes, string System, string Runtime)
 {
     public static MachineReport Here() => new(

@@ -2,13 +2,13 @@ using System.Diagnostics;
 
 namespace Millrace.Bench.Reports;
 
-/// <summary>What a process used while it was measured.</summary>
+/// <summary>A process's resource use during a measurement.</summary>
 /// <param name="CpuCores">Cores that were busy with it on average.</param>
 /// <param name="CpuSecondsPerGb">A GB being 10^9 bytes of batches.</param>
 /// <param name="RssBytes">Resident memory at the end.</param>
 internal sealed record ProcessReport(double CpuCores, double CpuSecondsPerGb, long RssBytes)
 {
-    /// <summary>Null where one of the looks found nothing.</summary>
+    /// <summary>The use between two samples; null if one is missing.</summary>
     public static ProcessReport? Between(ProcessUsage? before, ProcessUsage? after, long bytes)
     {
         if (before is null || after is null)

@@ -3,14 +3,14 @@ using System.Globalization;
 
 namespace Millrace.Bench.Reports;
 
-/// <summary>What a process has used up to a moment, as /proc tells.</summary>
+/// <summary>A sample of a process's CPU time and memory, from /proc.</summary>
 internal sealed record ProcessUsage(long Moment, double CpuSeconds, long RssBytes)
 {
     private const double TicksPerSecond = 100; // USER_HZ, the same on every Linux
-    private const int UserTimeAt = 11; // behind the name: state is 0
+    private const int UserTimeAt = 11; // counted after the name, where the state is 0
     private const int SystemTimeAt = 12;
 
-    /// <summary>Null when the process is not there, or the system has no /proc.</summary>
+    /// <summary>Takes a sample; null if the process or /proc does not exist.</summary>
     public static ProcessUsage? Of(int? pid)
     {
         try

@@ -4,7 +4,7 @@ using Millrace.Bench.Limits;
 
 namespace Millrace.Bench.Reports;
 
-/// <summary>A report for people.</summary>
+/// <summary>Formats a report as text.</summary>
 internal static class ReportText
 {
     private const int NameColumns = 16;

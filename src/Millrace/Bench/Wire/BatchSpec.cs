@@ -2,9 +2,9 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Bench.Wire;
 
-/// <summary>Of what batches are made.</summary>
+/// <summary>Describes and builds a load's batches.</summary>
 /// <param name="RecordBytes">Key and value of a record together.</param>
-/// <param name="BatchBytes">The most that a batch has before compression; one record is always in it.</param>
+/// <param name="BatchBytes">The maximum size before compression; a batch has at least one record.</param>
 /// <param name="Codec">How it is compressed.</param>
 /// <param name="IsKeyed">Records have a key of eight bytes, which are part of <paramref name="RecordBytes"/>.</param>
 /// <param name="IsTransactional">Batches belong to a transaction.</param>

@@ -1,6 +1,6 @@
 namespace Millrace.Bench.Wire;
 
-/// <summary>The topic of a benchmark: one that is there, or one that is made for it and deleted with it.</summary>
+/// <summary>A benchmark's topic: an existing one, or a temporary one that disposing deletes.</summary>
 internal sealed class BenchTopic : IDisposable
 {
     private readonly Cluster _cluster;
@@ -37,7 +37,7 @@ internal sealed class BenchTopic : IDisposable
         }
         catch (BenchException)
         {
-            // The broker has gone: what is told before says why.
+            // The broker is gone, and an earlier error has the cause.
         }
     }
 }

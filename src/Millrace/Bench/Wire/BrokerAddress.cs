@@ -1,9 +1,9 @@
 namespace Millrace.Bench.Wire;
 
-/// <summary>Where a broker listens.</summary>
+/// <summary>A broker's host and port.</summary>
 internal sealed record BrokerAddress(string Host, int Port)
 {
-    /// <summary>The first address of a list HOST:PORT,HOST:PORT; null if it is none.</summary>
+    /// <summary>Parses the first address of a list HOST:PORT,HOST:PORT; null if it is invalid.</summary>
     public static BrokerAddress? Parse(string text)
     {
         var first = text.Split(',')[0].Trim();

@@ -5,7 +5,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Bench.Wire;
 
-/// <summary>Asks a cluster for what a benchmark has to know and have: topics, leaders, offsets.</summary>
+/// <summary>A benchmark's admin client: topics, leaders and offsets.</summary>
 internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
 {
     private const long EarliestTimestamp = -2;
@@ -18,7 +18,7 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
     public BrokerAddress Bootstrap => bootstrap;
 
     /// <summary>Creates a topic and waits until each partition has a leader.</summary>
-    /// <exception cref="BenchException">It is there, or the cluster refuses it.</exception>
+    /// <exception cref="BenchException">The topic exists, or the cluster refuses it.</exception>
     public TopicPartitions CreateTopic(
         string name, int partitions, short replicationFactor,
         params IReadOnlyList<(string Name, string Value)> configs)
@@ -50,7 +50,7 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
             ?? throw new BenchException($"Topic {name} has no leaders after {Patience.TotalSeconds:0} s.");
     }
 
-    /// <summary>A topic that is there, with so many partitions at least; many are waited for longer.</summary>
+    /// <summary>Finds a topic with at least this many partitions; it waits longer for many.</summary>
     public TopicPartitions FindTopic(string name, int partitions = 1) => Find(name, partitions)
         ?? throw new BenchException($"There is no topic '{name}' whose partitions all have leaders.")
         {
@@ -106,7 +106,7 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
         return To(Address(cluster, cluster.ControllerId) ?? bootstrap);
     }
 
-    /// <summary>Null if there is no such topic with so many led partitions when patience ends.</summary>
+    /// <summary>Waits for a topic with this many partitions that have leaders; null after the timeout.</summary>
     private TopicPartitions? Find(string name, int partitions)
     {
         var began = Stopwatch.GetTimestamp();

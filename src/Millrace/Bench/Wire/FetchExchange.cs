@@ -12,7 +12,7 @@ namespace Millrace.Bench.Wire;
 internal sealed class FetchExchange : IDisposable
 {
     private const int MaxWaitMs = 500;
-    private const int CorrelationIdAt = 8; // behind size, API key and version
+    private const int CorrelationIdAt = 8; // after size, API key and version
     private const long Placeholder = 0x5e1f_0ff5_e700_a11c; // stands for an offset until it is found and patched
 
     private readonly WireConnection _connection;
@@ -40,7 +40,7 @@ internal sealed class FetchExchange : IDisposable
         _connection.Send(frame.Bytes);
         var reply = FetchReply.Read(_connection.Receive(), _version);
         if (reply.CorrelationId != _correlationId)
-            throw new BenchException($"{_connection.Address} answered another request than {_correlationId}.");
+            throw new BenchException($"{_connection.Address} did not respond to request {_correlationId}.");
         return reply.Error == ErrorCode.None
             ? reply.Records.Span
             : throw new BenchException($"A fetch of {_topic.Name}-{partition} at {offset}: {reply.Error}.");

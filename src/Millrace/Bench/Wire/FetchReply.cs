@@ -4,8 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Bench.Wire;
 
-/// <summary>What a broker answered to a fetch of one partition, read without making objects; the records stay in the
-/// frame.</summary>
+/// <summary>A Fetch response for one partition, parsed without allocation; the records stay in the frame.</summary>
 internal readonly record struct FetchReply(int CorrelationId, ErrorCode Error, ReadOnlyMemory<byte> Records)
 {
     /// <summary>Reads a response in version 4 or later.</summary>
@@ -26,13 +25,13 @@ internal readonly record struct FetchReply(int CorrelationId, ErrorCode Error, R
         }
 
         if (reader.ArrayCount(flexible, allowNull: false) != 1)
-            throw new BenchException("A response to a fetch speaks of another number of topics than one.");
+            throw new BenchException("A Fetch response does not have exactly one topic.");
         if (version >= 13)
             reader.Skip(Uuid.Size);
         else
             reader.Skip(flexible ? reader.UnsignedVarint() - 1 : (uint)reader.Int16());
         if (reader.ArrayCount(flexible, allowNull: false) != 1)
-            throw new BenchException("A response to a fetch speaks of another number of partitions than one.");
+            throw new BenchException("A Fetch response does not have exactly one partition.");
         return Partition(ref reader, correlationId, version, flexible);
     }
 

@@ -6,12 +6,12 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Bench.Wire;
 
 /// <summary>
-/// A Produce request of one batch for one partition, encoded once and patched in place for each sending: its
-/// correlation id, which nothing covers, and where wanted the producer's sequence or a value, with the CRC made anew.
+/// A Produce request with one batch, encoded once. Each send patches the correlation id and, if needed, the sequence or
+/// a value and the CRC.
 /// </summary>
 internal sealed class ProduceFrame
 {
-    private const int CorrelationIdAt = 8; // behind size, API key and version
+    private const int CorrelationIdAt = 8; // after size, API key and version
     private const int RequestTimeoutMs = 30_000;
 
     private readonly byte[] _bytes;
@@ -19,8 +19,8 @@ internal sealed class ProduceFrame
     private readonly int _batchLength;
 
     /// <param name="version">The version of Produce to speak.</param>
-    /// <param name="topic">Where it goes.</param>
-    /// <param name="partition">Which of its partitions.</param>
+    /// <param name="topic">The target topic.</param>
+    /// <param name="partition">The target partition.</param>
     /// <param name="acks">-1 for all.</param>
     /// <param name="batch">The batch, copied.</param>
     /// <param name="transactionalId">Null outside transactions.</param>
@@ -49,7 +49,7 @@ internal sealed class ProduceFrame
             writer, new RequestHeader((short)ApiKey.Produce, version, 0, WireConnection.ClientId), request);
         _bytes = writer.WrittenSpan.ToArray();
 
-        // Behind the records stand the empty tags of partition, topic and request.
+        // The empty tagged fields of partition, topic and request follow the records.
         _batchLength = batch.Length;
         _batchAt = _bytes.Length - _batchLength - (IsFlexible(version) ? 3 : 0);
         RecordBatch.TryRead(batch, out var read);

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Bench.Wire;
 
-/// <summary>What a broker answered about one batch, read without making objects.</summary>
+/// <summary>A Produce response for one batch, parsed without allocation.</summary>
 internal readonly record struct ProduceReply(int CorrelationId, int Partition, ErrorCode Error, long BaseOffset)
 {
     /// <summary>Reads a response to a request of one partition.</summary>
@@ -27,6 +27,6 @@ internal readonly record struct ProduceReply(int CorrelationId, int Partition, E
     private static void Expect(int count)
     {
         if (count != 1)
-            throw new BenchException($"A response to a produced batch speaks of {count} of them.");
+            throw new BenchException($"A Produce response has {count} entries instead of one.");
     }
 }

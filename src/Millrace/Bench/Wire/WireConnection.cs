@@ -42,7 +42,7 @@ internal sealed class WireConnection : IDisposable
         _end - _start >= SizeBytes && _end - _start - SizeBytes >= FrameLength(_received.AsSpan(_start));
 
     /// <summary>Connects and learns which versions the broker speaks.</summary>
-    /// <exception cref="BenchException">Nobody answers there, or no Kafka broker.</exception>
+    /// <exception cref="BenchException">No Kafka broker responds at the address.</exception>
     public static WireConnection Open(BrokerAddress address)
     {
         var connection = OpenSilently(address);
@@ -58,7 +58,7 @@ internal sealed class WireConnection : IDisposable
         }
     }
 
-    /// <summary>Connects and says nothing.</summary>
+    /// <summary>Connects without sending a request.</summary>
     public static WireConnection OpenSilently(BrokerAddress address)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp)
@@ -89,7 +89,7 @@ internal sealed class WireConnection : IDisposable
         }
     }
 
-    /// <summary>The other end: over a socket that was accepted.</summary>
+    /// <summary>Wraps an accepted socket, for the null broker.</summary>
     public static WireConnection Accepted(Socket socket)
     {
         socket.NoDelay = true;
@@ -107,7 +107,7 @@ internal sealed class WireConnection : IDisposable
         var version = Math.Min(Math.Min(ours.Highest, theirs), highest);
         return version >= Math.Max(ours.Lowest, lowest)
             ? version
-            : throw new BenchException($"The broker at {Address} speaks no version of {key} that this program does.");
+            : throw new BenchException($"The broker at {Address} supports no version of {key} that Millrace does.");
     }
 
     /// <summary>One request and its response.</summary>
@@ -147,7 +147,7 @@ internal sealed class WireConnection : IDisposable
     /// <summary>True when something came within the time.</summary>
     public bool WaitForData(TimeSpan time) => HasFrame || _socket.Poll(time, SelectMode.SelectRead);
 
-    /// <summary>Ends what another thread waits for on this connection.</summary>
+    /// <summary>Closes the socket, which ends another thread's wait on it.</summary>
     public void Abort() => _socket.Close();
 
     public void Dispose()
@@ -176,7 +176,7 @@ internal sealed class WireConnection : IDisposable
         Send(_request.WrittenSpan);
         var reader = new WireReader(Receive());
         if (reader.Int32() != header.CorrelationId)
-            throw new BenchException($"The broker at {Address} answered another request than {key}.");
+            throw new BenchException($"The broker at {Address} sent a response that does not match {key}.");
         if (key != ApiKey.ApiVersions && Apis.Find((short)key)!.Value.IsFlexible(version))
             reader.SkipTags();
         return reader.Struct<TResponse>(version);
@@ -192,8 +192,7 @@ internal sealed class WireConnection : IDisposable
             _versions[api.ApiKey] = (api.MinVersion, api.MaxVersion);
     }
 
-    /// <summary>Receives until so many bytes are here; moves a rest to the front when there is no room behind it.
-    /// </summary>
+    /// <summary>Receives until this many bytes are buffered, compacting the buffer if needed.</summary>
     private void Fill(int count)
     {
         if (_start == _end)
@@ -227,7 +226,7 @@ internal sealed class WireConnection : IDisposable
 
     private BenchException Lost(SocketException broken) => new(
         broken.SocketErrorCode is SocketError.TimedOut or SocketError.WouldBlock
-            ? $"The broker at {Address} has not answered for {Patience.TotalSeconds:0} s."
+            ? $"The broker at {Address} did not respond within {Patience.TotalSeconds:0} s."
             : $"The connection to the broker at {Address} is lost: {broken.Message}.",
         broken);
 }
