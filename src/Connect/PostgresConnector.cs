@@ -10,14 +10,14 @@ using Millrace.Protocol;
 namespace Millrace.Connect;
 
 /// <summary>
-/// Change data capture from one PostgreSQL database into Kafka topics. Runs attempts one after the other: what passes
-/// with time is retried with a growing pause, what the user must cure ends it.
+/// Change data capture from one PostgreSQL database into Kafka topics. Retries transient failures with exponential
+/// backoff, and fails on errors that the user must fix.
 /// </summary>
 public sealed class PostgresConnector : IAsyncDisposable
 {
     private const int DropAttempts = 20;
-    private static readonly TimeSpan DropPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DropBackoff = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SignalTimeout = TimeSpan.FromSeconds(10);
     private readonly ConnectorConfig _config;
     private readonly string _bootstrapServers;
     private readonly Action<Notice> _log;
@@ -30,8 +30,8 @@ public sealed class PostgresConnector : IAsyncDisposable
     private Task _watching = Task.CompletedTask;
 
     /// <param name="config">The connector's properties.</param>
-    /// <param name="bootstrapServers">The embedded broker; the property bootstrap.servers goes before it.</param>
-    /// <param name="log">Gets one line for everything worth telling.</param>
+    /// <param name="bootstrapServers">The embedded broker; the bootstrap.servers property overrides it.</param>
+    /// <param name="log">Receives the connector's log lines.</param>
     public PostgresConnector(ConnectorConfig config, string bootstrapServers, Action<Notice> log)
     {
         _config = config;
@@ -39,24 +39,27 @@ public sealed class PostgresConnector : IAsyncDisposable
         _log = notice => log(notice.From("connector", config.Name));
     }
 
-    /// <summary>False makes a stop like a death; for tests of exactly that.</summary>
+    /// <summary>False makes a stop behave like a crash. For tests.</summary>
     internal bool FlushOnStop { get; init; } = true;
 
     public ConnectorStatus Status => _progress.Status;
 
     private bool HasStreamed => Status.State == ConnectorState.Streaming;
 
-    /// <summary>Asks the connector for something, such as a snapshot; done when it streams.</summary>
+    /// <summary>Queues a signal, such as a snapshot request. The connector handles it while streaming.</summary>
     public void Send(Signal signal) => _signals.Add(signal);
 
-    /// <summary>The same; null if the connector does it, or has not come to it in a moment.</summary>
+    /// <summary>
+    /// Queues a signal and returns the connector's refusal. Returns null if the connector accepts it, is not streaming,
+    /// or does not respond in time.
+    /// </summary>
     public async Task<SignalRefusal?> AskAsync(Signal signal)
     {
-        var answer = new TaskCompletionSource<SignalRefusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Send(signal with { Answer = answer });
+        var response = new TaskCompletionSource<SignalRefusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Send(signal with { Answer = response });
         try
         {
-            return HasStreamed ? await answer.Task.WaitAsync(AnswerPatience) : null;
+            return HasStreamed ? await response.Task.WaitAsync(SignalTimeout) : null;
         }
         catch (TimeoutException)
         {
@@ -74,7 +77,9 @@ public sealed class PostgresConnector : IAsyncDisposable
         return _running = LoopAsync(cancellation);
     }
 
-    /// <summary>Instead of running: says in its state what the server keeps for it meanwhile, until it is disposed.
+    /// <summary>
+    /// Keeps the connector stopped and reports in its status the WAL that its slot retains, until it is disposed. Call
+    /// instead of <see cref="RunAsync"/>.
     /// </summary>
     public void Rest()
     {
@@ -82,7 +87,9 @@ public sealed class PostgresConnector : IAsyncDisposable
         _watching = new SlotWatch(_config, _progress, _log) { IsPaused = true }.RunAsync(_stop.Token);
     }
 
-    /// <summary>Drops the slot and forgets the position, while it does not run: the next of its name begins anew.
+    /// <summary>
+    /// Drops the slot and deletes the stored offset, so that a new connector of this name starts from scratch. The
+    /// connector must not be running.
     /// </summary>
     public async Task ForgetAsync(CancellationToken cancellation)
     {
@@ -102,7 +109,7 @@ public sealed class PostgresConnector : IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stop.Token);
         var initial = TimeSpan.FromMilliseconds(_config.Int("errors.retry.delay.initial.ms"));
-        var longest = TimeSpan.FromMilliseconds(_config.Int("errors.retry.delay.max.ms"));
+        var maxDelay = TimeSpan.FromMilliseconds(_config.Int("errors.retry.delay.max.ms"));
         var delay = initial;
         foreach (var ignored in _config.Ignored)
             _log(ignored);
@@ -129,9 +136,9 @@ public sealed class PostgresConnector : IAsyncDisposable
             catch (Exception e) when (IsUndefinedForEver(e))
             {
                 throw Fail(new ConnectorException(
-                    $"the stream needs what did not exist at its position: {PostgresErrors.Quote(e)}",
+                    $"replication needs an object that did not exist at the slot's position: {PostgresErrors.Quote(e)}",
                     $"SELECT pg_drop_replication_slot('{_config.String("slot.name")}'); and start with "
-                    + "snapshot.mode=when_needed to read the tables again", e));
+                    + "snapshot.mode=when_needed to take a new snapshot", e));
             }
             catch (Exception e) when (IsRetriable(e) && !IsExhausted(HasStreamed ? 0 : retries))
             {
@@ -149,11 +156,12 @@ public sealed class PostgresConnector : IAsyncDisposable
                 throw Fail(PostgresErrors.Unexpected(e, PostgresEndpoint.Of(_config)));
             }
             await Task.Delay(delay, linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            delay = delay * 2 < longest ? delay * 2 : longest;
+            delay = delay * 2 < maxDelay ? delay * 2 : maxDelay;
         }
     }
 
-    /// <summary>Whether something is not there that was not there before either, and no start has found a gap between.
+    /// <summary>
+    /// Whether an "undefined object" error has recurred although no start has detected a gap since the last one.
     /// </summary>
     private bool IsUndefinedForEver(Exception error)
     {
@@ -210,7 +218,7 @@ public sealed class PostgresConnector : IAsyncDisposable
         }
         catch (Exception e)
         {
-            _log("the slot could not be dropped: " + PostgresErrors.Quote(e));
+            _log("cannot drop the replication slot: " + PostgresErrors.Quote(e));
         }
         _progress.Enter(ConnectorState.Stopped);
     }
@@ -227,13 +235,13 @@ public sealed class PostgresConnector : IAsyncDisposable
             }
             catch (Exception e) when (PostgresErrors.IsRetriable(e) && attempt < DropAttempts)
             {
-                await Task.Delay(DropPause, cancellation);
+                await Task.Delay(DropBackoff, cancellation);
             }
         }
     }
 
     private bool IsExhausted(int retries) =>
-        _config.Int("errors.max.retries") is var most and >= 0 && retries >= most;
+        _config.Int("errors.max.retries") is var max and >= 0 && retries >= max;
 
     private static bool IsRetriable(Exception error) =>
         error is KafkaException || PostgresErrors.IsRetriable(error) || IsMissingDatabase(error.InnerException);

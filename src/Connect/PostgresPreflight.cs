@@ -11,11 +11,13 @@ using Npgsql;
 
 namespace Millrace.Connect;
 
-/// <summary>Says what a start of the connector would stumble over, and what is good to know. Changes nothing, neither
-/// in the database nor in the log.</summary>
+/// <summary>
+/// Reports the problems that a start of the connector would meet, and hints. Changes nothing in the database or in
+/// Kafka.
+/// </summary>
 public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapServers)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan KafkaTimeout = TimeSpan.FromSeconds(10);
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _slot = config.String("slot.name");
 
@@ -26,7 +28,7 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
         {
             var server = await PrimaryServer.FindAsync(_endpoint, cancellation);
             await using var sql = await SqlSession.OpenAsync(server, "millrace preflight", 60, cancellation);
-            // The slot first: a connector that runs moves it beyond a position that was read before.
+            // Read the slot first: a running connector could advance it past an offset that was read earlier.
             var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
             var stored = await StoredAsync(found, cancellation);
             var filter = new TableFilter(config);
@@ -63,12 +65,14 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
         using var admin = new AdminClientBuilder(new KafkaEndpoint(bootstrapServers, config).Client())
             .SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         var owners = new TopicOwners(config);
-        owners.AddExisting(admin.GetMetadata(Patience).Topics.Select(topic => topic.Topic));
+        owners.AddExisting(admin.GetMetadata(KafkaTimeout).Topics.Select(topic => topic.Topic));
         return [.. captured.Select(owners.Claim).OfType<Finding>()];
     }
 
-    /// <summary>Opens the replication connection as the start does. Null if the connections are used up while the slot
-    /// is active: its reader has one, which a restart would free.</summary>
+    /// <summary>
+    /// Opens the replication connection as a start does. Returns null if no connection is available while the slot is
+    /// active, because a restart would free the connection of the slot's reader.
+    /// </summary>
     private static async Task<Opening?> ReplicateAsync(
         PostgresEndpoint server, ReplicationSlot? slot, CancellationToken cancellation)
     {
@@ -110,7 +114,9 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
         return [.. gaps.Select(gap => SlotStart.Missing(config, gap))];
     }
 
-    /// <summary>With snapshot.mode=no_data the connector streams from a slot that it has not made.</summary>
+    /// <summary>
+    /// Checks a slot that the connector did not create, from which it streams with snapshot.mode=no_data.
+    /// </summary>
     private async Task<List<Finding>> OfForeignSlotAsync(
         NpgsqlConnection sql, ReplicationSlot slot, CancellationToken cancellation)
     {
@@ -125,21 +131,23 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
         ];
     }
 
-    /// <summary>Null if nobody says what is stored.</summary>
+    /// <summary>
+    /// Reads the connector's stored state. Returns null and adds a finding if Kafka does not respond.
+    /// </summary>
     private async Task<StoredState?> StoredAsync(List<Finding> found, CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(KafkaTimeout);
         try
         {
             var kafka = new KafkaEndpoint(bootstrapServers, config);
-            return await new OffsetStore(kafka, config, _ => { }).PeekAsync(patience.Token);
+            return await new OffsetStore(kafka, config, _ => { }).PeekAsync(timeout.Token);
         }
         catch (Exception e) when (e is KafkaException or OperationCanceledException
             && !cancellation.IsCancellationRequested)
         {
-            found.Add(new Finding("position_unknown", $"no Kafka broker at {bootstrapServers} says where the connector "
-                + "stopped: whether changes are missing since is not checked", "start it, or name it with --bootstrap")
+            found.Add(new Finding("position_unknown", $"cannot read the connector's offset from {bootstrapServers}, so "
+                + "the check for missing changes is skipped", "start the broker, or give its address with --bootstrap")
             {
                 Severity = Severity.Hint,
             });

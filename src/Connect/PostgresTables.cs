@@ -7,13 +7,13 @@ using Npgsql;
 namespace Millrace.Connect;
 
 /// <summary>A table that can be captured.</summary>
-/// <param name="Name">As table.include.list has it: schema.table.</param>
-/// <param name="Rows">As the database estimates them; null if it never has.</param>
-/// <param name="Bytes">On its disk, indexes included.</param>
-/// <param name="HasKey">It has a primary key, which its records get too.</param>
+/// <param name="Name">The name as in table.include.list: schema.table.</param>
+/// <param name="Rows">The database's row estimate; null if the table was never analyzed.</param>
+/// <param name="Bytes">The size on disk, including indexes.</param>
+/// <param name="HasKey">Whether the table has a primary key, which becomes the record key.</param>
 public sealed record TableChoice(string Name, long? Rows, long Bytes, bool HasKey);
 
-/// <summary>What a database has to capture.</summary>
+/// <summary>Lists the tables of a database that can be captured.</summary>
 public static class PostgresTables
 {
     private const string Sql = """
@@ -27,7 +27,7 @@ public static class PostgresTables
         ORDER BY n.nspname COLLATE "C", c.relname COLLATE "C"
         """;
 
-    /// <summary>How many rows a table has, as the database estimates them; null if it never has.</summary>
+    /// <summary>Returns the database's row estimate for a table; null if there is none.</summary>
     internal static async Task<long?> RowsAsync(
         NpgsqlConnection connection, string table, CancellationToken cancellation)
     {
@@ -39,9 +39,9 @@ public static class PostgresTables
         return await command.ExecuteScalarAsync(cancellation) is long and >= 0 and var rows ? rows : null;
     }
 
-    /// <param name="config">Only how to reach the database counts.</param>
-    /// <param name="cancellation">Ends it.</param>
-    /// <exception cref="ConnectorException">The database can't be reached, or refuses.</exception>
+    /// <param name="config">The configuration; only its connection properties are used.</param>
+    /// <param name="cancellation">Cancels the query.</param>
+    /// <exception cref="ConnectorException">The database is unreachable or rejects the request.</exception>
     public static async Task<IReadOnlyList<TableChoice>> ListAsync(
         ConnectorConfig config, CancellationToken cancellation)
     {

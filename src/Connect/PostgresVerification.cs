@@ -11,25 +11,25 @@ using Millrace.Connect.Verification.Io;
 
 namespace Millrace.Connect;
 
-/// <summary>Proves that the topics of a connector are the tables that it captures, while both are live.</summary>
+/// <summary>Verifies that a connector's topics match the tables that it captures, while both are live.</summary>
 public sealed class PostgresVerification(ConnectorConfig config, string bootstrapServers)
 {
     public const int UsualChunk = 50_000;
 
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly TableFilter _filter = new(config);
-    private string? _stalled; // the connector has not come on: the other tables need not wait for it again
+    private string? _stalled; // Set once the connector has stalled, so that later tables do not wait for it again.
 
-    /// <summary>Gets a sentence on each key that differs.</summary>
+    /// <summary>Receives a message for each key that differs.</summary>
     public Action<string>? Differs { get; init; }
 
-    /// <summary>Gets a table, and how many of its rows are compared.</summary>
+    /// <summary>Receives a table's name and the number of rows compared so far.</summary>
     public Action<string, long>? Progress { get; init; }
 
     /// <summary>Compares one topic after the other with its tables.</summary>
     /// <param name="only">Expressions that choose among the captured tables; all if there are none.</param>
     /// <param name="chunkSize">Rows between two calls of <see cref="Progress"/>.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the verification.</param>
     public async IAsyncEnumerable<VerifiedTable> RunAsync(
         IReadOnlyList<string> only, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -50,7 +50,7 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         var facts = new SourceFacts(session.Sql);
         var filters = await facts.RowFiltersAsync(publication, cancellation);
 
-        // Behind transforms, the rows of any table may be in the topic of a requested one.
+        // After transforms, the rows of any table may be in the topic of a requested one.
         var refused = new List<VerifiedTable>();
         var tables = await DescribeAsync(config.ChangesRecords() ? requested.Union(all) : requested,
             requested.ToHashSet(), session, refused, cancellation);
@@ -62,7 +62,7 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
         foreach (var table in refused)
             yield return table;
 
-        // Without an include list nobody has asked for the tables that cannot be captured.
+        // Without an include list, the user has not requested the tables that cannot be captured.
         if (config.String("table.include.list").Length + config.String("schema.include.list").Length == 0)
             yield break;
         foreach (var table in (await facts.WithoutTopicAsync(_filter, all.ToHashSet(), cancellation))
@@ -134,17 +134,17 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
     }
 }
 
-/// <summary>How a table and its topic compare.</summary>
+/// <summary>The result of comparing a table with its topic.</summary>
 /// <param name="Table">schema.table.</param>
-/// <param name="Rows">So many were compared.</param>
-/// <param name="Differences">Keys that differ.</param>
+/// <param name="Rows">The number of rows compared.</param>
+/// <param name="Differences">The number of keys that differ.</param>
 /// <param name="Problem">Why the rest could not be compared; null if it was.</param>
 public sealed record VerifiedTable(string Table, long Rows, long Differences, string? Problem)
 {
-    /// <summary>What the connector's configuration keeps from being checked; null if nothing.</summary>
+    /// <summary>The check that the connector's configuration makes impossible; null if there is none.</summary>
     public string? Note { get; init; }
 
-    /// <summary>0 only if the topic is the table.</summary>
+    /// <summary>The number of differences and problems; 0 only if the topic matches the table.</summary>
     public long Wrong => Differences + (Problem is null ? 0 : 1);
 
     public override string ToString() => Problem is not null ? $"{Table}: not compared: {Problem}"

@@ -27,7 +27,7 @@ internal sealed class ColumnRuleChecks(TableFilter filter, IReadOnlyList<TableDe
         var widened = matches.FindAll(c => !ColumnRule.OwnNames(c.Table, c.Column).Any(pattern.IsMatch));
         if (widened.Count > 0)
             yield return new Finding("rule_for_partition", $"{quoted} names a partition whose rows are published "
-                + $"under the root, so it holds for all rows of {Join(widened)}",
+                + $"under the root, so it applies to all rows of {Join(widened)}",
                 "write the rule for the root, or set publish.via.partition.root=false");
         if (rule.Kind is not (ColumnRuleKind.Mask or ColumnRuleKind.Hash or ColumnRuleKind.Truncate))
             yield break;
@@ -53,7 +53,9 @@ internal sealed class ColumnRuleChecks(TableFilter filter, IReadOnlyList<TableDe
                 $"choose another key with {RecordKeys.Property}, which may need REPLICA IDENTITY FULL");
     }
 
-    /// <summary>Looks for the column that the usual mistakes would have meant.</summary>
+    /// <summary>
+    /// Suggests a correction: looks for the column that the pattern would match without a common mistake.
+    /// </summary>
     private string Correction(UserPattern pattern)
     {
         const string Form = "column names have the form schema.table.column, and a pattern must match the whole name";

@@ -1,23 +1,23 @@
 namespace Millrace.Connect.Checks;
 
-/// <summary>What a look at the source has found.</summary>
-/// <param name="Name">What it is, for programs: wal_level, replica_identity, slot_in_use ...</param>
-/// <param name="Problem">What is wrong, and what comes of it.</param>
+/// <summary>A problem or hint from a check of the source database.</summary>
+/// <param name="Name">The finding's stable code, such as wal_level, replica_identity or slot_in_use.</param>
+/// <param name="Problem">The problem and its consequence.</param>
 /// <param name="Cure">The SQL to run, or the property to change.</param>
 public sealed record Finding(string Name, string Problem, string Cure)
 {
     public Severity Severity { get; init; } = Severity.Error;
 }
 
-/// <summary>What a finding does to the start of a connector.</summary>
+/// <summary>The effect of a finding on the start of a connector.</summary>
 public enum Severity
 {
-    /// <summary>It fails until somebody cures it.</summary>
+    /// <summary>The connector fails until the problem is fixed.</summary>
     Error,
 
-    /// <summary>It waits until that has passed.</summary>
+    /// <summary>The connector retries until the condition clears.</summary>
     Wait,
 
-    /// <summary>It works; but this is good to know.</summary>
+    /// <summary>The connector runs; the finding is informational.</summary>
     Hint,
 }

@@ -36,8 +36,10 @@ internal static class KeyChecks
         return needsOldRows ? OfOldRows(table, key, keys.RuleOf(table) is not null) : [];
     }
 
-    /// <summary>The replica identity of the table that holds a row decides what is sent of it, also when the change is
-    /// published under a partitioned table's name.</summary>
+    /// <summary>
+    /// Returns the table or its partitions if their replica identity lacks a key column. The identity of the table that
+    /// holds a row decides which columns are sent, even if the change is published under the root's name.
+    /// </summary>
     public static List<TableDescription> HoldersWithout(TableDescription table, IReadOnlyList<string> key) =>
     [
         .. (table.Kind == 'p' && table.Partitions.Count > 0 ? table.Partitions.Where(p => p.Kind == 'r') : [table])

@@ -4,7 +4,7 @@ using Millrace.Connect.Postgres.Io;
 
 namespace Millrace.Connect.Checks;
 
-/// <summary>What a planned publication means for the connector, its other readers and the application. Pure.</summary>
+/// <summary>Checks a planned publication's effect on the connector, other readers and the application. Pure.</summary>
 internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlanner planner, PublicationPlan plan)
 {
     private const string OwnPublication = "give the connector a publication of its own with publication.name";
@@ -14,11 +14,11 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
 
     private string Alter => $"ALTER PUBLICATION {PostgresEndpoint.Quoted(_name)}";
 
-    /// <summary>What keeps the tables from being captured.</summary>
+    /// <summary>Returns the findings that prevent capturing the tables.</summary>
     public List<Finding> OfTables(IReadOnlyList<TableDescription> tables) =>
         [.. Unpublished(tables), .. OfOtherReaders(), .. OfWrites(tables), .. OfGeneratedKeys(tables)];
 
-    /// <summary>Where the publication stays other than the properties want it.</summary>
+    /// <summary>Finds publication options that will still differ from the connector's properties.</summary>
     public IEnumerable<Finding> OfOptions(IReadOnlyList<TableDescription> tables)
     {
         var after = plan.After;
@@ -26,11 +26,11 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
             yield return Hint("publication_lacks_operations",
                 $"publication {_name} leaves out {string.Join(", ", lacking)}: such changes will be missing in the "
                 + "topics", $"{Alter} SET (publish = '{string.Join(", ", after.OperationList.Union(planner.Wanted))}');"
-                + " or say so with skipped.operations");
+                + " or list them in skipped.operations");
         if (config.String("row.state.include.list").Length > 0
             && new[] { "insert", "update", "delete" }.Except(after.OperationList).ToList() is { Count: > 0 } needed)
             yield return new Finding("row_state_operations",
-                $"the publication leaves out {string.Join(", ", needed)}: rows can't be kept",
+                $"the publication leaves out {string.Join(", ", needed)}, so row state cannot be maintained",
                 "publish all operations, or remove row.state.include.list");
         var wanted = planner.WantsViaRoot ? "true" : "false";
         if (after.ViaRoot != planner.WantsViaRoot && tables.Any(t => t.Kind == 'p' || t.IsPartition))
@@ -98,8 +98,10 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
                 $"{Alter} SET (publish_generated_columns = stored); or {OwnPublication}");
     }
 
-    /// <summary>Where the change would make PostgreSQL refuse the application's UPDATE and DELETE. The identity of
-    /// tables whose old rows the connector wants is checked with those tables.</summary>
+    /// <summary>
+    /// Finds tables on which the change would make PostgreSQL reject the application's UPDATE and DELETE. The replica
+    /// identity of tables whose old rows the connector needs is checked with those tables instead.
+    /// </summary>
     private IEnumerable<Finding> OfWrites(IReadOnlyList<TableDescription> tables)
     {
         if (plan.IsEmpty || !PublicationPlanner.HasOldRows(plan.After.OperationList))
@@ -126,6 +128,6 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
     private static string Names(IEnumerable<TableDescription> tables) =>
         TableChecks.Names(tables.Select(t => t.FullName));
 
-    private static Finding Hint(string name, string problem, string cure) =>
-        new(name, problem, cure) { Severity = Severity.Hint };
+    private static Finding Hint(string name, string problem, string remedy) =>
+        new(name, problem, remedy) { Severity = Severity.Hint };
 }

@@ -2,7 +2,9 @@ using Millrace.Connect.Postgres;
 
 namespace Millrace.Connect.Checks;
 
-/// <summary>What keeps tables from being read completely. Preflight and the readers report the same. Pure.</summary>
+/// <summary>
+/// Finds what prevents reading tables completely. Shared by preflight and the snapshot readers. Pure.
+/// </summary>
 internal static class ReadFindings
 {
     public static IEnumerable<Finding> Of(IReadOnlyList<TableRead> reads, string user)
@@ -14,7 +16,7 @@ internal static class ReadFindings
                 string.Join(' ', Grants(denied).Select(grant => $"GRANT {grant} TO {role};")));
         if (reads.Where(r => r.Access.HidesRows).Select(r => r.Table.FullName).ToList() is { Count: > 0 } hidden)
             yield return new Finding("row_security", $"row-level security hides rows of {TableChecks.Names(hidden)} "
-                + $"from user {user}: they would be missing where tables are read",
+                + $"from user {user}: they would be missing from snapshots",
                 $"ALTER ROLE {role} BYPASSRLS; or give it a SELECT policy with USING (true) and no restrictive one, "
                 + "or make it the owner of the tables");
         foreach (var read in reads.Where(r => r is { SelectError: not null, Access.HidesRows: false }))

@@ -3,21 +3,21 @@ using Millrace.Connect.Postgres;
 
 namespace Millrace.Connect.Checks;
 
-/// <summary>What the catalog's description of the tables says of capturing them. Pure.</summary>
+/// <summary>Checks from their catalog descriptions whether tables can be captured. Pure.</summary>
 internal static class TableChecks
 {
-    private const int MostNames = 20;
+    private const int MaxNames = 20;
 
-    /// <summary>Include lists that choose nothing, or have an expression that does.</summary>
+    /// <summary>Finds include lists that match no table, or that contain a pattern that matches none.</summary>
     public static IEnumerable<Finding> OfChoice(
         ConnectorConfig config, IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> captured)
     {
-        const string Cure = "correct table.include.list / schema.include.list (they match schema.table as a whole), or "
+        const string Remedy = "correct table.include.list / schema.include.list (they match schema.table as a whole), or "
             + "create the tables first";
         if (captured.Count == 0)
         {
             // A connector that only takes a snapshot is a batch job, which must end.
-            yield return new Finding("no_table", "no table matches the include and exclude lists", Cure)
+            yield return new Finding("no_table", "no table matches the include and exclude lists", Remedy)
             {
                 Severity = config.String("snapshot.mode") == "initial_only" ? Severity.Error : Severity.Wait,
             };
@@ -30,14 +30,14 @@ internal static class TableChecks
                 .Where(e => !all.Any(t => e.First.IsMatch(name(t)))).Select(e => e.Second).ToList();
             if (unused.Count > 0)
                 yield return new Finding("pattern_without_table",
-                    $"{Names(unused)} in {list} matches nothing that is there", Cure)
+                    $"{Names(unused)} in {list} matches nothing in the database", Remedy)
                 {
                     Severity = Severity.Hint,
                 };
         }
     }
 
-    /// <summary>What a table lacks to be captured.</summary>
+    /// <summary>Checks that each table has columns, including all its key columns.</summary>
     /// <exception cref="ConfigException">message.key.columns names a column that a table does not have.</exception>
     public static IEnumerable<Finding> OfTables(IReadOnlyList<TableDescription> captured, TableFilter filter)
     {
@@ -58,20 +58,20 @@ internal static class TableChecks
         var without = published.Where(t => !t.HasUsableIdentity).ToList();
         if (without.Count == 0)
             yield break;
-        var cures = without.Select(t => t.Columns.Any(c => c.IsVirtual)
-            ? $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY DEFAULT; (FULL does not go with virtual generated columns)"
+        var remedies = without.Select(t => t.Columns.Any(c => c.IsVirtual)
+            ? $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY DEFAULT; (FULL cannot be used with virtual generated columns)"
             : $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY FULL;");
         yield return new Finding("replica_identity",
             "without a replica identity PostgreSQL would refuse every UPDATE and DELETE on "
             + $"{Names(without.Select(t => t.FullName))} once published",
-            string.Join(' ', cures) + " or add a primary key, or leave the table out with table.exclude.list, or "
+            string.Join(' ', remedies) + " or add a primary key, or leave the table out with table.exclude.list, or "
             + "capture inserts only with skipped.operations=u,d,t");
     }
 
     public static string Names(IEnumerable<string> names)
     {
         var all = names.ToList();
-        return string.Join(", ", all.Take(MostNames))
-            + (all.Count > MostNames ? $" and {all.Count - MostNames} more" : "");
+        return string.Join(", ", all.Take(MaxNames))
+            + (all.Count > MaxNames ? $" and {all.Count - MaxNames} more" : "");
     }
 }

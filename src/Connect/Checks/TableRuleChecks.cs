@@ -39,6 +39,6 @@ internal static class TableRuleChecks
                     $"correct or remove it; {form}, and a pattern must match the whole name"));
     }
 
-    private static Finding Hint(string problem, string cure) =>
-        new("pattern_without_table", problem, cure) { Severity = Severity.Hint };
+    private static Finding Hint(string problem, string remedy) =>
+        new("pattern_without_table", problem, remedy) { Severity = Severity.Hint };
 }

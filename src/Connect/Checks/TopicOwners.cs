@@ -49,7 +49,9 @@ internal sealed class TopicOwners
             _byTopic.TryAdd(Folded(topic), new Owner("an existing topic", topic, topic) { IsExisting = true });
     }
 
-    /// <summary>Gives a table its topic; returns why it cannot have it, or null.</summary>
+    /// <summary>
+    /// Assigns a table its topic. Returns a finding if the name is invalid or collides, otherwise null.
+    /// </summary>
     public Finding? Claim(TableDescription table)
     {
         var name = _naming.NameOf(table.Schema, table.Name);
@@ -134,9 +136,9 @@ internal sealed class TopicOwners
         return $"change topic.prefix or the router, or {Exclude}";
     }
 
-    private void AddOwn(string name, string what, string cure)
+    private void AddOwn(string name, string what, string remedy)
     {
-        var owner = new Owner(what, name, Route(name, out _)) { Cure = cure };
+        var owner = new Owner(what, name, Route(name, out _)) { Cure = remedy };
         _byName.TryAdd(name, owner);
         _byTopic.TryAdd(Folded(owner.Topic), owner);
     }
@@ -152,14 +154,14 @@ internal sealed class TopicOwners
 
     private static string Folded(string topic) => topic.Replace('.', '_');
 
-    /// <param name="What">Names it in a message.</param>
+    /// <param name="What">The owner's description in messages.</param>
     /// <param name="Name">Its topic before any routing.</param>
     /// <param name="Topic">The topic that gets its records.</param>
     private sealed record Owner(string What, string Name, string Topic)
     {
         public TableDescription? Table { get; init; }
 
-        /// <summary>For a topic of the connector's own: how to move it.</summary>
+        /// <summary>For one of the connector's own topics: how to rename or disable it.</summary>
         public string? Cure { get; init; }
 
         public bool IsExisting { get; init; }

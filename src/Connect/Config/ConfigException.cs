@@ -11,7 +11,7 @@ public class ConfigException : Exception
         : base($"{Cut(Secrets.ShownKey(key))}{(value is null ? "" : $" = '{Cut(Secrets.Shown(key, value))}'")}: "
             + remedy) => (Key, Value, Remedy, Problems) = (key, value, remedy, [this]);
 
-    /// <summary>Several problems, one a line. Key, value and remedy are those of the first.</summary>
+    /// <summary>Combines several problems, one per line. Key, value and remedy are those of the first.</summary>
     private ConfigException(IReadOnlyList<ConfigException> problems)
         : base(string.Join('\n', problems.Select(problem => problem.Message))) =>
         (Key, Value, Remedy, Problems) = (problems[0].Key, problems[0].Value, problems[0].Remedy, problems);

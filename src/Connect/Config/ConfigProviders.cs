@@ -33,7 +33,7 @@ public sealed partial class ConfigProviders
     /// <param name="isFromOlderVersion">
     /// They were stored when references were plain text. One that cannot be resolved stays so.
     /// </param>
-    /// <exception cref="ConfigException">It names everything that is wrong.</exception>
+    /// <exception cref="ConfigException">Lists every invalid property.</exception>
     public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties, bool isFromOlderVersion = false)
     {
         var report = new ConfigReport();

@@ -3,18 +3,19 @@ using System.Text.RegularExpressions;
 namespace Millrace.Connect.Config;
 
 /// <summary>
-/// Values that stand elsewhere, as secrets should, in the notation of Kafka's config providers: <c>${env:NAME}</c> is a
-/// variable of the environment, <c>${file:PATH}</c> a whole file, <c>${file:PATH:KEY}</c> a line of a .properties file.
+/// Resolves references to external values, such as secrets, in the notation of Kafka's config providers:
+/// <c>${env:NAME}</c> is an environment variable, <c>${file:PATH}</c> a whole file, and <c>${file:PATH:KEY}</c> a key
+/// of a .properties file.
 /// </summary>
 public static partial class ConfigReferences
 {
-    /// <summary>The text with what its references name in their places.</summary>
+    /// <summary>Returns the text with each reference replaced by its value.</summary>
     /// <param name="key">The setting, for the error.</param>
     /// <param name="text">Its value as it was written.</param>
-    /// <exception cref="ConfigException">A variable, file or line is not there.</exception>
+    /// <exception cref="ConfigException">A referenced variable, file or key does not exist.</exception>
     public static string Resolve(string key, string text) => text.Contains("${", StringComparison.Ordinal)
         ? Reference().Replace(text, found => Value(found) ?? throw new ConfigException(key, text,
-            $"{found.Value} names a {(found.Groups["kind"].Value == "env" ? "variable" : "line")} that is not there"))
+            $"{found.Value} names a {(found.Groups["kind"].Value == "env" ? "variable" : "key")} that does not exist"))
         : text;
 
     private static string? Value(Match reference)

@@ -17,7 +17,7 @@ internal sealed class ConfigReport
     public void Add(string key, string? value, string remedy) => Add(new ConfigException(key, value, remedy));
 
     /// <summary>Keeps the first problem of each property; later ones are usually its consequences.</summary>
-    /// <exception cref="ConfigException">There are so many that checking ends here.</exception>
+    /// <exception cref="ConfigException">The maximum number of problems is reached; checking stops.</exception>
     public void Add(ConfigException wrong)
     {
         foreach (var problem in wrong.Problems)

@@ -9,8 +9,8 @@ using Millrace.Connect.Transforms;
 namespace Millrace.Connect.Config;
 
 /// <summary>
-/// The checked configuration of a connector. Every value that is read through it has been validated by
-/// <see cref="Of"/>, which takes no key that it does not know: a misspelt include list would capture everything.
+/// The validated configuration of a connector. <see cref="Of"/> validates every value and rejects unknown keys, because
+/// a misspelled include list would capture everything.
 /// </summary>
 public sealed class ConnectorConfig
 {
@@ -30,14 +30,14 @@ public sealed class ConnectorConfig
     /// <summary>The warning that names the properties without effect; empty if there are none.</summary>
     public IReadOnlyList<string> Ignored { get; private set; } = [];
 
-    /// <summary>The Kafka cluster that the connector names for itself; null if none.</summary>
+    /// <summary>The connector's own bootstrap.servers; null if it is not set.</summary>
     public string? BootstrapServers => String("bootstrap.servers") is { Length: > 0 } own ? own : null;
 
     /// <summary>Reads a Java .properties file.</summary>
     public static ConnectorConfig Load(string path) => Of(PropertiesFile.Load(path));
 
     /// <summary>Checks properties and fills in defaults.</summary>
-    /// <exception cref="ConfigException">It names everything that is wrong.</exception>
+    /// <exception cref="ConfigException">Lists every invalid property.</exception>
     public static ConnectorConfig Of(IReadOnlyDictionary<string, string> given)
     {
         var report = new ConfigReport();
@@ -60,7 +60,9 @@ public sealed class ConnectorConfig
         return config;
     }
 
-    /// <summary>The same properties; where they name no Kafka cluster, with what a client's say of the way to one.
+    /// <summary>
+    /// Returns the connector's properties, with the client's connection settings added if they do not set
+    /// bootstrap.servers.
     /// </summary>
     public static IReadOnlyDictionary<string, string> WithCluster(
         IReadOnlyDictionary<string, string> client, IReadOnlyDictionary<string, string> properties)
@@ -74,10 +76,10 @@ public sealed class ConnectorConfig
     }
 
     /// <summary>
-    /// Checks what a Kafka client's properties say of the way to the cluster, in Java's names or librdkafka's. The rest
-    /// of a client.properties file is about parts that are not here and is passed over.
+    /// Validates the connection settings among a Kafka client's properties, under their Java or librdkafka names. Other
+    /// entries of a client.properties file do not apply here and are ignored.
     /// </summary>
-    /// <exception cref="ConfigException">A value is wrong, or a name is misspelt or can't be honoured.</exception>
+    /// <exception cref="ConfigException">A value is invalid, or a name is misspelled or unsupported.</exception>
     internal static ConnectorConfig OfClient(IReadOnlyDictionary<string, string> properties)
     {
         var known = KafkaProperties.Client;
@@ -90,13 +92,13 @@ public sealed class ConnectorConfig
                 throw new ConfigException(key, null, Spelling.Unknown(key, known.Select(p => p.Name)));
             else if (KafkaProperties.IsAboutSecurity(key))
                 throw new ConfigException(key, null,
-                    $"can't be honoured; there are {string.Join(", ", known.Select(p => p.Name))}");
+                    $"is not supported. Supported properties: {string.Join(", ", known.Select(p => p.Name))}");
         }
         PropertyChecks.CheckAddresses(values["bootstrap.servers"]);
         return new ConnectorConfig(values);
     }
 
-    /// <summary>Everything, for the parts that have properties of their own.</summary>
+    /// <summary>All values, for components that parse their own properties.</summary>
     internal IReadOnlyDictionary<string, string> All => _values;
 
     internal string String(string key) => _values[key];
@@ -114,11 +116,11 @@ public sealed class ConnectorConfig
     internal IReadOnlyList<UserPattern> Regexes(string key) => Regexes(key, _values[key]);
 
     /// <summary>The expressions of a property whose name is not in the table.</summary>
-    /// <exception cref="ConfigException">One of them is wrong.</exception>
+    /// <exception cref="ConfigException">An expression is invalid.</exception>
     internal static IReadOnlyList<UserPattern> Regexes(string key, string value) =>
         [.. Split(value).Select(expression => new UserPattern(key, expression, ignoreCase: true))];
 
-    /// <summary>The properties whose names begin so, in the order of their names.</summary>
+    /// <summary>The properties whose names start with the prefix, sorted by name.</summary>
     internal IEnumerable<KeyValuePair<string, string>> Family(string prefix) => _values
         .Where(p => p.Key.StartsWith(prefix, StringComparison.Ordinal)).OrderBy(p => p.Key, StringComparer.Ordinal);
 
@@ -126,7 +128,7 @@ public sealed class ConnectorConfig
     internal static IEnumerable<string> Split(string list) => Regex.Split(list, @"(?<!\\),")
         .Select(e => e.Replace("\\,", ",", StringComparison.Ordinal).Trim()).Where(e => e.Length > 0);
 
-    /// <summary>Names that hold a name, a number or a salt of the user's.</summary>
+    /// <summary>Whether the key belongs to a family whose names contain a user-chosen name, number or salt.</summary>
     private static bool IsFamily(string key) => key.StartsWith("transforms.", StringComparison.Ordinal)
         || key.StartsWith("predicates.", StringComparison.Ordinal) || ColumnRules.IsRule(key)
         || key.StartsWith(TopicGroups.Prefix, StringComparison.Ordinal)

@@ -44,7 +44,7 @@ public sealed class ConnectorJson
 
     /// <param name="bytes">UTF-8, UTF-16 or UTF-32, with or without a byte order mark.</param>
     /// <param name="path">The file, for messages; null for a request body.</param>
-    /// <exception cref="ConfigException">The bytes are not such JSON. The exception's key is the place.</exception>
+    /// <exception cref="ConfigException">The JSON is invalid. The exception's key is the location.</exception>
     public static ConnectorJson Parse(ReadOnlySpan<byte> bytes, string? path = null)
     {
         var utf8 = SettingsText.ToUtf8(bytes).ToArray();

@@ -33,7 +33,7 @@ internal static class ForeignProperties
 
     private static readonly (string Reason, string[] Names)[] Groups =
     [
-        ("PostgreSQL's stream needs no schema history", Names("""
+        ("PostgreSQL logical replication needs no schema history", Names("""
             database.history database.history.* schema.history schema.history.* ddl.parser.mode
             inconsistent.schema.handling.mode
             """)),

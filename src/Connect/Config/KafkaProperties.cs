@@ -6,10 +6,10 @@ namespace Millrace.Connect.Config;
 /// </summary>
 internal static class KafkaProperties
 {
-    /// <summary>How Kafka Connect's users set a client's property in a connector's file.</summary>
+    /// <summary>The prefixes with which Kafka Connect users override a client property in a connector's file.</summary>
     private static readonly string[] Overrides = ["producer.override.", "consumer.override.", "admin.override."];
 
-    /// <summary>What is for the machinery of Java, and what has one possible form here.</summary>
+    /// <summary>Security settings that are specific to Java or have only one possible value here.</summary>
     private static readonly string[] Needless =
     [
         "ssl.protocol", "ssl.provider", "ssl.enabled.protocols", "ssl.cipher.suites", "ssl.keystore.type",
@@ -19,7 +19,7 @@ internal static class KafkaProperties
 
     public static IEnumerable<Property> All => [.. Log(), .. Security()];
 
-    /// <summary>Those of any client, connector or not.</summary>
+    /// <summary>The connection properties of any Kafka client, including those that are not connectors.</summary>
     public static IReadOnlyList<Property> Client { get; } =
         [.. Log().Where(p => p.Name == "bootstrap.servers"), .. Security()];
 
@@ -29,7 +29,7 @@ internal static class KafkaProperties
         Overrides.FirstOrDefault(prefix => key.StartsWith(prefix, StringComparison.Ordinal)) is { } found
             ? key[found.Length..] : null;
 
-    /// <summary>Whether a client that passes over the property may fail for it.</summary>
+    /// <summary>Whether the property is a security setting that is unsafe to ignore.</summary>
     public static bool IsAboutSecurity(string key) =>
         (key.StartsWith("ssl.", StringComparison.Ordinal) || key.StartsWith("sasl.", StringComparison.Ordinal)
             || key.StartsWith("security.", StringComparison.Ordinal))
@@ -47,23 +47,23 @@ internal static class KafkaProperties
         },
         new("offset.flush.interval.ms", Int, "60000", "Without effect: the position is in every Kafka transaction"),
         new("exactly.once.support", Choice, "required", "Always exactly once") { Choices = ["required", "requested"] },
-        new("transaction.boundary.interval.ms", Int, "50", "How long a Kafka transaction takes up further source "
-            + "transactions; up to a second while more wait")
+        new("transaction.boundary.interval.ms", Int, "50", "How long a Kafka transaction stays open for more source "
+            + "transactions; up to a second under backlog")
         {
             Min = 0,
         },
-        new("transaction.timeout.ms", Int, "900000", "Limit of a Kafka transaction; a source transaction must fit")
+        new("transaction.timeout.ms", Int, "900000", "Kafka transaction timeout; must cover a source transaction")
         {
             Min = 1000,
         },
-        new("compression.type", Choice, "none", "Codec of the batches that are sent. lz4 takes the least time; not "
-            + "every consumer can read each of them")
+        new("compression.type", Choice, "none", "Compression codec of produced batches. lz4 is the fastest; not "
+            + "every consumer supports every codec")
         {
             Choices = ["none", "gzip", "snappy", "lz4", "zstd"],
         },
         new("topic.creation.enable", Flag, "true", "Create missing topics"),
         new("topic.creation.groups", List, "", "Groups of new topics; see topic.creation.GROUP.include, .exclude, "
-            + ".partitions, .replication.factor, and any setting of a topic"),
+            + ".partitions, .replication.factor, and any topic config"),
         new("topic.creation.default.partitions", Int, "1", "Partitions of new topics; -1: the broker's default")
         {
             Min = -1,
@@ -76,35 +76,33 @@ internal static class KafkaProperties
 
     private static IEnumerable<Property> Security() =>
     [
-        new("security.protocol", Choice, "PLAINTEXT", "TLS and login at the Kafka cluster")
+        new("security.protocol", Choice, "PLAINTEXT", "Protocol for connections to the Kafka cluster")
         {
             Choices = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"],
         },
-        new("sasl.mechanism", Choice, "PLAIN", "How to log in")
+        new("sasl.mechanism", Choice, "PLAIN", "SASL mechanism")
         {
             Choices = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"],
             Aliases = ["sasl.mechanisms"],
         },
-        new("sasl.jaas.config", Secret, "", "User and password as Kafka's clients take them: a module's name, "
+        new("sasl.jaas.config", Secret, "", "JAAS login configuration, as for Kafka clients: MODULE "
             + "required username=\"...\" password=\"...\";"),
         new("sasl.username", Text, "", "User, instead of sasl.jaas.config"),
         new("sasl.password", Secret, "", "Password of sasl.username"),
-        new("ssl.truststore.location", Text, "", "File (PEM or PKCS12) of the authorities that sign the brokers' "
-            + "certificates; the system's if empty")
+        new("ssl.truststore.location", Text, "", "File (PEM or PKCS12) of trusted CA certificates; the system's trust "
+            + "store if empty")
         {
             Aliases = ["ssl.ca.location"],
         },
-        new("ssl.truststore.password", Secret, "", "Password of that file, if it is PKCS12"),
-        new("ssl.truststore.certificates", Text, "", "The same authorities as PEM text") { Aliases = ["ssl.ca.pem"] },
-        new("ssl.keystore.location", Text, "", "File (PEM or PKCS12) of our certificate and its key, for brokers that "
-            + "ask for one")
+        new("ssl.truststore.password", Secret, "", "Password of the truststore, if it is PKCS12"),
+        new("ssl.truststore.certificates", Text, "", "Trusted CA certificates as PEM text") { Aliases = ["ssl.ca.pem"] },
+        new("ssl.keystore.location", Text, "", "File (PEM or PKCS12) of the client certificate and key, for mutual TLS")
         {
             Aliases = ["ssl.certificate.location"],
         },
-        new("ssl.keystore.password", Secret, "", "Password of that file, if it is PKCS12"),
-        new("ssl.key.location", Text, "", "File (PEM) of the certificate's key, if it has one of its own"),
+        new("ssl.keystore.password", Secret, "", "Password of the keystore, if it is PKCS12"),
+        new("ssl.key.location", Text, "", "File (PEM) of the client's private key, if it is stored separately"),
         new("ssl.key.password", Secret, "", "Password of the key, if it is PEM"),
-        new("ssl.endpoint.identification.algorithm", Text, "https", "Empty or none: a broker's certificate may have "
-            + "another host's name"),
+        new("ssl.endpoint.identification.algorithm", Text, "https", "Empty or none disables host name verification"),
     ];
 }

@@ -25,7 +25,9 @@ internal static class LegacyProperties
         ["driver.requireAuth"] = "database.requireAuth",
     };
 
-    /// <summary>Old switches: the value that changes events, and what means the same now.</summary>
+    /// <summary>
+    /// Old switches, with their two values and the current property and value that the On value maps to.
+    /// </summary>
     private static readonly Dictionary<string, (string On, string Off, string Name, string Value)> Switches = new()
     {
         ["sanitize.field.names"] = ("true", "false", "field.name.adjustment.mode", "avro"),
@@ -61,7 +63,7 @@ internal static class LegacyProperties
         ["database.authenticationPluginClassName"] = ("database.password", []),
     };
 
-    /// <summary>The properties under their present names. What is wrong goes to the report and is left out.</summary>
+    /// <summary>Returns the properties under their current names. Invalid ones are reported and left out.</summary>
     public static Dictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
         var properties = new Dictionary<string, string>(given, StringComparer.Ordinal);
@@ -75,7 +77,7 @@ internal static class LegacyProperties
             else if (old.Name is not null && Is(value, old.Off))
                 report.Warn(key, $"{old.Name} replaces it");
             else if (old.Name is not null)
-                report.Add(key, value, $"must be {old.On} or {old.Off}; its present name is {old.Name}");
+                report.Add(key, value, $"must be {old.On} or {old.Off}; its current name is {old.Name}");
             else if (Unsupported.TryGetValue(key, out var rule))
                 Refuse(key, value, rule.Replacement, rule.Harmless);
             else

@@ -15,7 +15,7 @@ internal static class PostgresProperties
     private static readonly string[] HeaderConverters =
         ["org.apache.kafka.connect.storage.SimpleHeaderConverter", Converters[0], "simple", "json", Converters[2]];
 
-    private const string NoConverter = "is no converter that is here: events are JSON, with or without their schemas";
+    private const string NoConverter = "is not a supported converter: events are JSON, with or without their schemas";
 
     private static readonly string[] Adjustments = ["none", "avro", "avro_unicode"];
 
@@ -26,7 +26,7 @@ internal static class PostgresProperties
         .SelectMany(p => p.Aliases.Select(alias => (alias, p)))
         .ToDictionary(a => a.alias, a => a.p, StringComparer.Ordinal);
 
-    /// <summary>The property of a name, which may be one of its others; null if there is none.</summary>
+    /// <summary>Returns the property with this name or alias; null if there is none.</summary>
     public static Property? Named(string key) =>
         All.TryGetValue(key, out var property) ? property : Aliases.GetValueOrDefault(key);
 
@@ -45,22 +45,22 @@ internal static class PostgresProperties
         {
             Required = true,
         },
-        new("topic.delimiter", Text, ".", "Stands between prefix, schema and table in topic names"),
+        new("topic.delimiter", Text, ".", "Separator between prefix, schema and table in topic names"),
         new("topic.naming.strategy", Choice, Postgres.TopicNaming.Strategies[0], "How tables' topics are named")
         {
             Choices = Postgres.TopicNaming.Strategies,
         },
         new("topic.regex", Text, "", "With a Regex naming strategy: the topics to rename"),
-        new("topic.replacement", Text, "", "Their new name; $1 stands for the first group"),
+        new("topic.replacement", Text, "", "Replacement for topic.regex; $1 is the first group"),
         new("topic.key.enforce.uniqueness", Flag, "true", "With a Regex naming strategy: keys also name the table"),
-        new("topic.key.field.name", Text, "__dbz__physicalTableIdentifier", "Name of that key field"),
-        new("topic.key.field.regex", Text, "", "Rewrites that field's value, which is the original topic name"),
+        new("topic.key.field.name", Text, "__dbz__physicalTableIdentifier", "Name of the key field for the table"),
+        new("topic.key.field.regex", Text, "", "Rewrites the key field's value (the original topic name)"),
         new("topic.key.field.replacement", Text, "", "Replacement for topic.key.field.regex"),
     ];
 
     private static IEnumerable<Property> Database() =>
     [
-        new("database.hostname", Text, null, "Host or socket directory of the server; of a list (a,b:5433) the primary")
+        new("database.hostname", Text, null, "Host or socket directory; from a list (a,b:5433) the primary is used")
         {
             Required = true,
         },
@@ -73,9 +73,9 @@ internal static class PostgresProperties
             Choices = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"],
         },
         new("database.sslrootcert", Text, "", "File of certificates (PEM or DER) to verify the server with"),
-        new("database.sslcert", Text, "", "File of our certificate and its chain, for a server that asks for one"),
-        new("database.sslkey", Text, "", "File of that certificate's key (PEM, PKCS-8 DER or PKCS-12)"),
-        new("database.sslpassword", Secret, "", "Password of that key"),
+        new("database.sslcert", Text, "", "File of the client certificate and its chain, for mutual TLS"),
+        new("database.sslkey", Text, "", "File of the client's private key (PEM, PKCS-8 DER or PKCS-12)"),
+        new("database.sslpassword", Secret, "", "Password of database.sslkey"),
         new("database.channelBinding", Choice, "prefer", "Binds SCRAM to the TLS connection, as with libpq")
         {
             Choices = ["disable", "prefer", "require"],
@@ -88,7 +88,7 @@ internal static class PostgresProperties
             Min = -1,
         },
         new("database.initial.statements", Text, "", "SQL to run at the start of each snapshot session"),
-        new("database.query.timeout.ms", Int, "600000", "Limit of one catalog query") { Min = 0 },
+        new("database.query.timeout.ms", Int, "600000", "Timeout of a catalog query") { Min = 0 },
         new("database.tcpKeepAlive", Flag, "true", "TCP keep-alive probes on the connections"),
     ];
 
@@ -99,20 +99,20 @@ internal static class PostgresProperties
             Choices = ["pgoutput", "decoderbufs"],
         },
         new("slot.name", Text, "debezium", "Name of the replication slot"),
-        new("slot.failover", Flag, "false", "The slot is copied to standbys (PostgreSQL 17)"),
+        new("slot.failover", Flag, "false", "Synchronize the slot to standbys (PostgreSQL 17 and later)"),
         new("slot.stream.params", Text, "", "Further options of pgoutput for the stream: origin=none;..."),
-        new("slot.drop.on.stop", Flag, "false", "Drop the slot at an orderly stop (for tests only)"),
-        new("slot.max.retries", Int, "6", "Without effect: a slot that is active elsewhere is tried without end"),
+        new("slot.drop.on.stop", Flag, "false", "Drop the slot on clean shutdown (for tests only)"),
+        new("slot.max.retries", Int, "6", "Without effect: a slot that is active elsewhere is retried indefinitely"),
         new("slot.retry.delay.ms", Int, "10000", "Without effect: see errors.retry.delay.*") { Min = 0 },
         new("publication.name", Text, "dbz_publication", "Name of the publication"),
         new("publication.autocreate.mode", Choice, "filtered",
-            "How the publication is made; tables are dropped from it only if filtered is set explicitly")
+            "How the publication is created; tables are dropped from it only if filtered is set explicitly")
         {
             Choices = ["filtered", "disabled", "all_tables", "no_tables"],
         },
         new("replica.identity.autoset.values", Text, "", "Replica identities to set: schema.table:FULL,..."),
-        new("publish.via.partition.root", Flag, "false", "Changes of partitions under the root table's name"),
-        new("snapshot.mode", Choice, "initial", "When the tables are read")
+        new("publish.via.partition.root", Flag, "false", "Publish partitions' changes under the root table's name"),
+        new("snapshot.mode", Choice, "initial", "When to take an initial snapshot")
         {
             Choices =
             [
@@ -121,23 +121,22 @@ internal static class PostgresProperties
         },
         new("snapshot.fetch.size", Int, "10240", "Without effect: snapshots use COPY") { Min = 1 },
         new("gap.policy", Choice, "fail",
-            "When changes are missing: fail, read the tables again (resync), or fail only if that is certain (warn)")
+            "When changes are missing: fail, take a new snapshot (resync), or fail only if loss is certain (warn)")
         {
             Choices = ["fail", "resync", "warn"],
         },
-        new("gap.check.interval.ms", Int, "10000", "Interval of looks for changes of the publication and new tables")
+        new("gap.check.interval.ms", Int, "10000", "Interval of checks for publication changes and new tables")
         {
             Min = 100,
         },
-        new("streaming.spool.directory", Text, "", "Where large transactions wait for their commit; the system's "
-            + "directory for temporary files if empty"),
-        new("lsn.flush.mode", Choice, "connector", "manual: the slot moves only when you move it")
+        new("streaming.spool.directory", Text, "", "Directory where large transactions are spooled until they commit; "
+            + "the system's temporary directory if empty"),
+        new("lsn.flush.mode", Choice, "connector", "manual: the connector never advances the slot")
         {
             Choices = ["connector", "manual", "connector_and_driver"],
         },
-        new("flush.lsn.source", Flag, "true", "false is lsn.flush.mode=manual"),
-        new("xmin.fetch.interval.ms", Int, "0", "Age at which source.xmin, the slot's catalog_xmin, is read anew; "
-            + "0 for no xmin")
+        new("flush.lsn.source", Flag, "true", "false means lsn.flush.mode=manual"),
+        new("xmin.fetch.interval.ms", Int, "0", "Refresh interval of source.xmin, the slot's catalog_xmin; 0 disables")
         {
             Min = 0,
         },
@@ -160,19 +159,19 @@ internal static class PostgresProperties
         new("message.prefix.include.list", RegexList, "", "Prefixes of logical messages to capture"),
         new("message.prefix.exclude.list", RegexList, "", "Prefixes of logical messages not to capture"),
         new("column.propagate.source.type", RegexList, "", "Columns whose database type goes into the schema"),
-        new("datatype.propagate.source.type", RegexList, "", "The same by type, as schema.table.type"),
-        new("guardrail.collections.max", Int, "0", "Most tables to capture; 0 for any number") { Min = 0 },
-        new("guardrail.collections.limit.action", Choice, "warn", "When there are more") { Choices = ["warn", "fail"] },
-        new("snapshot.select.statement.overrides", List, "", "Tables with a SELECT of their own for the first read"),
+        new("datatype.propagate.source.type", RegexList, "", "Types (schema.table.type) that go into the schema"),
+        new("guardrail.collections.max", Int, "0", "Maximum captured tables; 0 for no limit") { Min = 0 },
+        new("guardrail.collections.limit.action", Choice, "warn", "Action at the limit") { Choices = ["warn", "fail"] },
+        new("snapshot.select.statement.overrides", List, "", "Tables with a custom SELECT for the initial snapshot"),
     ];
 
     private static IEnumerable<Property> Values() =>
     [
-        new("decimal.handling.mode", Choice, "precise", "Form of numeric and money")
+        new("decimal.handling.mode", Choice, "precise", "Representation of numeric and money")
         {
             Choices = ["precise", "double", "string"],
         },
-        new("time.precision.mode", Choice, "adaptive", "Form of dates and times")
+        new("time.precision.mode", Choice, "adaptive", "Representation of dates and times")
         {
             Choices =
             [
@@ -180,9 +179,9 @@ internal static class PostgresProperties
                 "structured",
             ],
         },
-        new("interval.handling.mode", Choice, "numeric", "Form of interval") { Choices = ["numeric", "string"] },
-        new("hstore.handling.mode", Choice, "json", "Form of hstore") { Choices = ["json", "map"] },
-        new("binary.handling.mode", Choice, "bytes", "Form of bytea")
+        new("interval.handling.mode", Choice, "numeric", "Format of interval") { Choices = ["numeric", "string"] },
+        new("hstore.handling.mode", Choice, "json", "Format of hstore") { Choices = ["json", "map"] },
+        new("binary.handling.mode", Choice, "bytes", "Representation of bytea")
         {
             Choices = ["bytes", "base64", "base64-url-safe", "hex"],
         },
@@ -193,29 +192,29 @@ internal static class PostgresProperties
         },
         new("include.unknown.datatypes", Flag, "false", "Types without a mapping as bytes instead of text"),
         new("unavailable.value.placeholder", Text, "__debezium_unavailable_value",
-            "Stands for unchanged TOASTed values; hex: introduces bytes"),
-        new("row.state.include.list", RegexList, "", "Tables, as schema.table, whose last rows are kept on disk: their "
-            + "events have the whole old row, and unchanged TOASTed values"),
-        new("row.state.directory", Text, "", "Where those rows are kept; must outlive the connector"),
+            "Placeholder for unchanged TOASTed values; hex: introduces bytes"),
+        new("row.state.include.list", RegexList, "", "Tables, as schema.table, whose latest rows are stored on disk, "
+            + "so that events have the full old row and unchanged TOASTed values"),
+        new("row.state.directory", Text, "", "Directory of the row state; must persist across restarts"),
         new("tombstones.on.delete", Flag, "true", "A delete is followed by a record with null value"),
         new("provide.transaction.metadata", Flag, "false", "Transaction boundaries in their own topic"),
-        new("topic.transaction", Text, "transaction", "Last part of that topic's name"),
+        new("topic.transaction", Text, "transaction", "Last part of the transaction topic's name"),
         new("extended.headers.enabled", Flag, "true", "Context headers on each record"),
-        new("key.converter", Choice, Converters[0], "Form of record keys")
+        new("key.converter", Choice, Converters[0], "Converter for record keys")
         {
             Choices = Converters,
             Instead = NoConverter,
         },
-        new("value.converter", Choice, Converters[0], "Form of record values")
+        new("value.converter", Choice, Converters[0], "Converter for record values")
         {
             Choices = Converters,
             Instead = NoConverter,
         },
-        new("key.converter.schemas.enable", Flag, "true", "The schema in each key")
+        new("key.converter.schemas.enable", Flag, "true", "Include the schema in each key")
         {
             Aliases = ["key.converter.delegate.converter.type.schemas.enable"],
         },
-        new("value.converter.schemas.enable", Flag, "true", "The schema in each value")
+        new("value.converter.schemas.enable", Flag, "true", "Include the schema in each value")
         {
             Aliases = ["value.converter.delegate.converter.type.schemas.enable"],
         },
@@ -225,10 +224,10 @@ internal static class PostgresProperties
 
     private static IEnumerable<Property> Form() =>
     [
-        new("schema.name.adjustment.mode", Choice, "none", "Schema names that Avro takes") { Choices = Adjustments },
-        new("field.name.adjustment.mode", Choice, "none", "Field names that Avro takes") { Choices = Adjustments },
-        new("header.converter", Choice, HeaderConverters[0], "Form of header values") { Choices = HeaderConverters },
-        new("header.converter.schemas.enable", Flag, "true", "The schema in each header, with the JsonConverter"),
+        new("schema.name.adjustment.mode", Choice, "none", "Adjust schema names for Avro") { Choices = Adjustments },
+        new("field.name.adjustment.mode", Choice, "none", "Adjust field names for Avro") { Choices = Adjustments },
+        new("header.converter", Choice, HeaderConverters[0], "Converter for headers") { Choices = HeaderConverters },
+        new("header.converter.schemas.enable", Flag, "true", "Include the schema in each header, with JsonConverter"),
         new("header.converter.replace.null.with.default", Flag, "true", "NULL in headers becomes the default"),
         .. new[] { "key", "value", "header" }.Select(part => new Property($"{part}.converter.decimal.format", Choice,
             "BASE64", "Decimals as Base64 bytes or as JSON numbers") { Choices = ["BASE64", "NUMERIC"] }),
@@ -243,13 +242,13 @@ internal static class PostgresProperties
     [
         new("max.batch.size", Int, "2048", "Without effect: the producer makes its own batches") { Min = 1 },
         new("max.queue.size", Int, "100000", "Records in flight to the broker") { Min = 1 },
-        new("max.queue.size.in.bytes", Long, "16777216", "Bytes in flight; below 64 KiB: this") { Min = 0 },
+        new("max.queue.size.in.bytes", Long, "16777216", "Bytes in flight; default if < 64 KiB") { Min = 0 },
         new("poll.interval.ms", Int, "500", "Without effect: changes are pushed by the server") { Min = 1 },
         new("heartbeat.interval.ms", Int, "0", "Interval of heartbeat records; 0 for none") { Min = 0 },
         new("heartbeat.action.query", Text, "", "SQL to run in the source with each heartbeat"),
-        new("topic.heartbeat.name", Text, "", "The heartbeat topic's whole name"),
+        new("topic.heartbeat.name", Text, "", "Full name of the heartbeat topic"),
         new("topic.heartbeat.prefix", Text, "__debezium-heartbeat", "First part of the heartbeat topic's name"),
-        new("event.processing.failure.handling.mode", Choice, "fail", "When no event can be made of a change")
+        new("event.processing.failure.handling.mode", Choice, "fail", "Action if a change cannot be converted")
         {
             Choices = ["fail", "warn", "skip", "ignore"],
         },
@@ -257,13 +256,13 @@ internal static class PostgresProperties
         {
             Choices = ["none", "all"],
         },
-        new("errors.max.retries", Int, "-1", "Retries of a retriable failure; -1 without end") { Min = -1 },
-        new("errors.retry.delay.initial.ms", Int, "300", "First pause before a retry") { Min = 1 },
-        new("errors.retry.delay.max.ms", Int, "10000", "Longest pause before a retry") { Min = 1 },
+        new("errors.max.retries", Int, "-1", "Retries of a retriable failure; -1 for no limit") { Min = -1 },
+        new("errors.retry.delay.initial.ms", Int, "300", "Initial retry backoff") { Min = 1 },
+        new("errors.retry.delay.max.ms", Int, "10000", "Maximum retry backoff") { Min = 1 },
         new("retriable.restart.connector.wait.ms", Int, "10000", "Without effect: see errors.retry.delay.*"),
     ];
 
-    /// <summary>Names of Java classes, of which only Debezium's default is here.</summary>
+    /// <summary>Properties that name Java classes. Only Debezium's default is supported.</summary>
     private static IEnumerable<Property> Classes() =>
     [
         Class("transaction.metadata.factory", "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory",
@@ -278,5 +277,5 @@ internal static class PostgresProperties
     ];
 
     private static Property Class(string name, string value, string instead) =>
-        new(name, Choice, value, "Debezium's own only") { Choices = [value], Instead = instead };
+        new(name, Choice, value, "Only Debezium's default is supported") { Choices = [value], Instead = instead };
 }

@@ -28,6 +28,6 @@ internal sealed record Property(string Name, PropertyType Type, string? Default,
     /// <summary>Other names of the same property.</summary>
     public IReadOnlyList<string> Aliases { get; init; } = [];
 
-    /// <summary>What to do instead of a value that is refused.</summary>
+    /// <summary>The remedy to show when a value is rejected.</summary>
     public string? Instead { get; init; }
 }

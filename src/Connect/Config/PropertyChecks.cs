@@ -5,10 +5,10 @@ namespace Millrace.Connect.Config;
 /// <summary>Validates the values of the properties in <see cref="PostgresProperties"/>.</summary>
 internal static class PropertyChecks
 {
-    private const long SmallestQueue = 65536;
+    private const long MinQueueBytes = 65536;
 
     /// <summary>The value in its normal form.</summary>
-    /// <exception cref="ConfigException">It is not of the property's type.</exception>
+    /// <exception cref="ConfigException">The value does not have the property's type.</exception>
     public static string Checked(Property property, string value)
     {
         value = property.Type == PropertyType.Secret ? value : value.Trim();
@@ -68,17 +68,17 @@ internal static class PropertyChecks
             var others = values[list].Split(',', StringSplitOptions.TrimEntries)
                 .Except(["", .. known.Split(',')]).ToList();
             if (others.Count > 0)
-                report.Warn(list, $"there is no channel {string.Join(", ", others)}, only {known}");
+                report.Warn(list, $"unknown channel {string.Join(", ", others)}; supported: {known}");
         }
-        if (long.Parse(values["max.queue.size.in.bytes"], CultureInfo.InvariantCulture) < SmallestQueue)
+        if (long.Parse(values["max.queue.size.in.bytes"], CultureInfo.InvariantCulture) < MinQueueBytes)
             values["max.queue.size.in.bytes"] = PostgresProperties.All["max.queue.size.in.bytes"].Default!;
         if (values["row.state.include.list"].Length > 0 && values["row.state.directory"].Length == 0)
             report.Add("row.state.directory", null,
-                "is required with row.state.include.list: a directory that outlives the connector");
+                "is required with row.state.include.list: a directory that persists across restarts");
         report.Check(() => CheckAddresses(values["bootstrap.servers"]));
         if (values["bootstrap.servers"].Length == 0 && values["security.protocol"] != "PLAINTEXT")
             report.Add("security.protocol", values["security.protocol"],
-                "is for the cluster that bootstrap.servers names; name it, or remove this");
+                "applies only to an external cluster; set bootstrap.servers, or remove this property");
         report.Check(() => values["snapshot.mode"] = SnapshotProperties.ModeOf(values));
         // Debezium splits the statements at ';' and reads ";;" as a literal one. The server does the splitting here.
         values["database.initial.statements"] =

@@ -10,30 +10,30 @@ internal static class SnapshotProperties
 
     public static IEnumerable<Property> All =>
     [
-        new(Prefix + "snapshot.data", Flag, "false", "configuration_based: read the tables at every start"),
+        new(Prefix + "snapshot.data", Flag, "false", "configuration_based: take a snapshot at every start"),
         new(Prefix + "snapshot.schema", Flag, "false", "Without effect: PostgreSQL's stream describes its tables"),
-        new(Prefix + "start.stream", Flag, "false", "configuration_based: stream after that"),
-        new(Prefix + "snapshot.on.schema.error", Flag, "false", "Without effect, likewise"),
+        new(Prefix + "start.stream", Flag, "false", "configuration_based: stream changes after any snapshot"),
+        new(Prefix + "snapshot.on.schema.error", Flag, "false", "Without effect: there is no schema history"),
         new(Prefix + "snapshot.on.data.error", Flag, "false",
-            "configuration_based: read the tables when it is new, or changes were lost"),
-        new("snapshot.max.threads", Int, "1", "Readers of the first snapshot, a connection each")
+            "configuration_based: take a snapshot at the first start, or when changes were lost"),
+        new("snapshot.max.threads", Int, "1", "Parallel readers of the initial snapshot, one connection each")
         {
             Min = 1,
             Max = 64,
         },
-        new("snapshot.include.collection.list", RegexList, "", "Tables that the first snapshot reads; all if empty"),
-        new("snapshot.locking.mode", Choice, "none", "Without effect: snapshots lock nothing but against DDL")
+        new("snapshot.include.collection.list", RegexList, "", "Tables that the initial snapshot reads; all if empty"),
+        new("snapshot.locking.mode", Choice, "none", "Without effect: snapshots take locks only against DDL")
         {
             Choices = ["none", "shared", "minimal", "minimal_percona", "extended", "exclusive"],
         },
-        new("snapshot.isolation.mode", Choice, "serializable", "Without effect: a snapshot is one state")
+        new("snapshot.isolation.mode", Choice, "serializable", "Without effect: snapshots are always consistent")
         {
             Choices =
                 ["serializable", "repeatable_read", "read_committed", "read_uncommitted", "snapshot", "exclusive"],
         },
-        new("snapshot.delay.ms", Int, "0", "Pause before the first snapshot") { Min = 0 },
-        new("read.only", Flag, "true", "Without effect: snapshots beside the stream write nothing to the database"),
-        new("incremental.snapshot.chunk.size", Int, "1024", "Rows that are read at a time beside the stream")
+        new("snapshot.delay.ms", Int, "0", "Delay before the initial snapshot") { Min = 0 },
+        new("read.only", Flag, "true", "Without effect: incremental snapshots write nothing to the database"),
+        new("incremental.snapshot.chunk.size", Int, "1024", "Rows per chunk of an incremental snapshot")
         {
             Min = 1,
             Max = 1_000_000,
@@ -43,22 +43,22 @@ internal static class SnapshotProperties
             Choices = ["insert_insert", "insert_delete"],
         },
         new("incremental.snapshot.allow.schema.changes", Flag, "true", "Without effect: they are always allowed"),
-        new("signal.enabled.channels", List, "source", "Where signals are taken from: source, kafka, file"),
+        new("signal.enabled.channels", List, "source", "Signal channels to read: source, kafka, file"),
         new("signal.data.collection", Text, "", "The signal table, as schema.table"),
         new("signal.kafka.topic", Text, "", "The signal topic; NAME-signal by the connector's prefix if empty"),
-        new("signal.file", Text, "file-signals.txt", "The file of the channel file, a signal on each line"),
-        new("signal.poll.interval.ms", Int, "5000", "Interval of looks for that file; other signals come at once")
+        new("signal.file", Text, "file-signals.txt", "File of the file channel, with one signal per line"),
+        new("signal.poll.interval.ms", Int, "5000", "Poll interval of signal.file; other channels are immediate")
         {
             Min = 1,
         },
-        new("notification.enabled.channels", List, "", "Where snapshots tell of their steps: sink, log, http"),
-        new("notification.sink.topic.name", Text, "", "The topic of the channel sink"),
-        new("notification.http.url", Text, "", "The address of the channel http, which gets JSON by POST"),
-        new("notification.http.timeout.ms", Int, "5000", "Longest wait for its answer") { Min = 1 },
-        new("notification.http.retries", Int, "2", "Further tries when it does not take one") { Min = 0 },
+        new("notification.enabled.channels", List, "", "Channels for snapshot notifications: sink, log, http"),
+        new("notification.sink.topic.name", Text, "", "Topic of the sink channel"),
+        new("notification.http.url", Text, "", "URL of the http channel, which receives JSON by POST"),
+        new("notification.http.timeout.ms", Int, "5000", "Timeout of a notification request") { Min = 1 },
+        new("notification.http.retries", Int, "2", "Retries of a failed notification request") { Min = 0 },
     ];
 
-    /// <summary>The mode that configuration_based comes to; any other stays.</summary>
+    /// <summary>Returns snapshot.mode, with configuration_based resolved to the equivalent mode.</summary>
     public static string ModeOf(IReadOnlyDictionary<string, string> values)
     {
         if (values["snapshot.mode"] != ByConfiguration)

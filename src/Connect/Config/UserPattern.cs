@@ -19,10 +19,10 @@ public sealed class UserPattern
     private readonly RegexOptions _options;
     private volatile Regex _regex;
 
-    /// <param name="property">Where the user wrote it, for errors.</param>
+    /// <param name="property">The property that contains the expression, for errors.</param>
     /// <param name="expression">The expression, without anchors.</param>
     /// <param name="ignoreCase">Whether letter case is ignored.</param>
-    /// <exception cref="ConfigException">It is not a regular expression.</exception>
+    /// <exception cref="ConfigException">The expression is invalid.</exception>
     public UserPattern(string property, string expression, bool ignoreCase = false)
     {
         (_property, _expression) = (property, expression);

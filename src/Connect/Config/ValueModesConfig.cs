@@ -42,7 +42,7 @@ internal static class ValueModesConfig
         Placeholder = Placeholder(config.String("unavailable.value.placeholder")),
     };
 
-    /// <summary>Whether records are something else than the events that are made of changes.</summary>
+    /// <summary>Whether transforms or converters make the records differ from the change events.</summary>
     public static bool ChangesRecords(this ConnectorConfig config) => config.List("transforms").Count > 0
         || !(config.KeyConverter() is JsonConverter { IsNumeric: false }
             && config.ValueConverter() is JsonConverter { IsNumeric: false });
@@ -57,7 +57,9 @@ internal static class ValueModesConfig
     public static IRecordConverter HeaderConverter(this ConnectorConfig config) =>
         Converter(config, "header.converter");
 
-    /// <summary>How events are written. Before transforms they are bare, because schemas and defaults come last.
+    /// <summary>
+    /// The settings for writing change events. Events that are transformed afterwards are written without schemas and
+    /// defaults, which the converters add last.
     /// </summary>
     public static ConverterSettings ConverterSettings(this ConnectorConfig config) =>
         config.ChangesRecords() ? new(false, false, false, false) : config.RecordConverterSettings();

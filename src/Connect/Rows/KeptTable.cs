@@ -7,8 +7,8 @@ using Millrace.Connect.Snapshots;
 namespace Millrace.Connect.Rows;
 
 /// <summary>
-/// Rows of one shape of a table to the bytes that are kept of them, and back. Immutable, for any thread. A kept row is,
-/// for each column, its number, the length of its text (or that it is NULL, or not known) and the text.
+/// Encodes and decodes the stored rows of one table shape. Immutable and thread-safe. For each column, a stored row has
+/// the column number, the text's length (or a marker for NULL or unknown) and the text.
 /// </summary>
 internal sealed class KeptTable
 {
@@ -42,15 +42,15 @@ internal sealed class KeptTable
     /// <summary>Rows that were changed before this position can't be read or written.</summary>
     public Lsn Since { get; }
 
-    /// <summary>False: it is not known which columns the rows have.</summary>
+    /// <summary>Whether the column numbers of the rows are known.</summary>
     public bool IsCertain => _numbers is not null;
 
-    /// <summary>Numbers of the columns that tell rows apart.</summary>
+    /// <summary>The numbers of the key columns.</summary>
     public IReadOnlyList<int> Key => _numbers is null ? [] : [.. Schema.OldKey.Select(c => _numbers[c.Index])];
 
     /// <summary>The key of a row.</summary>
     /// <param name="row">The row.</param>
-    /// <param name="other">Another version of it, for what the server did not send.</param>
+    /// <param name="other">Another version of the row, which supplies the values that the server did not send.</param>
     /// <param name="bytes">Gets the key; replaced by a larger one if it is too small.</param>
     public ReadOnlySpan<byte> KeyOf(Row row, Row? other, ref byte[] bytes)
     {
@@ -58,7 +58,7 @@ internal sealed class KeptTable
         return bytes.AsSpan(0, length);
     }
 
-    /// <summary>What is kept of a row.</summary>
+    /// <summary>Encodes a row for storage.</summary>
     /// <param name="row">The row.</param>
     /// <param name="old">Supplies the values that <paramref name="row"/> says are unchanged.</param>
     /// <param name="bytes">Gets the row; replaced by a larger one if it is too small.</param>
@@ -91,8 +91,10 @@ internal sealed class KeptTable
         return (KeyOf(row, null, ref key).ToArray(), Write(row, null, ref bytes).ToArray());
     }
 
-    /// <summary>Makes <paramref name="row"/> of a kept one, with <see cref="ValueKind.Unchanged"/> for what is not
-    /// known; returns whether it is whole.</summary>
+    /// <summary>
+    /// Decodes a stored row into <paramref name="row"/>, with <see cref="ValueKind.Unchanged"/> for unknown values.
+    /// Returns whether all values are known.
+    /// </summary>
     /// <param name="bytes">Holds the kept row, and then the texts of <paramref name="row"/>.</param>
     /// <param name="length">The kept row's length.</param>
     /// <param name="row">Gets the values.</param>

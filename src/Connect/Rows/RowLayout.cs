@@ -3,35 +3,35 @@ using Millrace.Connect.Postgres;
 namespace Millrace.Connect.Rows;
 
 /// <summary>
-/// What the kept rows of a table mean: their columns by number, and which names these have had. Pure and immutable.
-/// The stream tells neither numbers nor that a table was rewritten, and the catalog is ahead of the stream. So each
-/// time the stream describes the table, the catalog is looked at too. Where it is not certain which of the changes of
-/// the table's shape came before a change of a row, the row is in doubt.
+/// The layout of a table's stored rows: the columns by number, and the names that they have had. Pure and immutable.
+/// The replication stream reports neither column numbers nor table rewrites, and the catalog is ahead of the stream, so
+/// the catalog is read at each Relation message. A row change is in doubt if its order relative to the schema changes
+/// is not known.
 /// </summary>
-/// <param name="Shape">The table when it was last looked at.</param>
+/// <param name="Shape">The table at the last catalog read.</param>
 /// <param name="Since">Changes committed before this position are in doubt.</param>
 internal sealed record RowLayout(TableShape Shape, Lsn Since)
 {
-    /// <summary>Names of columns, former ones too, and the numbers of who had them last.</summary>
+    /// <summary>Maps each current or former column name to the number of the last column that had it.</summary>
     public IReadOnlyDictionary<string, int> Numbers { get; init; } =
         Shape.Columns.ToDictionary(c => c.Name, c => c.Number, StringComparer.Ordinal);
 
-    /// <summary>Columns of which it is known what older rows have there: the text, or null for NULL.</summary>
+    /// <summary>The known values of added columns in older rows: the text, or null for NULL.</summary>
     public IReadOnlyDictionary<int, string?> Fills { get; init; } = new Dictionary<int, string?>();
 
-    /// <summary>Numbers of the columns that tell the rows apart.</summary>
+    /// <summary>The numbers of the key columns.</summary>
     public IReadOnlyList<int> Key { get; init; } = [];
 
-    /// <summary>A table that was not known before.</summary>
+    /// <summary>Returns the layout of a table that is seen for the first time.</summary>
     public static RowLayout Of(TableShape shape) => new(shape, shape.Seen);
 
     public bool Fits(TableShape shape) => (Shape.File, Shape.LastNumber) == (shape.File, shape.LastNumber)
         && Shape.Columns.Select(Identity).SequenceEqual(shape.Columns.Select(Identity));
 
-    /// <summary>The layout after another look at the table.</summary>
+    /// <summary>Returns the layout after another catalog read.</summary>
     /// <param name="shape">The table as it is now.</param>
-    /// <param name="isRewritten">Whether values may have changed of which the stream says nothing: no kept row is
-    /// certain any more.</param>
+    /// <param name="isRewritten">Whether values may have changed without a change event, which invalidates all stored
+    /// rows.</param>
     public RowLayout Next(TableShape shape, out bool isRewritten)
     {
         var hasNewFile = shape.File != Shape.File;
@@ -52,7 +52,7 @@ internal sealed record RowLayout(TableShape Shape, Lsn Since)
         return this with { Shape = shape, Since = isInDoubt ? shape.Seen : Since, Numbers = numbers, Fills = fills };
     }
 
-    /// <summary>The numbers of a row's columns, which rise; null if that is not certain.</summary>
+    /// <summary>Returns the ascending numbers of a row's columns; null if they cannot be determined.</summary>
     public int[]? NumbersOf(IEnumerable<string> names)
     {
         int[] numbers = [.. names.Select(name => Numbers.GetValueOrDefault(name))];

@@ -9,12 +9,12 @@ using Millrace.Connect.Snapshots;
 namespace Millrace.Connect.Rows;
 
 /// <summary>
-/// The last version of each row of the tables in row.state.include.list, so that a change can be told as under REPLICA
-/// IDENTITY FULL. Owned by the task that streams.
-/// Invariants: 1. What is stored is what the source's transactions before <see cref="Position"/> have led to, no more
-/// and no less, for each row that is there at all. 2. The topics have everything before that position. 3. The server
-/// is told no other position, so that it can send again what is missing here. 4. Rows that a snapshot read are stored
-/// before the topics say that they were read.
+/// The latest version of each row of the tables in row.state.include.list, so that a change can be published as under
+/// REPLICA IDENTITY FULL. Owned by the streaming task. Invariants:
+/// 1. Each stored row reflects exactly the source transactions before <see cref="Position"/>.
+/// 2. The topics contain every change before that position.
+/// 3. Only that position is confirmed to the server, so that it can resend what is missing here.
+/// 4. Rows that a snapshot read are stored before the topics record them as read.
 /// </summary>
 internal sealed class RowState : IDisposable
 {
@@ -34,8 +34,8 @@ internal sealed class RowState : IDisposable
     private byte[] _row = new byte[4096];
 
     /// <param name="path">The file.</param>
-    /// <param name="source">Names the database and the slot: rows of another one are of no use.</param>
-    /// <param name="topics">The way into the topics.</param>
+    /// <param name="source">Identifies the database and the slot. Rows from another source are ignored.</param>
+    /// <param name="topics">The writer of the connector's topics.</param>
     public RowState(string path, string source, TransactionWriter topics)
     {
         (_source, _topics) = (source, topics);
@@ -49,19 +49,19 @@ internal sealed class RowState : IDisposable
                 JsonSerializer.Deserialize<RowLayout>(value)!;
     }
 
-    /// <summary>What is on stable storage reflects all before it; zero if nothing is there.</summary>
+    /// <summary>The LSN up to which changes are on stable storage; zero if the store is empty.</summary>
     public Lsn Position { get; private set; }
 
-    /// <summary>All before it has been applied.</summary>
+    /// <summary>The LSN up to which changes have been applied.</summary>
     public Lsn Reached { get; private set; }
 
-    /// <summary>When what was applied is to be stored, in milliseconds of the system's counter.</summary>
+    /// <summary>When the applied changes are due to be stored, as an Environment.TickCount64 value.</summary>
     public long StoreAt { get; private set; } = long.MaxValue;
 
-    /// <summary>Gets each position that was stored.</summary>
+    /// <summary>Called with each position after it is stored.</summary>
     public Action<Lsn> Stored { get; set; } = _ => { };
 
-    /// <summary>Begins anew, without a row.</summary>
+    /// <summary>Deletes all rows and restarts at the position.</summary>
     public void Reset(Lsn position)
     {
         _store.Clear();
@@ -99,7 +99,7 @@ internal sealed class RowState : IDisposable
         _store.Set($"{TableFact}{relation}", null);
     }
 
-    /// <summary>The stream has described a table anew; without a shape its rows are not to be kept.</summary>
+    /// <summary>Handles a Relation message. A null shape means that the table's rows are not stored.</summary>
     public void Describe(uint relation, TableSchema schema, TableShape? shape)
     {
         if (shape is not null && Table(relation, schema, shape) is { } table)
@@ -108,7 +108,7 @@ internal sealed class RowState : IDisposable
             Drop(relation);
     }
 
-    /// <summary>How rows of a table are kept that have this shape; null if they can't be.</summary>
+    /// <summary>Returns the codec for rows of a table with this shape; null if they cannot be stored.</summary>
     public KeptTable? Table(uint relation, TableSchema schema, TableShape shape)
     {
         if (schema.OldKey.Count == 0)
@@ -116,7 +116,7 @@ internal sealed class RowState : IDisposable
         var known = _layouts.GetValueOrDefault(relation);
         var isRewritten = false;
         if (known is not null && !known.Fits(shape) && shape.Seen < known.Shape.Seen)
-            return null; // Read before the table became what it is now.
+            return null; // The shape predates the table's current one.
         var layout = known is null ? RowLayout.Of(shape)
             : known.Fits(shape) ? known : known.Next(shape, out isRewritten);
         var table = new KeptTable(relation, schema, layout);
@@ -128,8 +128,9 @@ internal sealed class RowState : IDisposable
         return table;
     }
 
-    /// <summary>Makes of a change what the server sends under REPLICA IDENTITY FULL, if the old row is known, and keeps
-    /// the new one.</summary>
+    /// <summary>
+    /// Adds the full old row to a change if it is known, as under REPLICA IDENTITY FULL, and stores the new row.
+    /// </summary>
     /// <param name="relation">The table.</param>
     /// <param name="change">The change.</param>
     /// <param name="commit">Where its transaction committed.</param>
@@ -171,7 +172,7 @@ internal sealed class RowState : IDisposable
         change.BeforeKind = BeforeKind.Full;
     }
 
-    /// <summary>Keeps a row that a snapshot has read and that is as the transactions so far have left it.</summary>
+    /// <summary>Stores a snapshot row that is current as of the transactions applied so far.</summary>
     public void Put(KeptTable table, Row row)
     {
         if (table.IsCertain)
@@ -180,8 +181,9 @@ internal sealed class RowState : IDisposable
 
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> row) => _store.Put(key, row);
 
-    /// <summary>Completes a row that has changed since a snapshot read it: what none of the changes told is as it was
-    /// read.</summary>
+    /// <summary>
+    /// Completes a row that changed after a snapshot read it: values that no change supplied come from the snapshot.
+    /// </summary>
     public void Complete(KeptTable table, Row read)
     {
         if (!table.IsCertain)
@@ -191,7 +193,7 @@ internal sealed class RowState : IDisposable
             _store.Put(key, table.Write(_before, read, ref _row));
     }
 
-    /// <summary>Between two transactions: all before the position was applied.</summary>
+    /// <summary>Records that all changes before the position are applied. Call between transactions.</summary>
     public void Reach(Lsn position)
     {
         if (position <= Reached)
@@ -201,11 +203,11 @@ internal sealed class RowState : IDisposable
             StoreAt = Environment.TickCount64 + StoreIntervalMs;
     }
 
-    /// <summary>Between two transactions: waits until the topics have all that was applied.</summary>
+    /// <summary>Waits until the topics contain all applied changes. Call between transactions.</summary>
     public Task FollowAsync(SourceOffset offset, CancellationToken cancellation) =>
         _topics.CommitAsync(offset, cancellation);
 
-    /// <summary>Stores what was applied; the topics must have it.</summary>
+    /// <summary>Commits the applied changes to disk. The topics must already contain them.</summary>
     public void Store()
     {
         _store.Set(PositionFact, Reached.ToString());

@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace Millrace.Connect.Checks.Io;
 
-/// <summary>Where the include and exclude lists do not have the effect that their author may expect.</summary>
+/// <summary>Finds include and exclude lists that may not have the effect their author expects.</summary>
 internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
     private const string UnloggedSql = """
@@ -29,7 +29,7 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
                     reader.GetString(2), reader.GetString(3)[0], 'n', []));
         }
 
-        // Without a list of tables nobody expects views to be captured.
+        // Without table.include.list, the user does not expect views to be captured.
         var hasList = config.String("table.include.list").Length > 0;
         var chosen = (await Inheritance.WithLineageAsync(sql, others, cancellation))
             .Where(t => filter.Includes(t) && (hasList || t.Kind == 'r' || t.Lineage.Count > 0));
@@ -38,14 +38,14 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
 
     private static Finding NotCapturable(IGrouping<char, TableDescription> tables)
     {
-        var (kind, cure) = tables.Key switch
+        var (kind, remedy) = tables.Key switch
         {
             'r' => ("unlogged tables", string.Join(' ', tables.Select(t => $"ALTER TABLE {t.QuotedName} SET LOGGED;"))),
             'f' => ("foreign tables", "capture them with a connector on the server that stores them,"),
             _ => (tables.Key == 'm' ? "materialized views" : "views", "choose the tables that they read,"),
         };
         return Hint("not_capturable", $"changes of {TableChecks.Names(tables.Select(t => t.FullName))} are not "
-            + $"captured: PostgreSQL does not publish {kind}", $"{cure} or leave them out of the lists");
+            + $"captured: PostgreSQL does not publish {kind}", $"{remedy} or leave them out of the lists");
     }
 
     private IEnumerable<Finding> OfExclusions(IReadOnlyList<TableDescription> all)
@@ -63,6 +63,6 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
                 + "partitions or child tables, whose rows are captured", "add those to table.exclude.list too");
     }
 
-    private static Finding Hint(string name, string problem, string cure) =>
-        new(name, problem, cure) { Severity = Severity.Hint };
+    private static Finding Hint(string name, string problem, string remedy) =>
+        new(name, problem, remedy) { Severity = Severity.Hint };
 }

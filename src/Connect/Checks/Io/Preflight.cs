@@ -9,8 +9,8 @@ using NpgsqlTypes;
 namespace Millrace.Connect.Checks.Io;
 
 /// <summary>
-/// What a start needs of the source, looked at without changing anything: by the start itself, and by <c>millrace cdc
-/// preflight</c>. Everything is looked at, so that all is told at once.
+/// Checks that the source database meets a connector's requirements, without changing anything. Used at connector start
+/// and by <c>millrace cdc preflight</c>. Runs every check, so that all problems are reported at once.
 /// </summary>
 internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
@@ -19,9 +19,9 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
     /// <summary>The connector's stored position, which decides what a start reads; null if there is none.</summary>
     public SourceOffset? Position { get; init; }
 
-    /// <param name="tables">All tables as they are.</param>
+    /// <param name="tables">All tables in the catalog.</param>
     /// <param name="stored">The publication as it was while the connector last ran; null if it never did.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the checks.</param>
     public async Task<(List<Finding> Found, SelectedTables Selected)> RunAsync(
         IReadOnlyList<TableDescription> tables, PublicationState? stored, CancellationToken cancellation)
     {
@@ -45,7 +45,7 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         return (found, selected);
     }
 
-    /// <summary>What tables lack that are to be captured and read.</summary>
+    /// <summary>Checks that the tables can be captured and read by a snapshot.</summary>
     public Task<List<Finding>> TablesAsync(IReadOnlyList<TableDescription> captured, CancellationToken cancellation) =>
         TablesAsync(captured, [.. captured.Select(t => new SnapshotTable(t))], cancellation);
 
@@ -68,7 +68,9 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         ];
     }
 
-    /// <summary>The partitions of captured roots: PostgreSQL asks for the identity of the one that has the row.
+    /// <summary>
+    /// Returns the leaf partitions of captured roots. PostgreSQL uses the replica identity of the partition that holds
+    /// the row.
     /// </summary>
     private async Task<IEnumerable<TableDescription>> PartitionsAsync(
         IReadOnlyList<TableDescription> captured, CancellationToken cancellation)
@@ -85,7 +87,9 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         return (await new Catalog(sql).TablesAsync(partitions, cancellation)).Select(identities.Planned);
     }
 
-    /// <summary>An UPDATE that leaves a TOASTed value as it was does not write it into the server's log.</summary>
+    /// <summary>
+    /// Finds tables with TOASTed values, which an UPDATE does not write to the WAL if they are unchanged.
+    /// </summary>
     private async Task<List<Finding>> ToastAsync(
         IReadOnlyList<TableDescription> captured, CancellationToken cancellation)
     {
@@ -96,9 +100,9 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         return
         [
             new Finding("toast", $"{TableChecks.Names(large.Select(t => t.FullName))}: an UPDATE that does not change "
-                + "a large (TOASTed) value comes without it; the event has unavailable.value.placeholder in its place",
+                + "a large (TOASTed) value omits that value; the event has unavailable.value.placeholder in its place",
                 string.Join(' ', large.Select(t => $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY FULL;"))
-                + " which makes the server's log larger")
+                + " (this increases WAL volume)")
             {
                 Severity = Severity.Hint,
             },

@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace Millrace.Connect.Checks.Io;
 
-/// <summary>What stands in the way of a planned change of the publication. It changes nothing.</summary>
+/// <summary>Finds what prevents a planned change of the publication. Changes nothing.</summary>
 internal sealed class PublicationPreflight(NpgsqlConnection sql, ConnectorConfig config, PublicationPlanner planner)
 {
     private const int FirstWithFilters = 15;
@@ -52,7 +52,7 @@ internal sealed class PublicationPreflight(NpgsqlConnection sql, ConnectorConfig
         if (plan.Now is null && planner.Mode == "disabled")
             return
             [
-                new Finding("publication", $"publication {_name} is absent, and publication.autocreate.mode is "
+                new Finding("publication", $"publication {_name} does not exist, and publication.autocreate.mode is "
                     + "disabled", await SqlOfAsync(plan, cancellation)) { Severity = Severity.Wait },
             ];
         var found = new PublicationChecks(config, planner, plan).OfTables(tables);
@@ -65,12 +65,12 @@ internal sealed class PublicationPreflight(NpgsqlConnection sql, ConnectorConfig
             {
                 Severity = Severity.Wait,
             });
-        else if (await LackedAsync(plan, cancellation) is { Length: > 0 } lacked)
-            found.Add(new Finding("publication_privilege", $"user {config.String("database.user")} may not "
+        else if (await MissingGrantsAsync(plan, cancellation) is { Length: > 0 } grants)
+            found.Add(new Finding("publication_privilege", $"user {config.String("database.user")} lacks permission to "
                 + (plan.Now is null ? $"create publication {_name}"
                     : $"add {TableChecks.Names(plan.Adds.Select(a => a.Table.FullName))} to publication {_name}")
-                + ": that takes a role that owns both the publication and its tables",
-                $"{lacked} or run it yourself, as their owner: {await SqlOfAsync(plan, cancellation)}"));
+                + ": the role must own both the publication and its tables",
+                $"{grants} or run it yourself, as their owner: {await SqlOfAsync(plan, cancellation)}"));
         return found;
     }
 
@@ -95,7 +95,7 @@ internal sealed class PublicationPreflight(NpgsqlConnection sql, ConnectorConfig
         ];
     }
 
-    private async Task<string?> LackedAsync(PublicationPlan plan, CancellationToken cancellation)
+    private async Task<string?> MissingGrantsAsync(PublicationPlan plan, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(PrivilegesSql, sql);
         command.Parameters.Add(new NpgsqlParameter { Value = _name });

@@ -12,7 +12,7 @@ namespace Millrace.Connect.Checks.Io;
 internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
     /// <summary>The tables that a start reads, each with the SELECT that replaces it.</summary>
-    /// <param name="selected">What the start captures.</param>
+    /// <param name="selected">The tables that the connector captures.</param>
     /// <param name="position">The stored position; null if there is none.</param>
     public List<SnapshotTable> ReadByStart(SelectedTables selected, SourceOffset? position)
     {
@@ -37,7 +37,7 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
     }
 
     /// <param name="captured">All tables to check.</param>
-    /// <param name="read">Those of them that are going to be read.</param>
+    /// <param name="read">The captured tables that a snapshot is going to read.</param>
     /// <param name="cancellation">Cancels the checks.</param>
     public async Task<List<Finding>> RunAsync(
         IReadOnlyList<TableDescription> captured, IReadOnlyList<SnapshotTable> read, CancellationToken cancellation)

@@ -42,7 +42,7 @@ internal sealed class RecordChecks(NpgsqlConnection sql, ConnectorConfig config,
         return found;
     }
 
-    /// <summary>Returns the errors that keep tables from being captured beside the others.</summary>
+    /// <summary>Returns the errors that prevent capturing the tables together with the other captured tables.</summary>
     public async Task<List<Finding>> ErrorsAsync(IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
     {
         var others = filter.Captured(await new Catalog(sql).NamesAsync(null, cancellation))

@@ -5,10 +5,12 @@ using Npgsql;
 
 namespace Millrace.Connect.Checks.Io;
 
-/// <summary>The server's settings, what the user may do, and the replication slot.</summary>
+/// <summary>Checks the server's settings, the user's privileges and the replication slot.</summary>
 internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
 {
-    /// <summary>From here on the server records what a slot needs as soon as there is one.</summary>
+    /// <summary>
+    /// The first PostgreSQL version that enables logical decoding on demand when a logical slot exists.
+    /// </summary>
     private const int FirstWithoutWalLevel = 19;
 
     private const string FactsSql = """
@@ -42,7 +44,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
         if (slot is not null)
             found.AddRange(await OfSlotAsync(slot, cancellation));
         else if ((await OldTransactions.ReadAsync(sql, cancellation)).Names is { } old)
-            found.Add(Hint("old_transactions", $"a new replication slot waits until these have ended: {old}",
+            found.Add(Hint("old_transactions", $"slot creation waits for these transactions: {old}",
                 "end them, or wait"));
         return found;
     }
@@ -55,28 +57,28 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
         if (!isLogical && PostgresErrors.WalLevel() is var level)
             yield return new Finding("wal_level", level.Problem, level.Remedy);
         if (!facts.GetBoolean(1))
-            yield return new Finding("replication_privilege", $"user {_user} may not replicate",
+            yield return new Finding("replication_privilege", $"user {_user} lacks the REPLICATION attribute",
                 $"ALTER ROLE {user} REPLICATION;");
         if (!facts.GetBoolean(2))
-            yield return Hint("stats_privilege", $"user {_user} may not see the transactions of others: those that "
-                + "make the server keep its log can't be named", $"GRANT pg_read_all_stats TO {user};");
-        var (slots, mostSlots, senders, mostSenders) =
+            yield return Hint("stats_privilege", $"user {_user} cannot see other users' transactions, so those that "
+                + "retain WAL cannot be identified", $"GRANT pg_read_all_stats TO {user};");
+        var (slots, maxSlots, senders, maxSenders) =
             (facts.GetInt32(3), facts.GetInt32(4), facts.GetInt32(5), facts.GetInt32(6));
-        if (slot is null && slots >= mostSlots)
-            yield return new Finding("slots_exhausted", $"all {mostSlots} replication slots are taken",
+        if (slot is null && slots >= maxSlots)
+            yield return new Finding("slots_exhausted", $"all {maxSlots} replication slots are in use",
                 $"ALTER SYSTEM SET max_replication_slots = {slots + 10}; and restart PostgreSQL"
-                + (facts.IsDBNull(8) ? "" : $", or drop one that nobody needs: {facts.GetString(8)}"));
-        if (slot is not { Active: true } && senders >= mostSenders)
-            yield return new Finding("senders_exhausted", $"all {mostSenders} WAL senders are in use",
+                + (facts.IsDBNull(8) ? "" : $", or drop an unused slot: {facts.GetString(8)}"));
+        if (slot is not { Active: true } && senders >= maxSenders)
+            yield return new Finding("senders_exhausted", $"all {maxSenders} WAL senders are in use",
                 $"ALTER SYSTEM SET max_wal_senders = {senders + 10}; and restart PostgreSQL")
             {
                 Severity = Severity.Wait,
             };
         if (facts.GetBoolean(7))
-            yield return Hint("wal_without_limit", "max_slot_wal_keep_size is -1: while the connector is away its slot "
-                + "keeps the server's log without limit, until the disk is full",
+            yield return Hint("wal_without_limit", "max_slot_wal_keep_size is -1: while the connector is down, its slot "
+                + "retains WAL without limit, until the disk is full",
                 "ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf(); "
-                + "(a slot beyond it is given up)");
+                + "(a slot that exceeds the limit is invalidated)");
     }
 
     private async Task<List<Finding>> OfSlotAsync(ReplicationSlot slot, CancellationToken cancellation)
@@ -104,18 +106,18 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
         if (slot.ActivePid is not { } pid)
             return [];
         var user = reader.IsDBNull(1) ? "" : reader.GetString(1);
-        var cure = $"stop it, or choose another slot.name; SELECT pg_terminate_backend({pid}); ends its connection";
+        var remedy = $"stop it, or choose another slot.name; SELECT pg_terminate_backend({pid}); ends its connection";
         return user == $"millrace {config.Name}"
-            ? [Hint("slot_in_use", $"the connector runs already (process {pid} of the server)", "none needed")]
+            ? [Hint("slot_in_use", $"the connector is already running (server process {pid})", "none needed")]
             :
             [
-                new Finding("slot_in_use", $"replication slot {_slot} is in use by process {pid} ({user})", cure)
+                new Finding("slot_in_use", $"replication slot {_slot} is in use by process {pid} ({user})", remedy)
                 {
                     Severity = Severity.Wait,
                 },
             ];
     }
 
-    private static Finding Hint(string name, string problem, string cure) =>
-        new(name, problem, cure) { Severity = Severity.Hint };
+    private static Finding Hint(string name, string problem, string remedy) =>
+        new(name, problem, remedy) { Severity = Severity.Hint };
 }

@@ -6,10 +6,15 @@ using Npgsql;
 
 namespace Millrace.Connect.Checks.Io;
 
-/// <summary>What the connector's sessions meet: the database's encoding and currency, TLS, connection limits.</summary>
+/// <summary>
+/// Checks the conditions for the connector's sessions: encoding, currency, TLS and connection limits.
+/// </summary>
 internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config)
 {
-    /// <summary>The main session, the slot's watch, and the session that holds the snapshot.</summary>
+    /// <summary>
+    /// The number of sessions besides snapshot readers: the main session, the slot monitor, and the session that holds
+    /// the snapshot.
+    /// </summary>
     private const int SessionsBesideReaders = 3;
 
     private const int FirstWithDecodingOnStandby = 16;
@@ -19,10 +24,11 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
     public async Task<List<Finding>> HintsAsync(CancellationToken cancellation) =>
         [.. new[] { OfEncoding(), await OfMoneyAsync(cancellation), OfTls() }.OfType<Finding>()];
 
-    /// <summary>What a start would wait for. Only preflight checks these: the start gets the server's own error.
+    /// <summary>
+    /// Finds conditions that a start would wait for. Only preflight checks these; a start gets the server's own error.
     /// </summary>
     /// <param name="takesSnapshot">Whether the start would read the tables.</param>
-    /// <param name="cancellation">Ends the query.</param>
+    /// <param name="cancellation">Cancels the query.</param>
     public async Task<List<Finding>> ObstaclesAsync(bool takesSnapshot, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand("""

@@ -16,10 +16,10 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
     public const string Postponed = "table_new";
     private readonly Publication _publication = new(sql, config);
 
-    /// <summary>Chooses the tables of a start, and tells the filter how partitions are named.</summary>
+    /// <summary>Selects the tables to capture at a start, and sets how the filter names partitions.</summary>
     /// <param name="all">All tables, with their columns.</param>
     /// <param name="stored">The state of the connector's last run; null if there was none.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the queries.</param>
     public async Task<SelectedTables> SelectAsync(
         IReadOnlyList<TableDescription> all, PublicationState? stored, CancellationToken cancellation)
     {
@@ -52,11 +52,11 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
             ObstaclesOfAsync(planner, planner.ForStart(some, before), some, cancellation);
     }
 
-    /// <summary>Why tables cannot be added to a running connector.</summary>
+    /// <summary>Returns the findings that prevent adding tables to a running connector.</summary>
     /// <param name="tables">The tables, with their columns.</param>
     /// <param name="planner">From <see cref="PlannerAsync"/>.</param>
-    /// <param name="isRequested">A user has asked for them.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="isRequested">Whether a user requested the tables explicitly.</param>
+    /// <param name="cancellation">Cancels the queries.</param>
     public Task<List<Finding>> ObstaclesAsync(IReadOnlyList<TableDescription> tables, PublicationPlanner planner,
         bool isRequested, CancellationToken cancellation) =>
         ObstaclesOfAsync(planner, planner.ForAddition(tables, isRequested), tables, cancellation);
@@ -70,7 +70,7 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
     }
 
     /// <summary>Adds tables to the publication of a running connector.</summary>
-    /// <exception cref="ConnectorException">They cannot be captured.</exception>
+    /// <exception cref="ConnectorException">The tables cannot be captured.</exception>
     public Task PublishAsync(IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> tables,
         bool isRequested, CancellationToken cancellation) => _publication.ChangeAsync(async () =>
         {
@@ -95,7 +95,9 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
         found => new Finding(Postponed, $"a table that the lists choose is not captured yet ({found.Name}): "
             + found.Problem, found.Cure) { Severity = Severity.Hint });
 
-    /// <summary>Findings do not say which tables they are about, so a group with obstacles is halved.</summary>
+    /// <summary>
+    /// Finds the tables that have obstacles by bisection, because findings do not identify their tables.
+    /// </summary>
     private static async Task<List<TableDescription>> RejectedAsync(IReadOnlyList<TableDescription> tables,
         Func<IReadOnlyList<TableDescription>, Task<List<Finding>>> obstacles)
     {
@@ -139,11 +141,11 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
 /// <param name="Tables">The tables that a start captures.</param>
 /// <param name="Before">The state of the connector's last run, with its coverage; null if there was none.</param>
 /// <param name="Now">The publication before the start changes it; null if there is none.</param>
-/// <param name="Findings">What was found about the choice and the publication.</param>
+/// <param name="Findings">The findings about the table selection and the publication.</param>
 internal sealed record SelectedTables(
     IReadOnlyList<TableDescription> Tables, PublicationState? Before, PublicationState? Now, List<Finding> Findings)
 {
-    /// <summary>What the publication has lost since the connector last ran.</summary>
+    /// <summary>Returns the gaps caused by changes to the publication since the connector last ran.</summary>
     public List<Gap> GapsOf(ConnectorConfig config) => Before is null ? [] : Gaps.OfPublication(
         Before, Now, Tables, PublicationPlanner.OperationsOf(config), config.String("publication.name"));
 }

@@ -4,9 +4,8 @@ using SQLitePCL;
 namespace Millrace.Connect.Rows.Io;
 
 /// <summary>
-/// Bytes by key in one SQLite file, and beside them a few named texts. Owned by one task. What was written is read back
-/// at once, and is on stable storage, all of it or nothing, after <see cref="Commit"/>. Changes that are not committed
-/// may be larger than memory.
+/// A key-value store in one SQLite file, plus a few named strings. Owned by one task. Writes are visible at once and
+/// become durable atomically at <see cref="Commit"/>. Uncommitted changes may be larger than memory.
 /// </summary>
 internal sealed class RowStore : IDisposable
 {
@@ -20,7 +19,9 @@ internal sealed class RowStore : IDisposable
         CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY NOT NULL, value TEXT NOT NULL) WITHOUT ROWID;
         """;
 
-    /// <summary>Stands in no text, and so behind every key that begins like it.</summary>
+    /// <summary>
+    /// A byte that never occurs in UTF-8, so a prefix followed by it sorts after every key with that prefix.
+    /// </summary>
     private const byte End = 0xFF;
 
     private readonly string _path;
@@ -85,7 +86,7 @@ internal sealed class RowStore : IDisposable
         Change(_delete);
     }
 
-    /// <summary>Deletes all rows whose keys begin so.</summary>
+    /// <summary>Deletes all rows whose keys start with the prefix.</summary>
     public void Clear(ReadOnlySpan<byte> prefix)
     {
         using var clear = Prepare("DELETE FROM rows WHERE key >= ? AND key < ?");
@@ -111,7 +112,7 @@ internal sealed class RowStore : IDisposable
         return facts;
     }
 
-    /// <summary>Sets a text; null removes it.</summary>
+    /// <summary>Sets a named string; null removes it.</summary>
     public void Set(string name, string? value)
     {
         using var set = Prepare(
@@ -130,7 +131,7 @@ internal sealed class RowStore : IDisposable
         _isChanged = false;
     }
 
-    /// <summary>Forgets what is not committed.</summary>
+    /// <summary>Closes the file and discards uncommitted changes.</summary>
     public void Dispose()
     {
         _get.Dispose();
@@ -139,7 +140,9 @@ internal sealed class RowStore : IDisposable
         _db.Dispose();
     }
 
-    /// <summary>Rows are kept as they are, with columns that no event shows.</summary>
+    /// <summary>
+    /// Creates a directory that only its owner can access, because stored rows include masked and excluded columns.
+    /// </summary>
     private static void CreatePrivate(string directory)
     {
         if (OperatingSystem.IsWindows())
@@ -180,9 +183,9 @@ internal sealed class RowStore : IDisposable
         throw (result & 0xFF) switch
         {
             raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB => new ConnectorException(message,
-                "delete the file; what was kept is read again by: millrace cdc snapshot"),
+                "delete the file, then rebuild the row state with: millrace cdc snapshot"),
             raw.SQLITE_CANTOPEN or raw.SQLITE_PERM or raw.SQLITE_READONLY => new ConnectorException(message,
-                "let the connector's user write there, or set another row.state.directory"),
+                "give the connector's user write access, or set another row.state.directory"),
             raw.SQLITE_BUSY => new IOException(message + ": another connector of this name has it open"),
             _ => new IOException(message),
         };

@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace Millrace.Connect.Rows.Io;
 
-/// <summary>Looks at a table in the catalog.</summary>
+/// <summary>Reads a table's shape from the catalog.</summary>
 internal static class ShapeQuery
 {
     private const string Sql = """
@@ -18,7 +18,7 @@ internal static class ShapeQuery
         ORDER BY a.attnum
         """;
 
-    /// <summary>A position behind all that is committed; on a standby, behind all that can be seen.</summary>
+    /// <summary>Returns an LSN after all committed transactions; on a standby, after all that are visible.</summary>
     public static async Task<Lsn> EndAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand("SELECT (CASE WHEN pg_is_in_recovery() "
@@ -27,10 +27,10 @@ internal static class ShapeQuery
     }
 
     /// <summary>The table's shape; null if it is gone.</summary>
-    /// <param name="sql">The connection, perhaps in a transaction that says what is seen.</param>
-    /// <param name="table">The table's identity.</param>
-    /// <param name="seen">What that transaction sees was committed before; null outside of one.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="sql">The connection, possibly in a transaction with a fixed snapshot.</param>
+    /// <param name="table">The table's OID.</param>
+    /// <param name="seen">An LSN after all commits that the snapshot sees; null outside a transaction.</param>
+    /// <param name="cancellation">Cancels the query.</param>
     public static async Task<TableShape?> RunAsync(
         NpgsqlConnection sql, uint table, Lsn? seen, CancellationToken cancellation)
     {
