@@ -12,8 +12,8 @@ internal static class TableChecks
     public static IEnumerable<Finding> OfChoice(
         ConnectorConfig config, IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> captured)
     {
-        const string Remedy = "correct table.include.list / schema.include.list (they match schema.table as a whole), or "
-            + "create the tables first";
+        const string Remedy = "correct table.include.list / schema.include.list (they match schema.table as a whole), "
+            + "or create the tables first";
         if (captured.Count == 0)
         {
             // A connector that only takes a snapshot is a batch job, which must end.
@@ -59,7 +59,7 @@ internal static class TableChecks
         if (without.Count == 0)
             yield break;
         var remedies = without.Select(t => t.Columns.Any(c => c.IsVirtual)
-            ? $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY DEFAULT; (FULL cannot be used with virtual generated columns)"
+            ? $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY DEFAULT; (virtual generated columns rule out FULL)"
             : $"ALTER TABLE {t.QuotedName} REPLICA IDENTITY FULL;");
         yield return new Finding("replica_identity",
             "without a replica identity PostgreSQL would refuse every UPDATE and DELETE on "

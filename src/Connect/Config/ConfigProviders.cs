@@ -31,7 +31,7 @@ public sealed partial class ConfigProviders
     /// <summary>Resolves and checks properties. Errors quote the references, not their values.</summary>
     /// <param name="properties">The properties as they are stored.</param>
     /// <param name="isFromOlderVersion">
-    /// They were stored when references were plain text. One that cannot be resolved stays so.
+    /// Whether the properties were stored by a version without references. An unresolvable one stays plain text.
     /// </param>
     /// <exception cref="ConfigException">Lists every invalid property.</exception>
     public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties, bool isFromOlderVersion = false)

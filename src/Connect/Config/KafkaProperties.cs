@@ -95,7 +95,7 @@ internal static class KafkaProperties
             Aliases = ["ssl.ca.location"],
         },
         new("ssl.truststore.password", Secret, "", "Password of the truststore, if it is PKCS12"),
-        new("ssl.truststore.certificates", Text, "", "Trusted CA certificates as PEM text") { Aliases = ["ssl.ca.pem"] },
+        new("ssl.truststore.certificates", Text, "", "Trusted CA certificates as PEM") { Aliases = ["ssl.ca.pem"] },
         new("ssl.keystore.location", Text, "", "File (PEM or PKCS12) of the client certificate and key, for mutual TLS")
         {
             Aliases = ["ssl.certificate.location"],

@@ -2,8 +2,10 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres;
 
-/// <summary>The ways in which the server may authenticate us: database.requireAuth and database.channelBinding, which
-/// mean what they mean to the JDBC driver and to libpq.</summary>
+/// <summary>
+/// The authentication methods that the server may use: database.requireAuth and database.channelBinding, with the same
+/// meaning as in the JDBC driver and libpq.
+/// </summary>
 /// <param name="Methods">The allowed methods, of those that the connector supports.</param>
 /// <param name="ChannelBinding">disable, prefer or require.</param>
 internal sealed record AuthenticationPolicy(IReadOnlyList<string> Methods, string ChannelBinding)

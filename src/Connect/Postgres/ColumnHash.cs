@@ -22,7 +22,7 @@ internal sealed class ColumnHash
         _plain = plain;
     }
 
-    /// <summary>Null if the algorithm, in Java's spelling, is not known.</summary>
+    /// <summary>Creates a hash for an algorithm under its Java name; returns null if the name is unknown.</summary>
     public static ColumnHash? Of(string algorithm, string salt, bool plain)
     {
         var name = algorithm.ToUpperInvariant() switch
@@ -44,7 +44,9 @@ internal sealed class ColumnHash
         output.String(digits[..Math.Min(digits.Length, maxLength)]);
     }
 
-    /// <summary>At most <paramref name="count"/> characters as Java counts them, never half of one.</summary>
+    /// <summary>
+    /// Truncates the text to <paramref name="count"/> UTF-16 code units, without splitting a character.
+    /// </summary>
     public static ReadOnlySpan<byte> First(ReadOnlySpan<byte> text, int count)
     {
         if (text.Length <= count)

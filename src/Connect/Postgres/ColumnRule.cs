@@ -18,9 +18,9 @@ internal enum ColumnRuleKind
 /// for the same column of its partitions and children. A rule that hides a column of a partition holds for all rows
 /// that are published under the root, because a change does not say which partition it is from.
 /// </summary>
-/// <param name="Kind">What it does.</param>
-/// <param name="Property">Its name for messages, without the salt of a hash.</param>
-/// <param name="Patterns">Its expressions.</param>
+/// <param name="Kind">The rule's effect.</param>
+/// <param name="Property">The property's name for messages, without the salt of a hash.</param>
+/// <param name="Patterns">The patterns that select columns.</param>
 internal sealed record ColumnRule(ColumnRuleKind Kind, string Property, IReadOnlyList<UserPattern> Patterns)
 {
     /// <summary>Changes how a selected column is written.</summary>

@@ -8,11 +8,12 @@ namespace Millrace.Connect.Postgres;
 
 /// <summary>
 /// Decides which columns are in record values, and applies Debezium's column.mask.*, column.truncate.* and
-/// *.propagate.source.type to them. Values in record keys stay as they are: a masked key would make one row of many.
+/// *.propagate.source.type to them. Record keys are not changed, because masking would give different rows the same
+/// key.
 /// </summary>
 internal sealed partial class ColumnRules
 {
-    private const int MostChars = 1_000_000;
+    private const int MaxChars = 1_000_000;
     private readonly IReadOnlyList<UserPattern> _sourceTypes;
 
     /// <exception cref="ConfigException">A number, an algorithm or an expression is wrong.</exception>
@@ -68,7 +69,7 @@ internal sealed partial class ColumnRules
         if (Chars().Match(key) is { Success: true } chars)
         {
             if (!int.TryParse(chars.Groups["n"].Value, CultureInfo.InvariantCulture, out var count)
-                || count > MostChars)
+                || count > MaxChars)
                 throw new ConfigException(key, value, "has a number of characters that is too large");
             return chars.Groups["kind"].Value == "truncate.to"
                 ? column => Truncated(column, count)
@@ -94,7 +95,8 @@ internal sealed partial class ColumnRules
             .With([("masked", "true")])
         : Hidden(column, "\"\"");
 
-    /// <summary>One value for all rows, so that nothing of the true one can be seen, not even whether there is one.
+    /// <summary>
+    /// Replaces the column with a constant, so that neither its value nor whether it is NULL is visible.
     /// </summary>
     private static TableColumn Hidden(TableColumn column, string text) => column
         .Hidden(IsText(column.Type) ? text : column.NotNull ? column.Type.Zero : "null").With([("masked", "true")]);

@@ -5,7 +5,9 @@ namespace Millrace.Connect.Postgres;
 /// <summary>A line of COPY's text format: fields between tabs, backslash escapes, <c>\N</c> for NULL.</summary>
 internal static class CopyText
 {
-    /// <summary>Makes <paramref name="row"/> of a line. Escapes are resolved in place: a line is parsed once.</summary>
+    /// <summary>
+    /// Parses a line into <paramref name="row"/>. Unescapes in place, so a line can be parsed only once.
+    /// </summary>
     public static void Parse(Memory<byte> line, Row row)
     {
         row.Reset(line);

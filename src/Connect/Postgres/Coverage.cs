@@ -30,7 +30,7 @@ internal sealed record Coverage(IReadOnlyList<uint> Tables, IReadOnlyDictionary<
     /// <param name="stored">The stored state.</param>
     /// <param name="now">The publication before this start changes it.</param>
     /// <param name="all">All tables.</param>
-    /// <param name="filter">Chooses among them.</param>
+    /// <param name="filter">Selects the captured tables.</param>
     public static PublicationState Upgraded(
         PublicationState stored, PublicationState? now, IReadOnlyList<TableDescription> all, TableFilter filter)
     {

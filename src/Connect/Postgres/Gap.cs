@@ -1,21 +1,22 @@
 namespace Millrace.Connect.Postgres;
 
-/// <summary>Changes that the connector cannot get any more, or perhaps cannot.</summary>
-/// <param name="Name">What happened, in the words of logs and metrics: slot_dropped, table_readded ...</param>
-/// <param name="Missing">What happened and what is missing, in a sentence.</param>
+/// <summary>Changes that the connector has certainly or possibly missed and can no longer read.</summary>
+/// <param name="Name">The cause's code in logs and metrics, such as slot_dropped or table_readded.</param>
+/// <param name="Missing">A sentence that describes the cause and the missing changes.</param>
 internal sealed record Gap(string Name, string Missing)
 {
-    /// <summary>The OIDs of the tables that are concerned; null for all.</summary>
+    /// <summary>The OIDs of the affected tables; null for all.</summary>
     public IReadOnlyList<uint>? Tables { get; init; }
 
-    /// <summary>The slot cannot continue: only a new one can.</summary>
+    /// <summary>Whether the slot is unusable and must be replaced.</summary>
     public bool NeedsSlot { get; init; }
 
     public GapRisk Risk { get; init; }
 
     public bool Concerns(TableDescription table) => Tables?.Contains(table.Oid) ?? true;
 
-    /// <summary>Whether the gap is only reported under that gap.policy: the stream goes on, and nothing is read again.
+    /// <summary>
+    /// Whether the gap is only logged under this gap.policy: streaming continues, without a new snapshot.
     /// </summary>
     public bool IsWarning(string policy) => Risk == GapRisk.Unlikely || (Risk == GapRisk.Possible && policy == "warn");
 

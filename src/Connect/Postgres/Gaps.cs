@@ -4,68 +4,71 @@ using Millrace.Connect.Runtime;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// Finds what is missing between the position in the log and what the server can still give. Pure. The server is told
-/// no position before the log has it; so a slot beyond the stored position was moved by somebody else.
+/// Finds changes that are missing between the stored offset and what the server can still send. Pure. The connector
+/// confirms an LSN only after Kafka has it, so a slot beyond the stored offset was advanced by another client.
 /// </summary>
 internal static class Gaps
 {
-    /// <param name="stored">The position in the log.</param>
+    /// <param name="stored">The offset stored in Kafka.</param>
     /// <param name="slot">The slot; null if there is none.</param>
-    /// <param name="server">Which server this is.</param>
-    /// <param name="slotName">For the texts.</param>
+    /// <param name="server">The server's identity.</param>
+    /// <param name="slotName">The slot's name, for messages.</param>
     public static Gap? OfSlot(SourceOffset stored, ReplicationSlot? slot, ServerIdentity server, string slotName)
     {
         var missing = $"changes after {stored.End} can no longer be read";
         if (stored.SystemId.Length > 0 && stored.SystemId != server.SystemId)
-            return Lost("other_system", $"this is another PostgreSQL cluster (system {server.SystemId}) than "
-                + $"the one the stored position is of ({stored.SystemId})");
+            return Lost("other_system", $"this is another PostgreSQL cluster (system {server.SystemId}); "
+                + $"the stored position belongs to system {stored.SystemId}");
         if (slot is null)
-            return Lost("slot_dropped", $"replication slot {slotName} is gone: {missing}");
+            return Lost("slot_dropped", $"replication slot {slotName} no longer exists: {missing}");
         if (slot.WalStatus == "lost")
             return Lost("slot_invalidated", $"replication slot {slotName} is invalidated (wal_status lost): {missing}");
         if (slot.ConfirmedFlush > stored.End)
             return slot.RestartLsn >= stored.End
                 ? Lost("slot_recreated", $"replication slot {slotName} was dropped and created again at "
-                    + $"{slot.ConfirmedFlush}, or advanced by somebody else: {missing}")
-                : Lost("slot_advanced", $"replication slot {slotName} was advanced by somebody else to "
+                    + $"{slot.ConfirmedFlush}, or advanced by another client: {missing}")
+                : Lost("slot_advanced", $"replication slot {slotName} was advanced by another client to "
                     + $"{slot.ConfirmedFlush}: {missing}");
         var left = server.SwitchPoint(stored.Timeline);
         var read = stored.LastCommit == default ? stored.End : stored.LastCommit;
         if (left >= read)
             return null;
         if (stored.End > server.WalEnd)
-            return Lost("server_behind", $"the server's log ends at {server.WalEnd}, before the stored position "
-                + $"{stored.End}: it has lost transactions (failover to a standby that was behind?)");
+            return Lost("server_behind", $"the server's WAL ends at {server.WalEnd}, before the stored position "
+                + $"{stored.End}: it has lost transactions (failover to a lagging standby?)");
         return left is null ? null : Lost("timeline_changed", $"the server left timeline {stored.Timeline} at {left}, "
             + $"before {read}, up to which transactions were read: some in the topics are not in the database, and "
             + "others are missing");
     }
 
     /// <param name="before">The publication as it was while the connector last ran.</param>
-    /// <param name="now">As it is, before the connector adapts it; null if there is none.</param>
-    /// <param name="tables">What is to be captured now. What was dropped has no gap.</param>
-    /// <param name="operations">Those that are wanted: of others nothing is missing.</param>
-    /// <param name="name">For the texts.</param>
+    /// <param name="now">The publication now, before the connector changes it; null if there is none.</param>
+    /// <param name="tables">The tables to capture now. A dropped table has no gap.</param>
+    /// <param name="operations">The operations to capture. Others cannot have gaps.</param>
+    /// <param name="name">The publication's name, for messages.</param>
     public static List<Gap> OfPublication(
         PublicationState before, PublicationState? now, IReadOnlyList<TableDescription> tables,
         IReadOnlyList<string> operations, string name)
     {
         if (now is null)
-            return [Lost("publication_dropped", $"publication {name} is gone: changes since are not recorded for it")];
+            return [Lost("publication_dropped", $"publication {name} no longer exists: later changes are missing")];
         List<Gap> gaps = [.. OfOperations(before, now, operations, name), .. OfMembers(before, now, tables, name)];
         if (now.Oid != before.Oid)
             return [Recreated(name) with { Risk = RiskOfRecreation(before, now, gaps) }];
         if (now.Row == before.Row && now.Xmin != before.Xmin)
-            gaps.Add(new Gap("publication_altered", $"publication {name} was altered and is as before: changes are "
+            gaps.Add(new Gap("publication_altered", $"publication {name} was altered and restored: changes are "
                 + "missing only if it left out operations in between") { Risk = GapRisk.Unlikely });
         return gaps;
     }
 
     public static Gap Recreated(string name) => Lost("publication_recreated",
-        $"publication {name} was dropped and created again: changes in between, if any, were not recorded for it");
+        $"publication {name} was dropped and created again: changes in between, if any, were not published");
 
-    /// <summary>Where the stream fails at any change made without the publication, its going on proves that none is
-    /// missing, provided that the new publication had its members from the start.</summary>
+    /// <summary>
+    /// Rates a recreated publication. If the server fails the stream at any change made without the publication, then
+    /// continued streaming proves that none is missing, provided that the new publication had its members from the
+    /// start.
+    /// </summary>
     private static GapRisk RiskOfRecreation(PublicationState before, PublicationState now, List<Gap> differences)
     {
         if (differences.Exists(gap => gap.Risk == GapRisk.Certain) || (before.AllTables && !now.AllTables)
@@ -80,12 +83,12 @@ internal static class Gaps
         var lost = before.OperationList.Except(now.OperationList).Intersect(operations).ToList();
         if (lost.Count > 0)
             yield return new Gap("operations_removed",
-                $"publication {name} no longer has {string.Join(", ", lost)}: such changes are missing since");
+                $"publication {name} no longer publishes {string.Join(", ", lost)}: such changes are now missing");
         var late = now.OperationList.Except(before.OperationList)
             .Intersect(before.Wanted.Split(", ")).Intersect(operations).ToList();
         if (late.Count > 0)
             yield return new Gap("operations_added",
-                $"publication {name} has {string.Join(", ", late)} only now: such changes are missing until then");
+                $"publication {name} now publishes {string.Join(", ", late)}: earlier changes of that kind are missing");
     }
 
     private static IEnumerable<Gap> OfMembers(
@@ -105,7 +108,7 @@ internal static class Gaps
         var named = before.Members.ToLookup(m => m.Table);
         foreach (var table in tables.Where(t => named[t.FullName].Any(m => m.Relation != t.Oid)))
             yield return new Gap("table_replaced",
-                $"{table.FullName} is another table than the one that was captured: its topic has the former's rows")
+                $"{table.FullName} was replaced by a new table of the same name: its topic has the old table's rows")
             {
                 Tables = [table.Oid],
             };
@@ -114,15 +117,15 @@ internal static class Gaps
     private static Gap? OfMember(PublicationMember was, PublicationMember? member, bool isPublished, string name)
     {
         if (!isPublished)
-            return Of("table_removed", $"was taken out of publication {name}: its changes are missing since");
+            return Of("table_removed", $"was removed from publication {name}: its later changes are missing");
         if ((member?.Filter ?? "") is var filter && filter != was.Filter)
-            return Of("row_filter_changed", $"has another row filter in publication {name} ({Printed(filter)}, "
-                + $"was {Printed(was.Filter)}): rows of before are missing or too many");
+            return Of("row_filter_changed", $"has a different row filter in publication {name} ({Printed(filter)}, "
+                + $"was {Printed(was.Filter)}): its topic may lack rows or have extra ones");
         if ((member?.Columns ?? "") != was.Columns)
             return Of("column_list_changed",
-                $"has another column list in publication {name}: values of before are missing");
+                $"has a different column list in publication {name}: earlier records may lack values");
         return member?.Oid == was.Oid ? null : Of("table_readded",
-            $"was taken out of publication {name} and put back: its changes in between, if any, are missing") with
+            $"was removed from publication {name} and added again: its changes in between, if any, are missing") with
         {
             Risk = GapRisk.Possible,
         };

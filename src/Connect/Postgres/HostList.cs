@@ -5,8 +5,10 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres;
 
-/// <summary>Reads database.hostname: hosts, addresses or socket directories between commas. A host or an address may
-/// have its own port: <c>db1,db2:5433,[::1]:5434,/var/run/postgresql</c>.</summary>
+/// <summary>
+/// Parses database.hostname: comma-separated hosts, addresses or socket directories. A host or an address may have its
+/// own port: <c>db1,db2:5433,[::1]:5434,/var/run/postgresql</c>.
+/// </summary>
 internal static class HostList
 {
     private const string Property = "database.hostname";

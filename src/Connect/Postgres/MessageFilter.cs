@@ -2,7 +2,7 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres;
 
-/// <summary>Which logical messages are captured, by their prefixes.</summary>
+/// <summary>Selects the logical messages to capture by their prefixes.</summary>
 internal sealed class MessageFilter(ConnectorConfig config)
 {
     private readonly IReadOnlyList<UserPattern> _include = config.Regexes("message.prefix.include.list");

@@ -4,8 +4,8 @@ using System.Text;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// Names that Avro takes: letters, digits and '_', not beginning with a digit. The mode avro puts '_' in place of what
-/// it forbids; avro_unicode puts the character's code, so that no two names become one.
+/// Adjusts names for Avro, which allows letters, digits and '_', and no leading digit. Mode avro replaces a forbidden
+/// character with '_'; avro_unicode writes its code, so that distinct names stay distinct.
 /// </summary>
 internal sealed class NameAdjustment(string mode)
 {

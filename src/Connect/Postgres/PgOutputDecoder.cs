@@ -5,11 +5,10 @@ using Millrace.Connect.Changes;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// Decodes pgoutput in text form, protocol version 1, and the frame that version 2 puts around transactions in
-/// progress; their messages come without the transaction's identity (<see cref="Io.StreamedTransactions"/>). Pure;
-/// owned by one stream. After <see cref="Decode"/> the properties named by the returned kind hold the message; rows are
-/// slices of the bytes given. Invariant: nothing is read past the given bytes; a malformed message is an <see
-/// cref="InvalidDataException"/>.
+/// Decodes pgoutput in text form: protocol version 1, and version 2's framing of in-progress transactions, whose
+/// messages arrive here without the transaction ID (<see cref="Io.StreamedTransactions"/>). Pure; owned by one stream.
+/// After <see cref="Decode"/> the properties named by the returned kind hold the message; rows are slices of the input.
+/// Invariant: nothing is read past the input; a malformed message throws <see cref="InvalidDataException"/>.
 /// </summary>
 internal sealed class PgOutputDecoder
 {
@@ -33,7 +32,7 @@ internal sealed class PgOutputDecoder
 
     public IReadOnlyList<uint> Truncated { get; private set; } = [];
 
-    /// <summary>Begin: the position of the commit record. Commit: likewise.</summary>
+    /// <summary>Begin and Commit: the position of the commit record.</summary>
     public Lsn CommitLsn { get; private set; }
 
     /// <summary>Commit: the position after the transaction, from which the stream can be resumed.</summary>
@@ -43,7 +42,7 @@ internal sealed class PgOutputDecoder
 
     public uint TransactionId { get; private set; }
 
-    /// <summary>StreamAbort: what is rolled back; the transaction itself, or a part of it.</summary>
+    /// <summary>StreamAbort: the ID of the rolled-back subtransaction, or of the transaction itself.</summary>
     public uint SubtransactionId { get; private set; }
 
     public string OriginName { get; private set; } = "";
@@ -224,7 +223,7 @@ internal sealed class PgOutputDecoder
         var rest = _bytes.Span[_at..];
         var length = rest.IndexOf((byte)0);
         if (length < 0)
-            throw new InvalidDataException("pgoutput: text without end");
+            throw new InvalidDataException("pgoutput: unterminated string");
         var text = _bytes.Slice(_at, length);
         _at += length + 1;
         return Encoding.UTF8.GetString((_converters?.Names.Convert(text) ?? text).Span);

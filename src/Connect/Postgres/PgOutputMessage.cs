@@ -9,7 +9,7 @@ internal enum PgOutputMessage
     Truncate,
     Origin,
 
-    /// <summary>What follows, up to StreamStop, belongs to a transaction in progress.</summary>
+    /// <summary>The messages that follow, up to StreamStop, belong to an in-progress transaction.</summary>
     StreamStart,
     StreamStop,
     StreamCommit,
@@ -17,6 +17,6 @@ internal enum PgOutputMessage
 
     LogicalMessage,
 
-    /// <summary>A message that carries nothing for us (type names).</summary>
+    /// <summary>A message that the connector does not need (Type).</summary>
     Other,
 }

@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace Millrace.Connect.Postgres;
 
-/// <summary>How to reach the database; the same for ordinary and replication connections.</summary>
+/// <summary>The connection settings of the database, shared by ordinary and replication connections.</summary>
 /// <param name="Host">A name, an address, a socket directory, or a <see cref="HostList"/> of them.</param>
 internal sealed record PostgresEndpoint(string Host, int Port, string User, string Password, string Database)
 {
@@ -15,7 +15,7 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
 
     public string SslRootCertificate { get; init; } = "";
 
-    /// <summary>Our own certificate and its key, for servers that ask for one.</summary>
+    /// <summary>The client certificate's file, for mutual TLS.</summary>
     public string SslCertificate { get; init; } = "";
 
     public string SslKey { get; init; } = "";
@@ -100,7 +100,7 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
         }.ConnectionString;
     }
 
-    /// <summary>A record's own text would contain the passwords.</summary>
+    /// <summary>Returns the address. The default ToString of a record would include the passwords.</summary>
     public override string ToString() => Address;
 
     public static string Quoted(string identifier) =>

@@ -17,7 +17,7 @@ internal sealed class PublicationPlanner
 
     /// <param name="config">The connector's properties.</param>
     /// <param name="now">The publication; null if there is none.</param>
-    /// <param name="use">Who owns and who reads it.</param>
+    /// <param name="use">The publication's owner and other readers.</param>
     /// <param name="all">All tables.</param>
     /// <param name="chosen">The tables that the lists choose.</param>
     public PublicationPlanner(ConnectorConfig config, PublicationState? now, PublicationUse use,
@@ -68,7 +68,7 @@ internal sealed class PublicationPlanner
     /// <summary>Whether PostgreSQL needs a replica identity to publish one of the operations.</summary>
     public static bool HasOldRows(IEnumerable<string> operations) => operations.Any(o => o is "update" or "delete");
 
-    /// <summary>What a start changes.</summary>
+    /// <summary>Plans the changes for a connector start.</summary>
     /// <param name="tables">The tables to capture.</param>
     /// <param name="before">The publication as it was while the connector last ran. A table that has been taken out
     /// since comes back with the column list and row filter that it had.</param>
@@ -101,9 +101,9 @@ internal sealed class PublicationPlanner
         PublicationMember Restored(TableDescription table) => former[table.Oid].FirstOrDefault() ?? Whole(table);
     }
 
-    /// <summary>What adding tables to a running connector changes.</summary>
+    /// <summary>Plans the changes for adding tables to a running connector.</summary>
     /// <param name="tables">The tables to add.</param>
-    /// <param name="isRequested">A user has asked for them, which counts in every mode.</param>
+    /// <param name="isRequested">Whether a user requested the tables, which adds them in every mode.</param>
     public PublicationPlan ForAddition(IReadOnlyList<TableDescription> tables, bool isRequested) => Now is null
         ? throw new IOException($"publication {_config.String("publication.name")} has been dropped")
         : Plan(Narrowed(Now, tables), [], isRequested || Mode == "filtered" ? tables : [], Whole);
@@ -136,7 +136,7 @@ internal sealed class PublicationPlanner
 }
 
 /// <param name="Now">The publication; null if it is to be created.</param>
-/// <param name="After">What it will be.</param>
+/// <param name="After">The publication after the changes.</param>
 /// <param name="Drops">The members to drop.</param>
 /// <param name="Adds">The tables to add, each with its column list and row filter.</param>
 internal sealed record PublicationPlan(PublicationState? Now, PublicationState After,
@@ -146,7 +146,7 @@ internal sealed record PublicationPlan(PublicationState? Now, PublicationState A
         && (Now.Operations, Now.ViaRoot, Now.Generated) == (After.Operations, After.ViaRoot, After.Generated);
 }
 
-/// <summary>Who owns a publication, and who else reads it.</summary>
+/// <summary>The ownership and the other readers of a publication.</summary>
 /// <param name="IsOwner">The connector's role may alter it.</param>
 /// <param name="IsCreator">This connector created it.</param>
 /// <param name="IsReadOnly">The server is a standby.</param>

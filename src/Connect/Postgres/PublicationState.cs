@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// A publication as it was when it was read, and which of its tables the connector has captured. It is stored beside
-/// the position. A table that was taken out and put back is another member, with another OID.
+/// A publication as it was read from the server, and which of its tables the connector has captured. Stored with the
+/// offset. A table that was removed and added again is a new member, with a new OID.
 /// </summary>
 /// <param name="Oid">The OID of the publication.</param>
 /// <param name="Operations">The published operations, of "insert, update, delete, truncate".</param>
@@ -28,7 +28,7 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
     /// <summary>False where PostgreSQL 18 or later leaves out stored generated columns.</summary>
     public bool Generated { get; init; } = true;
 
-    /// <summary>The connector went on with its slot after the publication was dropped and created again.</summary>
+    /// <summary>Whether the connector kept its slot after the publication was dropped and created again.</summary>
     public bool IsRecreated { get; init; }
 
     /// <summary>Before version 18 the stream fails at a change that was made while the publication did not exist.
@@ -51,7 +51,9 @@ internal sealed record PublicationState(uint Oid, string Operations, IReadOnlyLi
 
     public byte[] ToJson() => JsonSerializer.SerializeToUtf8Bytes(this);
 
-    /// <summary>Null for what cannot be read: the state is then taken from the server again.</summary>
+    /// <summary>
+    /// Parses a stored state. Returns null if it is unreadable; the state is then read from the server again.
+    /// </summary>
     public static PublicationState? FromJson(ReadOnlySpan<byte> json)
     {
         try

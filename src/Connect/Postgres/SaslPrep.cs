@@ -4,8 +4,9 @@ using System.Text;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// What PostgreSQL makes of a password for SCRAM (RFC 4013): spaces mapped, invisible characters left out, then NFKC
-/// (Unicode annex 15). Without ICU <see cref="string.Normalize()"/> does nothing, for Npgsql neither: hence a table.
+/// Normalizes a password for SCRAM as PostgreSQL does (RFC 4013): maps spaces, removes invisible characters, then
+/// applies NFKC (Unicode annex 15). Uses its own table, because without ICU <see cref="string.Normalize()"/> does
+/// nothing, also in Npgsql.
 /// </summary>
 internal static class SaslPrep
 {
@@ -14,8 +15,10 @@ internal static class SaslPrep
     private const int Finals = 28;
     private static readonly Lazy<Characters> Table = new(Read);
 
-    /// <summary>The server takes the password as it is instead for md5 and LDAP, and if it has characters that the RFC
-    /// forbids: who is refused with this one tries that.</summary>
+    /// <summary>
+    /// Returns the normalized password. The server uses the original instead for md5 and LDAP, and if it has characters
+    /// that the RFC forbids, so callers retry a rejected login with the original.
+    /// </summary>
     public static string Of(string password)
     {
         if (Ascii.IsValid(password))
@@ -40,7 +43,7 @@ internal static class SaslPrep
         return composed.Count == 0 ? password : string.Concat(composed.Select(char.ConvertFromUtf32));
     }
 
-    /// <summary>Syllables of Hangul are computed.</summary>
+    /// <summary>Composes two characters; null if they have no composite. Hangul syllables are computed.</summary>
     private static int? Composite(int first, int second) => (first, second) switch
     {
         ( >= 0x1100 and <= 0x1112, >= 0x1161 and <= 0x1175) =>

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Millrace.Connect.Postgres;
 
-/// <summary>Which cluster, on which timeline, and how far its log goes (IDENTIFY_SYSTEM).</summary>
+/// <summary>The cluster's system ID, timeline and end of WAL, from IDENTIFY_SYSTEM.</summary>
 internal sealed record ServerIdentity(string SystemId, int Timeline, Lsn WalEnd)
 {
-    /// <summary>The file that says where the server left earlier timelines; empty on the first.</summary>
+    /// <summary>The timeline history file, which has the switch points; empty on the first timeline.</summary>
     public string TimelineHistory { get; init; } = "";
 
-    /// <summary>Where the server's history left a timeline; null if it is still on it, or never was.</summary>
+    /// <summary>The LSN at which the server left a timeline; null if it is still on it, or never was.</summary>
     public Lsn? SwitchPoint(int timeline)
     {
         foreach (var line in TimelineHistory.Split('\n'))

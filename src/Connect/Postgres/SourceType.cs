@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Millrace.Connect.Postgres;
 
 /// <summary>
-/// The schema parameters that tell a column's type in the database: name, length and scale as PostgreSQL's JDBC driver
-/// gives them.
+/// The schema parameters that describe a column's database type: name, length and scale, as PostgreSQL's JDBC driver
+/// reports them.
 /// </summary>
 internal static class SourceType
 {

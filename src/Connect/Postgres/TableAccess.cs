@@ -1,6 +1,6 @@
 namespace Millrace.Connect.Postgres;
 
-/// <summary>What the connector's role may read of a table. The default is everything.</summary>
+/// <summary>The connector role's read access to a table. The default is full access.</summary>
 internal sealed record TableAccess
 {
     /// <summary>USAGE on the table's schema.</summary>

@@ -63,8 +63,8 @@ internal sealed record TableDescription(
         Columns.Any(c => c.Generated && (ReplicaIdentity == 'f' || KeyColumns.Contains(c.Name)));
 
     /// <summary>
-    /// The columns of the record key: what the server sends of an old row must contain them, so the index of
-    /// REPLICA IDENTITY USING INDEX goes before the primary key.
+    /// The columns of the record key. The old row that the server sends must contain them, so the index of REPLICA
+    /// IDENTITY USING INDEX takes precedence over the primary key.
     /// </summary>
     public IReadOnlyList<string> KeyColumns => ReplicaIdentity == 'i' ? IdentityIndex : PrimaryKey;
 
@@ -95,14 +95,16 @@ internal sealed record ColumnDescription(string Name, uint TypeOid, int TypMod)
     /// <summary>The default as pg_get_expr prints it.</summary>
     public string? DefaultExpression { get; init; }
 
-    /// <summary>What was committed before this position may be older than the default.</summary>
+    /// <summary>The LSN from which the default is certain. Earlier commits may predate it.</summary>
     public ulong DefaultSince { get; init; }
 
     public int Dimensions { get; init; }
 
     public bool Generated { get; init; }
 
-    /// <summary>Generated when it is read. No publication can have it, so the server has no whole old row.</summary>
+    /// <summary>
+    /// Whether the column is generated on read. It cannot be published, so the server cannot send a full old row.
+    /// </summary>
     public bool IsVirtual { get; init; }
 
     /// <summary>The server can send the column. Of generated columns that holds for stored ones from PostgreSQL 18 on.

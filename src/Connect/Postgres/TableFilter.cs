@@ -3,7 +3,7 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres;
 
-/// <summary>Which schemas, tables and columns are captured, and which columns make the record key.</summary>
+/// <summary>Selects the captured schemas, tables and columns, and the columns of the record key.</summary>
 internal sealed class TableFilter
 {
     private static readonly string[] ChoosingProperties =
@@ -17,7 +17,7 @@ internal sealed class TableFilter
     private readonly IReadOnlyList<UserPattern> _tableInclude;
     private readonly IReadOnlyList<UserPattern> _tableExclude;
     private readonly IReadOnlyList<UserPattern> _rowState;
-    private volatile ImmutableHashSet<string> _added = []; // one task adds, any reads
+    private volatile ImmutableHashSet<string> _added = []; // One task adds; any task reads.
     private ImmutableHashSet<string> _inherited = [];
 
     public TableFilter(ConnectorConfig config)

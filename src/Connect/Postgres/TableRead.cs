@@ -8,7 +8,7 @@ namespace Millrace.Connect.Postgres;
 /// </summary>
 /// <param name="Table">The table, without the columns that the publication's column list leaves out.</param>
 /// <param name="Schema">The shape of its records.</param>
-/// <param name="Access">What the connector's role may do with it.</param>
+/// <param name="Access">The connector role's access to the table.</param>
 internal sealed record TableRead(TableDescription Table, TableSchema Schema, TableAccess Access)
 {
     /// <summary>The user's SELECT that replaces the table.</summary>

@@ -75,7 +75,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
                 Severity = Severity.Wait,
             };
         if (facts.GetBoolean(7))
-            yield return Hint("wal_without_limit", "max_slot_wal_keep_size is -1: while the connector is down, its slot "
+            yield return Hint("wal_without_limit", "max_slot_wal_keep_size is -1: while the connector is down its slot "
                 + "retains WAL without limit, until the disk is full",
                 "ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'; SELECT pg_reload_conf(); "
                 + "(a slot that exceeds the limit is invalidated)");

@@ -55,7 +55,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
 
     public IReadOnlyDictionary<uint, PgType> Types => _types;
 
-    /// <summary>All ordinary and partitioned tables, or those with the given identities.</summary>
+    /// <summary>Reads all ordinary and partitioned tables, or those with the given OIDs.</summary>
     public async Task<List<TableDescription>> TablesAsync(uint[]? oids, CancellationToken cancellation)
     {
         var tables = await NamesAsync(oids, cancellation);
@@ -77,7 +77,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
         ];
     }
 
-    /// <summary>The same without columns and keys.</summary>
+    /// <summary>Reads tables like <see cref="TablesAsync"/>, but without columns and keys.</summary>
     public async Task<List<TableDescription>> NamesAsync(uint[]? oids, CancellationToken cancellation)
     {
         var tables = new List<TableDescription>();
@@ -96,7 +96,7 @@ internal sealed class Catalog(NpgsqlConnection connection)
         return await Inheritance.WithLineageAsync(connection, tables, cancellation);
     }
 
-    /// <summary>Reads the types, and those they consist of, anew.</summary>
+    /// <summary>Reloads the types, and the types that they are built from.</summary>
     public async Task LoadTypesAsync(IEnumerable<uint> oids, CancellationToken cancellation)
     {
         var wanted = oids.Where(oid => oid != 0).ToHashSet();

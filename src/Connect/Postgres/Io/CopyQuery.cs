@@ -9,8 +9,8 @@ internal static class CopyQuery
 {
     /// <param name="sql">A session opened by <see cref="SqlSession"/>.</param>
     /// <param name="query">A SELECT.</param>
-    /// <param name="take">Gets each line, which is valid and writable during the call.</param>
-    /// <param name="cancellation">Ends the read.</param>
+    /// <param name="take">Receives each line, which is valid and writable during the call.</param>
+    /// <param name="cancellation">Cancels the read.</param>
     public static async Task ReadAsync(
         NpgsqlConnection sql, string query, Action<Memory<byte>> take, CancellationToken cancellation)
     {

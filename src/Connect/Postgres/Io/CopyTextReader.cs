@@ -1,6 +1,6 @@
 namespace Millrace.Connect.Postgres.Io;
 
-/// <summary>Rows out of COPY's text format, a line each. Owned by one reader.</summary>
+/// <summary>Splits COPY's text format into lines, one per row. Owned by one reader.</summary>
 internal sealed class CopyTextReader(Stream stream)
 {
     private byte[] _buffer = new byte[128 * 1024];
@@ -8,7 +8,7 @@ internal sealed class CopyTextReader(Stream stream)
     private int _end;
     private int _scanned;
 
-    /// <summary>The next line that is already here, without its end; valid until <see cref="FillAsync"/>.</summary>
+    /// <summary>Returns the next buffered line, without its newline; valid until <see cref="FillAsync"/>.</summary>
     public bool TryRead(out Memory<byte> line)
     {
         var newline = _buffer.AsSpan(_start + _scanned, _end - _start - _scanned).IndexOf((byte)'\n');
@@ -24,7 +24,7 @@ internal sealed class CopyTextReader(Stream stream)
         return true;
     }
 
-    /// <summary>Waits for more; false at the end.</summary>
+    /// <summary>Waits for more data; returns false at the end of the stream.</summary>
     public async ValueTask<bool> FillAsync(CancellationToken cancellation)
     {
         if (_start > 0)
@@ -36,11 +36,11 @@ internal sealed class CopyTextReader(Stream stream)
         if (_end == _buffer.Length)
             Array.Resize(ref _buffer, _buffer.Length * 2);
         var before = _end;
-        for (var isHere = true; isHere && _end < _buffer.Length;)
+        for (var isBuffered = true; isBuffered && _end < _buffer.Length;)
         {
-            // One row at a time; what has arrived already is taken at once.
+            // A read returns one row, so keep reading while reads complete synchronously.
             var reading = stream.ReadAsync(_buffer.AsMemory(_end), cancellation);
-            isHere = reading.IsCompletedSuccessfully;
+            isBuffered = reading.IsCompletedSuccessfully;
             var read = await reading;
             if (read == 0)
                 break;

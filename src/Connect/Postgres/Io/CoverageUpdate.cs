@@ -7,10 +7,10 @@ namespace Millrace.Connect.Postgres.Io;
 internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
     /// <param name="before">The state so far; null at the first start.</param>
-    /// <param name="now">The publication as it is.</param>
+    /// <param name="now">The current publication.</param>
     /// <param name="all">All tables.</param>
     /// <param name="covered">The tables whose topics are complete or have a snapshot queued.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the query.</param>
     public async Task<PublicationState> NextAsync(PublicationState? before, PublicationState now,
         IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> covered, CancellationToken cancellation)
     {

@@ -4,9 +4,9 @@ using Npgsql;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// From which position on columns certainly have their defaults; the stream does not say. One that is older than the
-/// slot's catalog_xmin holds for all that the slot can send. Any other holds for what commits after it was first seen:
-/// ALTER TABLE waits for those who write. Owned by the task that streams.
+/// Tracks the LSN from which each column certainly has its default, which the stream does not report. A default older
+/// than the slot's catalog_xmin applies to everything that the slot can send. Any other applies to transactions that
+/// commit after it was first seen, because ALTER TABLE waits for writers. Owned by the streaming task.
 /// </summary>
 internal sealed class DefaultDates(NpgsqlConnection sql, string slot)
 {
@@ -19,7 +19,7 @@ internal sealed class DefaultDates(NpgsqlConnection sql, string slot)
 
     private readonly Dictionary<(uint Table, string Column), (uint Default, Lsn Since)> _known = [];
 
-    /// <summary>Notes the defaults that tables have now.</summary>
+    /// <summary>Records the tables' current defaults.</summary>
     public async Task LookAsync(IEnumerable<TableDescription> tables, CancellationToken cancellation)
     {
         var found = new List<((uint, string) Column, uint Default, bool IsOld)>();
@@ -38,7 +38,9 @@ internal sealed class DefaultDates(NpgsqlConnection sql, string slot)
             _known[column] = (identity, isOld ? default : now);
     }
 
-    /// <summary>A table that was just read from the catalog, with the dates of its defaults.</summary>
+    /// <summary>
+    /// Returns a table that was just read from the catalog, with the LSN from which each default applies.
+    /// </summary>
     public async Task<TableDescription> DatedAsync(TableDescription table, CancellationToken cancellation)
     {
         if (table.Columns.All(c => c.DefaultExpression is null))

@@ -3,10 +3,10 @@ using Npgsql;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// Transactions that have been open for more than a minute. The server keeps its log from the beginning of the oldest
-/// on, however far the slot's reader is, and a new slot waits for their end.
+/// Transactions that have been open for more than a minute. The server retains WAL from the start of the oldest,
+/// however far the slot's reader is, and slot creation waits for them to end.
 /// </summary>
-/// <param name="Names">Who they are; null if there are none.</param>
+/// <param name="Names">A description of the transactions; null if there are none.</param>
 /// <param name="Seconds">How long the oldest has been open.</param>
 internal sealed record OldTransactions(string? Names, double Seconds)
 {

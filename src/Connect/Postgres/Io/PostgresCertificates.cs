@@ -21,7 +21,7 @@ internal static class PostgresCertificates
     public static X509Certificate2Collection Roots(PostgresEndpoint endpoint) =>
         Read("database.sslrootcert", endpoint.SslRootCertificate, CertificateRemedy, Certificates);
 
-    /// <summary>Our certificate with its key and intermediate authorities; null if none is configured.</summary>
+    /// <summary>The client certificate with its key and intermediate CAs; null if none is configured.</summary>
     /// <exception cref="AuthenticationFailedException">A file cannot be used.</exception>
     public static SslStreamCertificateContext? Client(PostgresEndpoint endpoint)
     {
@@ -87,7 +87,9 @@ internal static class PostgresCertificates
     private static bool IsPkcs12(byte[] content) => !IsPem(content) && Fields(content) is var fields
         && fields.PeekTag() == Asn1Tag.Integer && fields.ReadInteger() == Pkcs12Version;
 
-    /// <summary>The types of a DER key's first two fields tell PKCS-8, its encrypted form, PKCS-1 and SEC 1 apart.
+    /// <summary>
+    /// Converts a key to PEM. The types of a DER key's first two fields distinguish PKCS-8, encrypted PKCS-8, PKCS-1
+    /// and SEC 1.
     /// </summary>
     private static string KeyAsPem(byte[] content)
     {

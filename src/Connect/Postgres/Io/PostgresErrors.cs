@@ -6,8 +6,8 @@ using Npgsql;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// The one place that decides what an error of the database means: wait and try again, or stop and give the remedy.
-/// Every message quotes the server's text and SQLSTATE.
+/// Classifies database errors as retriable, or as fatal with a remedy. Every message quotes the server's text and
+/// SQLSTATE.
 /// </summary>
 internal static class PostgresErrors
 {
@@ -22,7 +22,7 @@ internal static class PostgresErrors
             "28P01" => ($"PostgreSQL at {where} refused the password of user {endpoint.User}: {text}",
                 $"correct database.password, or: ALTER ROLE {user} PASSWORD '...';"),
             "28000" => ($"PostgreSQL at {where} refused user {endpoint.User}: {text}",
-                $"allow it in pg_hba.conf, e.g.: host all {endpoint.User} <our address>/32 scram-sha-256, then: "
+                $"allow it in pg_hba.conf, e.g.: host all {endpoint.User} <client IP>/32 scram-sha-256, then: "
                 + $"SELECT pg_reload_conf(); or create it: CREATE ROLE {user} LOGIN REPLICATION PASSWORD '...';"),
             "3D000" => ($"database {endpoint.Database} does not exist at {where}: {text}",
                 $"correct database.dbname, or: CREATE DATABASE {PostgresEndpoint.Quoted(endpoint.Database)};"),
@@ -36,8 +36,8 @@ internal static class PostgresErrors
             "55000" when text.Contains("wal_level", StringComparison.Ordinal) =>
                 ($"{WalLevel().Problem}: {text}", WalLevel().Remedy),
             "55000" => ($"replication slot {slot} cannot be used: {text}",
-                $"SELECT pg_drop_replication_slot('{slot}'); and start with snapshot.mode=when_needed to read the "
-                + "tables again"),
+                $"SELECT pg_drop_replication_slot('{slot}'); and start with snapshot.mode=when_needed to take a "
+                    + "new snapshot"),
             "53400" => ($"no replication slot is free: {text}",
                 "ALTER SYSTEM SET max_replication_slots = 20; and restart PostgreSQL, or drop an unused slot: "
                 + "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active;"),
@@ -59,7 +59,8 @@ internal static class PostgresErrors
         return known is var (problem, remedy) ? new ConnectorException(problem, remedy, error) : null;
     }
 
-    /// <summary>An error for which <see cref="Fatal"/> has no remedy, and that is not retried or not any more.
+    /// <summary>
+    /// Wraps an error that has no remedy in <see cref="Fatal"/> and is not retriable or has no retries left.
     /// </summary>
     public static ConnectorException Unexpected(Exception error, PostgresEndpoint endpoint) =>
         IsRetriable(error) ? new($"no retries are left: {Describe(error, endpoint)}",
@@ -70,15 +71,15 @@ internal static class PostgresErrors
             "restart the connector; if the error returns, report it as a bug", error);
 
     public static ConnectorException WalLevel() => new(
-        "PostgreSQL's wal_level is not 'logical', so it does not record what a change stream needs",
+        "PostgreSQL's wal_level is not 'logical', so logical decoding is not available",
         "ALTER SYSTEM SET wal_level = logical; and restart PostgreSQL");
 
-    /// <summary>Whether the database is away or busy, which passes.</summary>
+    /// <summary>Whether the error is transient, as when the database is unreachable or busy.</summary>
     public static bool IsRetriable(Exception error) => SqlState(error) is { } state
         ? IsRetriableState(state) || IsSnapshotLost(error)
         : Cause(error) is SocketException or IOException or TimeoutException or NpgsqlException;
 
-    /// <summary>Whether a slot or a publication is not there, or was not at the stream's position.</summary>
+    /// <summary>Whether a slot or a publication does not exist, or did not at the stream's position.</summary>
     public static bool IsUndefined(Exception error) => SqlState(error) == "42704" && !IsSnapshotLost(error);
 
     /// <summary>Whether the server failed to convert text between two encodings.</summary>
@@ -118,19 +119,24 @@ internal static class PostgresErrors
         _ => null,
     };
 
-    /// <summary>Npgsql and <see cref="SqlSession"/> wrap what is not a server error of Npgsql's own session.</summary>
+    /// <summary>
+    /// Unwraps an error. Npgsql and <see cref="SqlSession"/> wrap all but the server errors of Npgsql's own sessions.
+    /// </summary>
     private static Exception Cause(Exception error) =>
         error is NpgsqlException { InnerException: { } inner } and not PostgresException ? inner : error;
 
-    /// <summary>The exported snapshot has gone. Its SQLSTATE differs by version and is shared with other errors.
+    /// <summary>
+    /// Whether the exported snapshot no longer exists. The SQLSTATE varies by version and is not unique.
     /// </summary>
     private static bool IsSnapshotLost(Exception error) =>
         Routine(error) is "ImportSnapshot" or "SetTransactionSnapshot"
         && SqlState(error) is "22023" or "42704" or "55000";
 
-    /// <summary>Connection loss, resources, operator intervention, conflicts with recovery, a slot in use (55006), a
-    /// timeout (25P03, 25P04, 55P03, 72000); and a slot or publication that was dropped under the stream (42704): the
-    /// next start names that gap and closes it.</summary>
+    /// <summary>
+    /// Whether the SQLSTATE is transient: connection loss, lack of resources, operator intervention, a recovery
+    /// conflict, a slot in use (55006), or a timeout (25P03, 25P04, 55P03, 72000). A slot or publication dropped during
+    /// streaming (42704) counts too, because the next start detects and handles that gap.
+    /// </summary>
     private static bool IsRetriableState(string state) => state[..2] is "08" or "53" or "57" or "58" or "40"
         || state is "55006" or "XX000" or "25006" or "42704" or "25P03" or "25P04" or "55P03" or "72000";
 }

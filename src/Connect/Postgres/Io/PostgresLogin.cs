@@ -10,7 +10,7 @@ namespace Millrace.Connect.Postgres.Io;
 /// 1. Nothing derived from the password is sent for a method that the <see cref="AuthenticationPolicy"/> refuses.
 /// 2. Once SCRAM has begun, the login completes only after the server has proved that it knows the password.
 /// </summary>
-/// <param name="endpoint">Has the user, the password and the policy.</param>
+/// <param name="endpoint">Supplies the user, the password and the policy.</param>
 /// <param name="certificate">The server's certificate; null without TLS.</param>
 internal sealed class PostgresLogin(PostgresEndpoint endpoint, X509Certificate2? certificate)
 {

@@ -80,8 +80,8 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
     }
 
     /// <param name="all">All tables.</param>
-    /// <param name="chosen">Those that the lists choose.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="chosen">The tables that the include and exclude lists select.</param>
+    /// <param name="cancellation">Cancels the queries.</param>
     public async Task<PublicationPlanner> PlannerAsync(
         IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> chosen, CancellationToken cancellation) =>
         new(config, await StateAsync(cancellation),
@@ -90,7 +90,7 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
     /// <summary>Plans a change and makes it under an advisory lock, so that connectors which share the publication see
     /// each other's changes.</summary>
     /// <param name="plan">Reads the publication and decides.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the change.</param>
     /// <returns>The statements that were run.</returns>
     /// <exception cref="IOException">A table is locked, or another session has changed the same thing.</exception>
     public async Task<List<string>> ChangeAsync(Func<Task<PublicationPlan>> plan, CancellationToken cancellation)
@@ -110,7 +110,9 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
         }
     }
 
-    /// <summary>The lock on a table does not block its writers, but a migration would queue behind it and block them.
+    /// <summary>
+    /// Runs a statement with a short lock timeout. Its table locks do not block writers, but a migration would queue
+    /// behind them and block writers.
     /// </summary>
     private async Task AlterAsync(string sql, CancellationToken cancellation)
     {

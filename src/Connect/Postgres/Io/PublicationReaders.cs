@@ -5,8 +5,8 @@ using Npgsql;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// Finds out who else reads a publication. PostgreSQL does not record that. A streaming session shows it in its
-/// START_REPLICATION command, and a connector that has no slot yet shows it by an advisory lock.
+/// Finds the other readers of a publication, which PostgreSQL does not record. A streaming session names the
+/// publication in its START_REPLICATION command, and a connector that has no slot yet holds an advisory lock.
 /// </summary>
 internal static partial class PublicationReaders
 {

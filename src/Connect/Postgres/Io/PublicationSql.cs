@@ -15,9 +15,10 @@ internal sealed class PublicationSql(NpgsqlConnection connection, ConnectorConfi
 
     public static string NameOf(TableDescription table) => (table.Kind == 'r' ? "ONLY " : "") + table.QuotedName;
 
-    /// <param name="plan">What to change.</param>
-    /// <param name="isOwn">The connector runs it itself, and marks a publication that it creates.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="plan">The changes to make.</param>
+    /// <param name="isOwn">Whether the connector runs the SQL itself; it then marks a publication that it
+    /// creates.</param>
+    /// <param name="cancellation">Cancels the queries.</param>
     /// <returns>The transactions to run, in order.</returns>
     public async Task<List<string>> OfAsync(PublicationPlan plan, bool isOwn, CancellationToken cancellation)
     {

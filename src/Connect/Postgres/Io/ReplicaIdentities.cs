@@ -6,8 +6,9 @@ using Npgsql;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// replica.identity.autoset.values: <c>schema.table:FULL,schema.(a|b):INDEX name</c>. Changes a table only if it has
-/// another identity, and waits but a moment for its lock, because the application waits behind us.
+/// Applies replica.identity.autoset.values: <c>schema.table:FULL,schema.(a|b):INDEX name</c>. Alters a table only if
+/// its identity differs, and with a short lock timeout, because the application's queries queue behind the lock
+/// request.
 /// </summary>
 internal sealed partial class ReplicaIdentities
 {
@@ -24,7 +25,7 @@ internal sealed partial class ReplicaIdentities
             var identity = colon < 1 ? "" : rule[(colon + 1)..].Trim();
             if (!Identity().IsMatch(identity))
                 throw new ConfigException(Property, text,
-                    "must look like schema.table:FULL; there are DEFAULT, FULL, NOTHING and INDEX name");
+                    "must look like schema.table:FULL; valid identities are DEFAULT, FULL, NOTHING and INDEX name");
             _rules.Add((ConnectorConfig.Regexes(Property, rule[..colon])[0], identity));
         }
     }
@@ -90,7 +91,8 @@ internal sealed partial class ReplicaIdentities
         catch (PostgresException e) when (!e.IsTransient)
         {
             throw new ConnectorException(
-                $"the replica identity of {table.FullName} could not be set: {e.MessageText}", $"{sql};", e);
+                $"the replica identity of {table.FullName} could not be set: {e.MessageText} (SQLSTATE {e.SqlState})",
+                $"{sql};", e);
         }
     }
 

@@ -18,7 +18,10 @@ internal sealed class ReplicationConnection : IAsyncDisposable
     private const int ProtocolVersion = 196608;
     private const int SslRequestCode = 80877103;
 
-    /// <summary>Loopback needs no more; and while it is full the walsender's rows gather into large packets.</summary>
+    /// <summary>
+    /// The receive buffer on loopback, which needs no more. While it is full, the walsender's rows coalesce into large
+    /// packets.
+    /// </summary>
     private const int LocalReceiveBytes = 128 * 1024;
 
     private readonly Socket _socket;
@@ -46,7 +49,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         socket.SetSocketOption(Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
     }
 
-    /// <summary>The one server that it has reached.</summary>
+    /// <summary>The server that the connection reached, never a host list.</summary>
     public PostgresEndpoint Endpoint { get; }
 
     /// <summary>The database's encoding; null if its text needs no conversion here.</summary>
@@ -54,16 +57,18 @@ internal sealed class ReplicationConnection : IAsyncDisposable
 
     public WireBuffer Input => _input;
 
-    /// <summary>It goes over loopback.</summary>
+    /// <summary>Whether the connection uses loopback.</summary>
     public bool IsLocal { get; }
 
-    /// <summary>Bytes that wait in the socket.</summary>
+    /// <summary>The number of bytes available to read from the socket.</summary>
     public int Available => _socket.Available;
 
     public X509Certificate2? ServerCertificate => (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
 
-    /// <summary>Connects, to the primary if there is a list. Tries the password as <see cref="SaslPrep"/> has it, then
-    /// as it is.</summary>
+    /// <summary>
+    /// Connects, to the primary if there is a host list. Tries the password normalized by <see cref="SaslPrep"/> first,
+    /// then the original.
+    /// </summary>
     public static async Task<ReplicationConnection> OpenAsync(
         PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
     {
@@ -80,8 +85,9 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>With sslmode allow and prefer, a server that refuses the user with or without TLS is asked
-    /// the other way too, as libpq does.</summary>
+    /// <summary>
+    /// Connects once; with sslmode allow or prefer, retries a rejected login with TLS toggled, as libpq does.
+    /// </summary>
     private static async Task<ReplicationConnection> OpenEitherWayAsync(
         PostgresEndpoint endpoint, string applicationName, CancellationToken cancellation)
     {
@@ -206,7 +212,7 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         };
     }
 
-    /// <summary>For any thread: makes the read that waits fail with the reason, and ends a blocked write.</summary>
+    /// <summary>Fails the pending read with the reason, and ends a blocked write. Thread-safe.</summary>
     public void Abort(Exception reason)
     {
         _input.Aborted = reason;
@@ -239,15 +245,15 @@ internal sealed class ReplicationConnection : IAsyncDisposable
         BinaryPrimitives.WriteInt32BigEndian(request, 8);
         BinaryPrimitives.WriteInt32BigEndian(request.AsSpan(4), SslRequestCode);
         await _stream.WriteAsync(request, cancellation);
-        var answer = new byte[1];
-        await _stream.ReadExactlyAsync(answer, cancellation);
-        if (answer[0] == 'N' && Endpoint.SslMode == "prefer")
+        var response = new byte[1];
+        await _stream.ReadExactlyAsync(response, cancellation);
+        if (response[0] == 'N' && Endpoint.SslMode == "prefer")
             return;
-        if (answer[0] == 'N')
+        if (response[0] == 'N')
             throw new AuthenticationFailedException(
                 $"the server does not offer TLS, but database.sslmode is {Endpoint.SslMode}",
                 "set ssl = on in postgresql.conf, or relax database.sslmode");
-        if (answer[0] != 'S')
+        if (response[0] != 'S')
             throw new IOException($"{Endpoint.Address} gave no valid response to a request for TLS: it is overloaded, "
                 + "or it is not PostgreSQL");
         var options = new SslClientAuthenticationOptions();

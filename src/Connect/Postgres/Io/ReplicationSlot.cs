@@ -2,26 +2,26 @@ using Npgsql;
 
 namespace Millrace.Connect.Postgres.Io;
 
-/// <summary>What the server knows about the replication slot.</summary>
+/// <summary>A replication slot's row in pg_replication_slots.</summary>
 internal sealed record ReplicationSlot(
     string Plugin, string Database, bool Active, int? ActivePid, Lsn ConfirmedFlush, string WalStatus)
 {
-    /// <summary>The server keeps its log from here on.</summary>
+    /// <summary>The LSN from which the server retains WAL for the slot.</summary>
     public Lsn RestartLsn { get; init; }
 
-    /// <summary>How much log that is.</summary>
+    /// <summary>The size of the WAL that the slot retains.</summary>
     public long RetainedBytes { get; init; }
 
-    /// <summary>Where the server's log ended when the slot was read; 0 for one that keeps nothing.</summary>
+    /// <summary>The end of the server's WAL when the slot was read; 0 if the slot retains nothing.</summary>
     public Lsn ServerEnd => new(RestartLsn.Value + (ulong)RetainedBytes);
 
-    /// <summary>How much more may be written before the slot is invalidated; null without a limit.</summary>
+    /// <summary>The WAL bytes that can still be written before the slot is invalidated; null without a limit.</summary>
     public long? SafeWalSize { get; init; }
 
-    /// <summary>The server copies the slot to its standbys.</summary>
+    /// <summary>Whether the server synchronizes the slot to its standbys.</summary>
     public bool IsFailover { get; init; }
 
-    /// <summary>The slot is such a copy.</summary>
+    /// <summary>Whether the slot is a standby's synchronized copy of the primary's slot.</summary>
     public bool IsSynced { get; init; }
 
     public static async Task<ReplicationSlot?> ReadAsync(

@@ -5,19 +5,20 @@ using Millrace.Connect.Config;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// The stream of a logical replication slot: bytes in, confirmed positions out. Owned by the task that streams; one
-/// reader. A timer of its own sends the status, so that the server hears from us however busy the reader is.
-/// Invariants: 1. only a position given to <see cref="Confirm"/> is ever confirmed to the server, and it never moves
-/// back. 2. Status messages do not interleave. 3. A keepalive does not count as received: so the server repeats it
-/// after each status until it is confirmed, and none that came at a bad moment is missed.
+/// The stream of a logical replication slot: bytes in, confirmed positions out. Owned by the streaming task; one
+/// reader. A timer sends status updates, so that the server gets them however busy the reader is. Invariants:
+/// 1. Only a position passed to <see cref="Confirm"/> is confirmed to the server, and it never decreases.
+/// 2. Status messages do not interleave.
+/// 3. A keepalive's position does not count as received, so the server repeats it after each status until it is
+/// confirmed, and none is missed.
 /// </summary>
 internal sealed class ReplicationStream : IAsyncDisposable
 {
     private const int FirstWithStreaming = 14;
     private const long MicrosFrom1970To2000 = 946_684_800_000_000;
     private const long LateMicros = 250_000;
-    private const int WorthReading = 16 * 1024;
-    private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(20);
+    private const int MinReadBytes = 16 * 1024;
+    private static readonly TimeSpan GatherDelay = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan ConfirmTick = TimeSpan.FromMilliseconds(500);
 
     private readonly ReplicationConnection _connection;
@@ -70,7 +71,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
         return stream;
     }
 
-    /// <summary>The next message that is already here. Its payload is valid until <see cref="FillAsync"/>.</summary>
+    /// <summary>Returns the next buffered message. Its payload is valid until <see cref="FillAsync"/>.</summary>
     public bool TryRead(out ReplicationFrame frame)
     {
         frame = default;
@@ -107,22 +108,24 @@ internal sealed class ReplicationStream : IAsyncDisposable
     {
         if (_statusLoop.IsFaulted)
             throw _connection.Input.Aborted
-                ?? new EndOfStreamException("status could not be sent to PostgreSQL", _statusLoop.Exception);
-        return _isServerLate && _connection is { IsLocal: true, Available: < WorthReading }
+                ?? new EndOfStreamException("cannot send a status update to PostgreSQL", _statusLoop.Exception);
+        return _isServerLate && _connection is { IsLocal: true, Available: < MinReadBytes }
             ? GatherAsync(cancellation)
             : _connection.Input.FillAsync(cancellation);
     }
 
-    /// <summary>Everything before <paramref name="lsn"/> is safe in the log: the server may forget it.</summary>
+    /// <summary>
+    /// Marks everything before <paramref name="lsn"/> as durable in Kafka, so the server may discard that WAL.
+    /// </summary>
     public void Confirm(Lsn lsn)
     {
         if (_confirms && lsn > Confirmed)
             Volatile.Write(ref _confirmed, (long)lsn.Value);
     }
 
-    /// <summary>Tells the server how far we are.</summary>
-    /// <param name="cancellation">Ends the wait for the connection.</param>
-    /// <param name="wantsKeepalive">Whether it is to say how far it is.</param>
+    /// <summary>Sends a standby status update with the received and confirmed positions.</summary>
+    /// <param name="cancellation">Cancels the wait for the connection.</param>
+    /// <param name="wantsKeepalive">Whether to request a keepalive with the server's position.</param>
     public async Task SendStatusAsync(CancellationToken cancellation, bool wantsKeepalive = false)
     {
         var confirmed = Confirmed.Value;
@@ -146,7 +149,8 @@ internal sealed class ReplicationStream : IAsyncDisposable
         }
     }
 
-    /// <summary>A last status at an orderly stop; a server that is gone learns the position at the next start.
+    /// <summary>
+    /// Sends a last status update on clean shutdown. An unreachable server gets the position at the next start.
     /// </summary>
     public async Task TrySendStatusAsync()
     {
@@ -157,7 +161,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or InvalidOperationException)
         {
-            // The stored position counts, not what the server remembers of it.
+            // The stored offset is authoritative, so a lost status update is harmless.
         }
     }
 
@@ -171,15 +175,17 @@ internal sealed class ReplicationStream : IAsyncDisposable
         _writing.Dispose();
     }
 
-    /// <summary>Both times are of the server's clock.</summary>
+    /// <summary>Whether the walsender lags behind the commit. Both timestamps come from the server's clock.</summary>
     private static bool IsLate(ReadOnlySpan<byte> sent, ReadOnlySpan<byte> committed) =>
         BinaryPrimitives.ReadInt64BigEndian(sent) - BinaryPrimitives.ReadInt64BigEndian(committed) > LateMicros;
 
-    /// <summary>The walsender sends each row alone, and on loopback pays for its delivery too: when it is late, it
-    /// catches up sooner with a reader that comes now and then.</summary>
+    /// <summary>
+    /// Delays a read so that rows accumulate. The walsender sends each row separately, and on loopback also pays for
+    /// its delivery, so a lagging one catches up sooner when reads are batched.
+    /// </summary>
     private async ValueTask GatherAsync(CancellationToken cancellation)
     {
-        await Task.Delay(Gathering, cancellation);
+        await Task.Delay(GatherDelay, cancellation);
         await _connection.Input.FillAsync(cancellation);
     }
 
@@ -189,7 +195,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
             Volatile.Write(ref _received, (long)lsn);
     }
 
-    /// <summary>A status each interval, and sooner when the confirmed position has moved.</summary>
+    /// <summary>Sends a status update every interval, and sooner when the confirmed position has advanced.</summary>
     private async Task StatusLoopAsync()
     {
         using var timer = new PeriodicTimer(_interval < ConfirmTick ? _interval : ConfirmTick);
@@ -208,23 +214,23 @@ internal sealed class ReplicationStream : IAsyncDisposable
     }
 }
 
-/// <summary>What is asked of the server.</summary>
-/// <param name="Start">Where the stream begins.</param>
+/// <summary>The parameters of START_REPLICATION.</summary>
+/// <param name="Start">The LSN at which the stream starts.</param>
 internal sealed record StreamRequest(string Slot, string Publication, Lsn Start, int ServerVersion)
 {
     public required TimeSpan StatusInterval { get; init; }
 
-    /// <summary>False: the slot moves only when somebody else moves it.</summary>
+    /// <summary>Whether the connector confirms positions. If false, only another client advances the slot.</summary>
     public bool Confirms { get; init; } = true;
 
-    /// <summary>The server is to send no transaction before its commit.</summary>
+    /// <summary>Whether to disable streaming of in-progress transactions.</summary>
     public bool NeedsWholeTransactions { get; init; }
 
     /// <summary>Further options of pgoutput.</summary>
     public IReadOnlyList<(string Name, string Value)> Options { get; init; } = [];
 
     /// <summary>Reads slot.stream.params.</summary>
-    /// <exception cref="ConfigException">It is no list, or an option in it is ours to choose.</exception>
+    /// <exception cref="ConfigException">The list is malformed, or has an option that the connector sets.</exception>
     public static IReadOnlyList<(string Name, string Value)> OptionsOf(ConnectorConfig config)
     {
         const string Property = "slot.stream.params";

@@ -8,7 +8,7 @@ namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
 /// The client's side of SCRAM (RFC 5802, RFC 7677), for PostgreSQL and for Kafka. PLUS binds the exchange to the
-/// server's certificate (tls-server-end-point, RFC 5929), so that nobody who sits between can pass it on.
+/// server's certificate (tls-server-end-point, RFC 5929), so that a man in the middle cannot relay it.
 /// </summary>
 internal sealed class Scram(string mechanism, HashAlgorithmName hash, string user, string password)
 {
@@ -78,7 +78,7 @@ internal sealed class Scram(string mechanism, HashAlgorithmName hash, string use
     {
         if (!Attributes(serverFinal).TryGetValue('v', out var signature)
             || !CryptographicOperations.FixedTimeEquals(Convert.FromBase64String(signature), _serverSignature))
-            throw new InvalidDataException("the server does not know the password it asked for (SCRAM signature)");
+            throw new InvalidDataException("the server's SCRAM signature is invalid: it does not know the password");
     }
 
     private byte[] Hmac(byte[] key, ReadOnlySpan<byte> data) => CryptographicOperations.HmacData(hash, key, data);

@@ -1,7 +1,9 @@
 namespace Millrace.Connect.Postgres.Io;
 
-/// <summary>What every session of the connector sets first, whichever client opens it, so that nothing depends on the
-/// settings of the server, the database or the role. A row then looks the same in snapshot and stream.</summary>
+/// <summary>
+/// The settings that every session of the connector applies first, so that nothing depends on the settings of the
+/// server, the database or the role. A row then has the same text in snapshot and stream.
+/// </summary>
 internal static class SessionSettings
 {
     /// <summary>The timeouts that pg_dump also lifts, and idle_session_timeout, each with its first version.</summary>

@@ -11,8 +11,8 @@ internal static class SqlSession
 {
     /// <param name="endpoint">The server; of a list, the primary is used.</param>
     /// <param name="applicationName">Names the session in pg_stat_activity.</param>
-    /// <param name="timeoutSeconds">The limit of one command; 0 for none.</param>
-    /// <param name="cancellation">Ends the wait for the server.</param>
+    /// <param name="timeoutSeconds">The command timeout; 0 for none.</param>
+    /// <param name="cancellation">Cancels the wait for the server.</param>
     /// <exception cref="NpgsqlException">The session cannot be opened; see <see cref="PostgresErrors"/>.</exception>
     public static async Task<NpgsqlConnection> OpenAsync(
         PostgresEndpoint endpoint, string applicationName, int timeoutSeconds, CancellationToken cancellation)
@@ -22,7 +22,7 @@ internal static class SqlSession
         return connection;
     }
 
-    /// <summary>The same for a connection that its owner has created beforehand.</summary>
+    /// <summary>Opens a session on a connection object that the caller has created.</summary>
     public static async Task OpenAsync(NpgsqlConnection connection, PostgresEndpoint endpoint, string applicationName,
         int timeoutSeconds, CancellationToken cancellation)
     {
@@ -56,7 +56,7 @@ internal static class SqlSession
     public static ServerEncoding? EncodingOf(NpgsqlConnection connection) =>
         ServerEncodings.Find(EncodingName(connection), connection.PostgreSqlVersion.Major);
 
-    /// <summary>Runs the SQL of a property, if it is set. A refusal is only logged.</summary>
+    /// <summary>Runs the SQL of a property, if it is set. A server error is only logged.</summary>
     public static async Task TryAsync(NpgsqlConnection connection, ConnectorConfig config, string property,
         Action<Notice> log, CancellationToken cancellation)
     {
@@ -76,7 +76,7 @@ internal static class SqlSession
     private static string EncodingName(NpgsqlConnection connection) =>
         connection.PostgresParameters.GetValueOrDefault("server_encoding", "UTF8");
 
-    /// <summary>Tries the password as <see cref="SaslPrep"/> has it, then as it is.</summary>
+    /// <summary>Logs in with the password normalized by <see cref="SaslPrep"/>, then with the original.</summary>
     private static async Task LogInAsync(NpgsqlConnection connection, PostgresEndpoint server,
         Func<PostgresEndpoint, string> settingsOf, CancellationToken cancellation)
     {

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// Transactions that the server sends while they are in progress, because they have grown too large for its memory.
-/// Each waits on disk for its commit; a rollback leaves nothing. The server sends them anew after a reconnection. Owned
-/// by one task.
+/// Transactions that the server streams while they are in progress, because they exceed logical_decoding_work_mem. Each
+/// is spooled to disk until it commits, and discarded on rollback. The server resends them after a reconnect. Owned by
+/// one task.
 /// </summary>
 internal sealed class StreamedTransactions(string directory) : IDisposable
 {
@@ -13,7 +13,7 @@ internal sealed class StreamedTransactions(string directory) : IDisposable
     private TransactionSpool? _receiving;
     private uint _transaction;
 
-    /// <summary>Whether the messages that come now belong to one of them.</summary>
+    /// <summary>Whether the incoming messages belong to a streamed transaction.</summary>
     public bool IsReceiving => _receiving is not null;
 
     public void Start(uint transaction)
@@ -23,7 +23,7 @@ internal sealed class StreamedTransactions(string directory) : IDisposable
         _transaction = transaction;
     }
 
-    /// <summary>Keeps a message. All but the origin's name the part of the transaction they belong to.</summary>
+    /// <summary>Spools a message. Every message except Origin starts with the ID of its subtransaction.</summary>
     public void Append(Lsn start, ReadOnlySpan<byte> message)
     {
         if (message[0] == (byte)'O')
@@ -45,7 +45,7 @@ internal sealed class StreamedTransactions(string directory) : IDisposable
             spool.Drop(subtransaction);
     }
 
-    /// <summary>Hands over what has committed, to be disposed; null if the transaction is not known.</summary>
+    /// <summary>Removes and returns a transaction's spool, which the caller disposes; null if it is unknown.</summary>
     public TransactionSpool? Take(uint transaction) => _spools.Remove(transaction, out var spool) ? spool : null;
 
     public void Dispose()

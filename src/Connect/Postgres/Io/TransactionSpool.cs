@@ -4,15 +4,15 @@ using Microsoft.Win32.SafeHandles;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// The messages of one transaction that has not committed, in a file without a name: it is gone with its process. Owned
-/// by one task. Appended to, cut when a part is rolled back, read once.
+/// The messages of one uncommitted transaction, in an unlinked file that disappears with the process. Owned by one
+/// task. The file is appended to, truncated when a subtransaction rolls back, and read once.
 /// </summary>
 internal sealed class TransactionSpool : IDisposable
 {
     private const int BufferSize = 64 * 1024;
     private const int Header = sizeof(int) + sizeof(ulong);
     private readonly SafeFileHandle _file;
-    private readonly Dictionary<uint, (long At, bool IsBehindMessage)> _starts = [];
+    private readonly Dictionary<uint, (long At, bool FollowsMessage)> _starts = [];
     private byte[] _buffer = new byte[BufferSize];
     private int _buffered;
     private long _written;
@@ -28,17 +28,17 @@ internal sealed class TransactionSpool : IDisposable
     }
 
     /// <summary>
-    /// A logical message stands where a part that was rolled back began. The server names the whole transaction for
-    /// those, never the part: it may be of that or not.
+    /// Whether a logical message lies at the point where a rolled-back subtransaction began. The server labels logical
+    /// messages with the top-level transaction only, so the message may or may not have been rolled back.
     /// </summary>
     public bool IsInDoubt { get; private set; }
 
     private long Length => _written + _buffered;
 
-    /// <param name="subtransaction">The part of the transaction that the message belongs to.</param>
+    /// <param name="subtransaction">The subtransaction that the message belongs to.</param>
     /// <param name="start">The message's position.</param>
     /// <param name="kind">The message's first byte.</param>
-    /// <param name="body">What follows the transaction's identity.</param>
+    /// <param name="body">The message's bytes after the transaction ID.</param>
     public void Append(uint subtransaction, Lsn start, byte kind, ReadOnlySpan<byte> body)
     {
         if (subtransaction != _last)
@@ -53,20 +53,20 @@ internal sealed class TransactionSpool : IDisposable
     }
 
     /// <summary>
-    /// Forgets a part that was rolled back. Whatever came after its first message is of it or of parts within it: the
-    /// transaction can't go on before the part has ended.
+    /// Discards a rolled-back subtransaction. Everything after its first message belongs to it or to nested ones,
+    /// because the parent cannot continue until it has ended.
     /// </summary>
     public void Drop(uint subtransaction)
     {
         if (_starts.Remove(subtransaction, out var start) && start.At < Length)
         {
             CutAt(start.At);
-            _endsWithMessage = start.IsBehindMessage;
+            _endsWithMessage = start.FollowsMessage;
         }
         IsInDoubt |= _endsWithMessage;
     }
 
-    /// <summary>The messages in their order; each is valid until the next is asked for.</summary>
+    /// <summary>Returns the messages in order; each is valid until the next is read.</summary>
     public IEnumerable<(Lsn Start, ReadOnlyMemory<byte> Message)> Read()
     {
         Flush();
@@ -80,8 +80,8 @@ internal sealed class TransactionSpool : IDisposable
                 var target = needed > _buffer.Length ? new byte[needed + BufferSize] : _buffer;
                 Buffer.BlockCopy(_buffer, at, target, 0, end - at);
                 (_buffer, at, end) = (target, 0, end - at);
-                var most = (int)Math.Min(_buffer.Length - end, _written - position);
-                var read = RandomAccess.Read(_file, _buffer.AsSpan(end, most), position);
+                var count = (int)Math.Min(_buffer.Length - end, _written - position);
+                var read = RandomAccess.Read(_file, _buffer.AsSpan(end, count), position);
                 if (read == 0)
                     throw new EndOfStreamException("a spooled transaction ends inside a message");
                 end += read;

@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace Millrace.Connect.Postgres.Io;
 
-/// <summary>Rows that the topics lack and the stream will not bring.</summary>
+/// <summary>Rows that are missing from the topics and that the stream will not deliver.</summary>
 /// <param name="Table">The table that has the topic.</param>
 internal sealed record UnreadTable(TableDescription Table)
 {
@@ -35,7 +35,7 @@ internal sealed class UnreadTables(NpgsqlConnection sql)
     /// <param name="before">The stored state, with its coverage.</param>
     /// <param name="all">All tables.</param>
     /// <param name="tables">The chosen tables that are published now.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the queries.</param>
     public async Task<List<UnreadTable>> FindAsync(PublicationState before, IReadOnlyList<TableDescription> all,
         IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
     {

@@ -4,8 +4,8 @@ using System.Text;
 namespace Millrace.Connect.Postgres.Io;
 
 /// <summary>
-/// Frames of PostgreSQL's protocol (version 3) out of a byte stream: type, length, body. Owned by one connection; a
-/// body is valid until the next <see cref="FillAsync"/>.
+/// Splits a byte stream into frames of PostgreSQL's protocol (version 3): type, length, body. Owned by one connection;
+/// a body is valid until the next <see cref="FillAsync"/>.
 /// </summary>
 internal sealed class WireBuffer(Stream stream)
 {
@@ -17,14 +17,15 @@ internal sealed class WireBuffer(Stream stream)
     private int _end;
     private long _readEvents;
 
-    /// <summary>Identifies the read that waits for bytes; null if none does. For any thread.</summary>
+    /// <summary>Identifies the read that is waiting for bytes; null if there is none. Thread-safe.</summary>
     public long? PendingRead => Volatile.Read(ref _readEvents) is var events && events % 2 == 1 ? events : null;
 
-    /// <summary>Why our side has shut the connection down; it is thrown at the end of the stream.</summary>
+    /// <summary>The reason the client shut the connection down; thrown at the end of the stream.</summary>
     public Exception? Aborted { get; set; }
 
-    /// <summary>The next frame that is already here.</summary>
-    /// <exception cref="PostgresServerException">It is a FATAL error, which no ReadyForQuery follows.</exception>
+    /// <summary>Returns the next buffered frame.</summary>
+    /// <exception cref="PostgresServerException">The frame is a FATAL error, which no ReadyForQuery
+    /// follows.</exception>
     public bool TryRead(out char type, out ReadOnlyMemory<byte> body)
     {
         type = default;
@@ -45,7 +46,7 @@ internal sealed class WireBuffer(Stream stream)
     /// <summary>Waits for more bytes.</summary>
     public async ValueTask FillAsync(CancellationToken cancellation)
     {
-        MakeRoom();
+        EnsureCapacity();
         Volatile.Write(ref _readEvents, _readEvents | 1);
         var read = await stream.ReadAsync(_buffer.AsMemory(_end), cancellation);
         Volatile.Write(ref _readEvents, _readEvents + 1);
@@ -71,7 +72,7 @@ internal sealed class WireBuffer(Stream stream)
         return text;
     }
 
-    private void MakeRoom()
+    private void EnsureCapacity()
     {
         if (_start == _end)
             _start = _end = 0;
@@ -92,6 +93,6 @@ internal sealed class WireBuffer(Stream stream)
         var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start + 1));
         return length is >= 4 and <= MaxFrame
             ? length
-            : throw new InvalidDataException($"PostgreSQL sent a frame of {length} bytes; is this its port?");
+            : throw new InvalidDataException($"PostgreSQL sent a frame of {length} bytes; check database.port");
     }
 }

@@ -55,7 +55,8 @@ internal static class ArrayText
                 output.Raw((byte)']');
         }
 
-        /// <summary>Writes what stands in one pair of braces, which <paramref name="depth"/> 0 or less flattens.
+        /// <summary>
+        /// Writes the content of one pair of braces, flattened if <paramref name="depth"/> is 0 or less.
         /// </summary>
         private void Level(ValueWriter writer, int depth, JsonOutput output)
         {

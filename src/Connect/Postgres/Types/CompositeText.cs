@@ -22,7 +22,7 @@ internal static class CompositeText
         };
     }
 
-    /// <summary>How many attributes a value has.</summary>
+    /// <summary>Counts the attributes of a value.</summary>
     public static int Count(ReadOnlySpan<byte> text)
     {
         var (count, quoted) = (1, false);
@@ -54,8 +54,10 @@ internal static class CompositeText
         output.Raw(names.Length == 0 ? "{}"u8 : "}"u8);
     }
 
-    /// <summary>The next attribute and what stands behind it; false for NULL, which is nothing at all, and for an
-    /// attribute that the type got since.</summary>
+    /// <summary>
+    /// Reads the next attribute and its delimiter. Returns false for NULL, which is empty, and for an attribute that
+    /// was added to the type later.
+    /// </summary>
     private static bool Next(ReadOnlySpan<byte> text, ref int at, out ReadOnlySpan<byte> value)
     {
         value = default;
@@ -63,7 +65,7 @@ internal static class CompositeText
             return false;
         var end = text[at..].IndexOfAny(",)\""u8);
         if (end < 0)
-            throw new FormatException($"'{Encoding.UTF8.GetString(text)}' is no composite value");
+            throw new FormatException($"'{Encoding.UTF8.GetString(text)}' is not a composite value");
         if (text[at + end] != '"')
         {
             value = text.Slice(at, end);

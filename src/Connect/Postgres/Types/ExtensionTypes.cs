@@ -45,7 +45,7 @@ internal static class ExtensionTypes
     {
         var wkb = Convert.FromHexString(text);
         if (wkb.Length < 5)
-            throw new FormatException($"'{Encoding.UTF8.GetString(text)}' is no well-known binary");
+            throw new FormatException($"'{Encoding.UTF8.GetString(text)}' is not well-known binary");
         var little = wkb[0] == 1;
         output.Raw("{\"wkb\":"u8);
         output.Base64(wkb);
@@ -78,7 +78,7 @@ internal static class ExtensionTypes
         output.Raw((byte)']');
     }
 
-    /// <summary><c>{1:1.5,3:2}/5</c>; a map whose keys are no text is an array of pairs.</summary>
+    /// <summary>Writes <c>{1:1.5,3:2}/5</c>. A map with non-string keys becomes an array of pairs.</summary>
     private static void WriteSparse(ReadOnlySpan<byte> text, JsonOutput output)
     {
         var slash = text.LastIndexOf((byte)'/');

@@ -48,8 +48,8 @@ internal static class IntervalText
 
     private static Parts Parse(ReadOnlySpan<byte> text)
     {
-        if (TemporalText.IsInfinity(text, out var isLeast)) // the server keeps it as each field's extreme
-            text = isLeast ? "P-178956970Y-8M-2147483648DT-2562047788H-54.775808S"u8
+        if (TemporalText.IsInfinity(text, out var isNegative)) // The server stores infinity as each field's extreme.
+            text = isNegative ? "P-178956970Y-8M-2147483648DT-2562047788H-54.775808S"u8
                 : "P178956970Y7M2147483647DT2562047788H54.775807S"u8;
         var parts = default(Parts);
         var inTime = false;

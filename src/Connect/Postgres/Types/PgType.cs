@@ -14,12 +14,12 @@ internal sealed record PgType(
     /// <summary>The declared dimensions of a domain over an array.</summary>
     public int Dimensions { get; init; }
 
-    /// <summary>Of money: the fraction digits of the currency, which lc_monetary decides.</summary>
+    /// <summary>For money: the fraction digits of the currency, which lc_monetary decides.</summary>
     public int FractionDigits { get; init; } = 2;
 
     /// <summary>The labels of an enum in their order.</summary>
     public IReadOnlyList<string> Labels { get; init; } = [];
 
-    /// <summary>What a composite type consists of.</summary>
+    /// <summary>The attributes of a composite type.</summary>
     public IReadOnlyList<(string Name, uint TypeOid, int TypMod)> Attributes { get; init; } = [];
 }

@@ -48,8 +48,10 @@ internal static class TemporalText
         return seconds * MicrosPerSecond + micros;
     }
 
-    /// <summary>Days since 1970 and microseconds of the day of a timestamp, in UTC. Apart, because the end of
-    /// PostgreSQL's range is beyond 64 bits of microseconds since 1970.</summary>
+    /// <summary>
+    /// Parses a timestamp into days since 1970 and microseconds of the day, in UTC. The two are separate because
+    /// PostgreSQL's range exceeds 64 bits of microseconds since 1970.
+    /// </summary>
     public static (long Days, long Micros) Timestamp(ReadOnlySpan<byte> text)
     {
         var space = text.IndexOf((byte)' ');
@@ -69,14 +71,16 @@ internal static class TemporalText
         return (days + carry, micros - carry * MicrosPerDay);
     }
 
-    /// <summary>Microseconds since 1970, at the ends of 64 bits where they do not fit.</summary>
+    /// <summary>Returns microseconds since 1970, clamped to 64 bits.</summary>
     public static long Epoch((long Days, long Micros) time)
     {
         var micros = (Int128)time.Days * MicrosPerDay + time.Micros;
         return micros > long.MaxValue ? long.MaxValue : micros < long.MinValue ? long.MinValue : (long)micros;
     }
 
-    /// <summary>The zone <c>+02</c>, <c>-11:30</c>, <c>+05:53:28</c> in microseconds; 0 where none is.</summary>
+    /// <summary>
+    /// Parses a zone offset (<c>+02</c>, <c>-11:30</c>, <c>+05:53:28</c>) as microseconds; 0 if absent.
+    /// </summary>
     public static long ZoneMicros(ReadOnlySpan<byte> text)
     {
         if (text.IsEmpty || text[0] is not ((byte)'+' or (byte)'-'))
@@ -140,8 +144,10 @@ internal static class TemporalText
         return at;
     }
 
-    /// <summary>The same as <see cref="FormatTimestamp"/> without arithmetic, where the text is in UTC and its year has
-    /// four digits: sessions are in UTC, so nearly always.</summary>
+    /// <summary>
+    /// A fast path for <see cref="FormatTimestamp"/> that copies text in UTC with a four-digit year. Sessions are in
+    /// UTC, so it nearly always applies.
+    /// </summary>
     public static bool TryCopyUtc(ReadOnlySpan<byte> text, int precision, Span<byte> into, out int length)
     {
         const int Seconds = 19; // 2024-02-29 13:51:30
@@ -185,7 +191,7 @@ internal static class TemporalText
 
     private static void Skip(ref ReadOnlySpan<byte> text) => text = text.IsEmpty ? text : text[1..];
 
-    /// <summary>With leading zeros; longer than the width where the value is.</summary>
+    /// <summary>Writes a number with leading zeros, wider than the width if the value needs it.</summary>
     private static int Digits(long value, int width, Span<byte> into)
     {
         for (var beyond = value / (width == 2 ? 100 : width == 4 ? 10_000 : 1_000_000); beyond > 0; beyond /= 10)

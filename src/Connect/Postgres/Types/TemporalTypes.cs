@@ -10,7 +10,7 @@ internal sealed class TemporalTypes(ValueModes modes)
     private const string Connect = "org.apache.kafka.connect.data.";
     private const long NanosPerMicro = 1000;
 
-    // What Debezium's stream writes for infinity.
+    // The values that Debezium streams for infinity.
     private const long DateInfinity = 2146033979;
     private const long DateMinusInfinity = -2147472691;
     private const long MillisInfinity = 9223372036825200000;

@@ -19,7 +19,7 @@ internal sealed record ValueModes
     /// <summary>Unknown types as bytes, Debezium's include.unknown.datatypes; otherwise they are text.</summary>
     public bool UnknownAsBytes { get; init; }
 
-    /// <summary>Stands for unchanged TOASTed values.</summary>
+    /// <summary>The placeholder for unchanged TOASTed values.</summary>
     public byte[] Placeholder { get; init; } = "__debezium_unavailable_value"u8.ToArray();
 
     /// <summary>The scale of money as a Decimal. Debezium's default of 2 grows where it would cut digits off.</summary>
