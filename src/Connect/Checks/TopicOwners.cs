@@ -38,7 +38,7 @@ internal sealed class TopicOwners
         foreach (var property in new[] { "offset.storage.topic", "notification.sink.topic.name", "signal.kafka.topic" })
         {
             if (config.String(property) is { Length: > 0 } topic)
-                _byTopic[Folded(topic)] = new Owner(property, topic, topic) { Cure = $"change {property}" };
+                _byTopic[Folded(topic)] = new Owner(property, topic, topic) { OwnRemedy = $"change {property}" };
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class TopicOwners
         if (first.Topic != topic)
             return new Finding(Collision, $"{owner.What} needs topic {topic} beside {first.Topic} ({first.What}), and "
                 + "Kafka refuses two topics whose names differ only in '.' and '_'", Remedy(first, owner));
-        return first.Cure is not null && !_byName.ContainsKey(first.Name) ? Shared(first, owner) : null;
+        return first.OwnRemedy is not null && !_byName.ContainsKey(first.Name) ? Shared(first, owner) : null;
     }
 
     private Finding Shared(Owner first, Owner second) => new(Collision,
@@ -114,8 +114,8 @@ internal sealed class TopicOwners
     {
         if (first.IsExisting)
             return $"delete topic {first.Topic} if it is no longer needed, or change topic.prefix or topic.delimiter";
-        if (first.Cure is not null)
-            return $"{first.Cure}, or leave {second.What} out with table.exclude.list";
+        if (first.OwnRemedy is not null)
+            return $"{first.OwnRemedy}, or leave {second.What} out with table.exclude.list";
         var (current, delimiter) = (_config.String(TopicNaming.Property), _config.String("topic.delimiter"));
         foreach (var candidate in new[] { delimiter, "-", "--" })
         {
@@ -138,7 +138,7 @@ internal sealed class TopicOwners
 
     private void AddOwn(string name, string what, string remedy)
     {
-        var owner = new Owner(what, name, Route(name, out _)) { Cure = remedy };
+        var owner = new Owner(what, name, Route(name, out _)) { OwnRemedy = remedy };
         _byName.TryAdd(name, owner);
         _byTopic.TryAdd(Folded(owner.Topic), owner);
     }
@@ -162,7 +162,7 @@ internal sealed class TopicOwners
         public TableDescription? Table { get; init; }
 
         /// <summary>For one of the connector's own topics: how to rename or disable it.</summary>
-        public string? Cure { get; init; }
+        public string? OwnRemedy { get; init; }
 
         public bool IsExisting { get; init; }
 

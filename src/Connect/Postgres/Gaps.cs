@@ -88,7 +88,7 @@ internal static class Gaps
             .Intersect(before.Wanted.Split(", ")).Intersect(operations).ToList();
         if (late.Count > 0)
             yield return new Gap("operations_added",
-                $"publication {name} now publishes {string.Join(", ", late)}: earlier changes of that kind are missing");
+                $"publication {name} now publishes {string.Join(", ", late)}: earlier ones are missing");
     }
 
     private static IEnumerable<Gap> OfMembers(

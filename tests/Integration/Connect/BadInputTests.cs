@@ -119,7 +119,7 @@ public sealed class BadInputTests(Servers servers)
         await servers.Postgres.SqlAsync("bad_slot",
             "SELECT pg_replication_slot_advance('s_bad_slot', pg_current_wal_lsn())");
         var error = await FailureAsync(properties);
-        Assert.Contains("advanced by somebody else", error.Problem, StringComparison.Ordinal);
+        Assert.Contains("advanced by another client", error.Problem, StringComparison.Ordinal);
         properties["snapshot.mode"] = "when_needed";
         await using var again = new ConnectorUnderTest(properties, servers.Bootstrap);
         await again.CaughtUpAsync(servers.Postgres, "bad_slot");

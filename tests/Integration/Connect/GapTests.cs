@@ -179,7 +179,7 @@ public sealed class GapTests(Servers servers)
         await connector.CaughtUpAsync(servers.Postgres, "gap_live");
         await servers.Postgres.SqlAsync("gap_live", "ALTER PUBLICATION p_gap_live DROP TABLE a");
         var error = await Assert.ThrowsAsync<ConnectorException>(() => connector.Run);
-        Assert.Contains("public.a was taken out of publication p_gap_live", error.Problem, StringComparison.Ordinal);
+        Assert.Contains("public.a was removed from publication p_gap_live", error.Problem, StringComparison.Ordinal);
     }
 
     /// <summary>The publication is looked at before the connector itself changes it.</summary>
@@ -209,7 +209,7 @@ public sealed class GapTests(Servers servers)
         await connector.CaughtUpAsync(servers.Postgres, "gap_under");
         await servers.Postgres.SqlAsync("gap_under", "DROP PUBLICATION p_gap_under");
         await servers.Postgres.SqlAsync("gap_under", "INSERT INTO a VALUES (1)");
-        await connector.LoggedAsync("publication p_gap_under is gone");
+        await connector.LoggedAsync("publication p_gap_under no longer exists");
         await connector.CaughtUpAsync(servers.Postgres, "gap_under");
         Assert.Contains(TopicReader.Read(servers.Bootstrap, ["gap_under.public.a"]),
             r => r.Value?.Contains("\"after\":{\"id\":1}", StringComparison.Ordinal) == true);

@@ -117,7 +117,7 @@ public sealed class ServerSettingsTests
     [InlineData("remote.log.storage.system.enable", "true", "there is no remote storage")]
     [InlineData("log.dirs", "/a,/b", "must be one directory")]
     [InlineData("connectors.shop.topic.prefx", "shop", "topic.prefix")]
-    [InlineData("num.partitions", "${env:MILLRACE_NOBODY_SETS_THIS}", "names a variable that is not there")]
+    [InlineData("num.partitions", "${env:MILLRACE_NOBODY_SETS_THIS}", "names a variable that does not exist")]
     public void WhatCanNotBeKeptIsRefused(string key, string value, string why) =>
         Assert.Contains(why, Refuses(new GivenValue(key, value, "x:1")), Comparison);
 

@@ -14,7 +14,8 @@ public sealed class MigrationTests(Servers servers)
 
     [Theory]
     [InlineData("late_table", "snapshot.mode=no_data", "no table matches")]
-    [InlineData("late_publication", "publication.autocreate.mode=disabled", "publication dbz_publication is absent")]
+    [InlineData("late_publication", "publication.autocreate.mode=disabled",
+        "publication dbz_publication does not exist")]
     public async Task TheConnectorWaitsAndSaysForWhat(string name, string properties, string awaited)
     {
         var scene = await CaptureScene.CreateAsync(servers, name, null, properties);
@@ -91,7 +92,7 @@ public sealed class MigrationTests(Servers servers)
         await using var connector = scene.Start();
         await connector.StreamingAsync();
         await scene.SqlAsync(B);
-        await CaptureScene.ReportsAsync(connector, "table_new", "may not add public.b");
+        await CaptureScene.ReportsAsync(connector, "table_new", "lacks permission to add public.b");
         Assert.Equal(ConnectorState.Streaming, connector.Status.State);
         await scene.SqlAsync(connector.Status.Findings.Single().Cure.Split("as their owner: ")[1]);
         await connector.LoggedAsync("incremental snapshot of public.b: SUCCEEDED");
