@@ -1,6 +1,6 @@
 namespace Millrace.Protocol;
 
-/// <summary>Kafka's error codes, as they stand on the wire.</summary>
+/// <summary>Kafka's error codes, with their wire values.</summary>
 public enum ErrorCode : short
 {
     UnknownServerError = -1,

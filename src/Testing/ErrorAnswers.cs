@@ -4,10 +4,10 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Testing;
 
-/// <summary>For each API the answer that says nothing but an error, of all that was asked.</summary>
+/// <summary>Builds, for each supported API, a response that fails everything in the request with one error.</summary>
 internal static class ErrorAnswers
 {
-    private static readonly Dictionary<ApiKey, ErrorAnswer> Answers = new()
+    private static readonly Dictionary<ApiKey, ResponseBuilder> Builders = new()
     {
         [ApiKey.Produce] = Of<ProduceRequest>(ToProduce),
         [ApiKey.Fetch] = Of<FetchRequest>(ToFetch),
@@ -39,23 +39,23 @@ internal static class ErrorAnswers
         }),
     };
 
-    private delegate IMessage? ErrorAnswer(ref WireReader body, short version, ErrorCode error);
+    private delegate IMessage? ResponseBuilder(ref WireReader body, short version, ErrorCode error);
 
-    public static IEnumerable<ApiKey> Apis => Answers.Keys;
+    public static IEnumerable<ApiKey> Apis => Builders.Keys;
 
-    public static bool Exist(ApiKey api) => Answers.ContainsKey(api);
+    public static bool Exist(ApiKey api) => Builders.ContainsKey(api);
 
-    /// <summary>Null where the client wants no answer.</summary>
+    /// <summary>The error response to a request; null if the client expects no response.</summary>
     public static IMessage? To(ApiKey api, ref WireReader body, short version, ErrorCode error) =>
-        Answers[api](ref body, version, error);
+        Builders[api](ref body, version, error);
 
-    private static ErrorAnswer Of<TRequest>(Func<TRequest, ErrorCode, IMessage?> answer)
+    private static ResponseBuilder Of<TRequest>(Func<TRequest, ErrorCode, IMessage?> respond)
         where TRequest : IMessage, new() =>
         (ref body, version, error) =>
         {
             var request = new TRequest();
             request.Read(ref body, version);
-            return answer(request, error);
+            return respond(request, error);
         };
 
     private static ProduceResponse? ToProduce(ProduceRequest request, ErrorCode error) =>
@@ -74,7 +74,7 @@ internal static class ErrorAnswers
             }),
         };
 
-    /// <summary>In a fetch session the request may name no partition: then the error is that of the session.</summary>
+    /// <summary>In a fetch session the request may name no partition; the error then applies to the session.</summary>
     private static FetchResponse ToFetch(FetchRequest request, ErrorCode error) => new()
     {
         ErrorCode = request.Topics.Count == 0 ? error : ErrorCode.None,

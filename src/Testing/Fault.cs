@@ -3,13 +3,14 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Testing;
 
-/// <summary>Something that goes wrong with requests of one API, until it has happened often enough or is disposed.
+/// <summary>
+/// A fault injected into the requests of one API, until it has fired the given number of times or is disposed.
 /// </summary>
 public sealed class Fault : IDisposable
 {
     private readonly TaskCompletionSource _happened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Faults _faults;
-    private int _toMeet;
+    private int _toMatch;
     private int _toHappen;
 
     /// <param name="times">0 for every request until the fault is disposed.</param>
@@ -17,12 +18,12 @@ public sealed class Fault : IDisposable
     {
         _faults = faults;
         Api = api;
-        _toMeet = times;
+        _toMatch = times;
         _toHappen = Math.Max(times, 1);
     }
 
     /// <summary>
-    /// Ends when the last of the requests has met the fault; if it is for every request, when the first has.
+    /// Completes when the fault has affected its last request; for a fault on every request, its first.
     /// </summary>
     public Task Happened => _happened.Task;
 
@@ -36,11 +37,11 @@ public sealed class Fault : IDisposable
 
     internal bool LosesAnswer { get; init; }
 
-    /// <summary>From now on such requests are served again.</summary>
+    /// <summary>Removes the fault, so that later requests are served normally.</summary>
     public void Dispose() => _faults.Remove(this);
 
-    /// <summary>One more request meets it; true for the last.</summary>
-    internal bool IsLast() => _toMeet > 0 && --_toMeet == 0;
+    /// <summary>Counts one more affected request; true for the last.</summary>
+    internal bool IsLast() => _toMatch > 0 && --_toMatch == 0;
 
     internal void HasHappened()
     {

@@ -2,7 +2,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Testing;
 
-/// <summary>What is to go wrong, in the order in which the test said so. Any thread may use it.</summary>
+/// <summary>The injected faults, in the order in which the test added them. Thread-safe.</summary>
 internal sealed class Faults
 {
     private readonly Lock _lock = new();
@@ -27,7 +27,7 @@ internal sealed class Faults
             _faults.Clear();
     }
 
-    /// <summary>What the next request of an API meets; null for nothing.</summary>
+    /// <summary>The fault that applies to the next request of an API, if any.</summary>
     public Fault? Meet(ApiKey api)
     {
         lock (_lock)

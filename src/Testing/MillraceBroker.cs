@@ -13,18 +13,17 @@ using Millrace.Testing.Machine;
 namespace Millrace.Testing;
 
 /// <summary>
-/// A Kafka broker in the process of a test: the code of Millrace's server behind a port of its own on 127.0.0.1, for
-/// any Kafka client, with its logs in memory. As many may run beside each other as a test run wants.
+/// An in-process Kafka broker for tests: Millrace's server code on its own port of 127.0.0.1, for any Kafka client,
+/// with its logs in memory. Any number of brokers may run at once. The test owns and disposes it, and makes one call at
+/// a time.
+/// 1. The address stays the same until the broker is disposed.
+/// 2. The broker runs on one thread, its <see cref="SelectLoop"/>; a restart or reset starts a new one.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the test, which disposes it; one call at a time. 1. The address is the same until then. 2. What the
-/// broker does runs on one thread, its <see cref="SelectLoop"/>; a restart and a reset begin a new one.</para>
-/// </remarks>
 public sealed class MillraceBroker : IAsyncDisposable
 {
     private const int Backlog = 512;
 
-    /// <summary>What a server has many of, so that a start opens few logs.</summary>
+    /// <summary>One partition per internal topic, so that startup opens few logs.</summary>
     private static readonly Dictionary<string, string> Small = new()
     {
         ["offsets.topic.num.partitions"] = "1",
@@ -50,10 +49,10 @@ public sealed class MillraceBroker : IAsyncDisposable
         _loop = NewLoop();
     }
 
-    /// <summary>Where clients connect to: their <c>bootstrap.servers</c>.</summary>
+    /// <summary>The address for the clients' <c>bootstrap.servers</c>.</summary>
     public string BootstrapServers => _listener.LocalEndPoint!.ToString()!;
 
-    /// <summary>Starts a broker that serves, without topics.</summary>
+    /// <summary>Starts a broker with no topics, ready for clients.</summary>
     /// <exception cref="InvalidConfigException">A setting is unknown or can't be used.</exception>
     public static async Task<MillraceBroker> StartAsync(MillraceBrokerOptions? options = null)
     {
@@ -62,30 +61,32 @@ public sealed class MillraceBroker : IAsyncDisposable
         return broker;
     }
 
-    /// <summary>Creates a topic, which clients find when the task has ended.</summary>
+    /// <summary>Creates a topic, which is visible to clients once the task completes.</summary>
     /// <exception cref="InvalidOperationException">The broker refuses it; the message says why.</exception>
     public async Task CreateTopicAsync(string name, int partitions = 1)
     {
         var error = await ChangeAsync((core, records) => core.CreateTopic(name, partitions, 1, records));
         if (error != ErrorCode.None)
-            throw new InvalidOperationException($"The topic {name} can't be created: {error}.");
+            throw new InvalidOperationException($"Cannot create topic {name}: {error}.");
     }
 
-    /// <summary>The next requests of an API, with which something is to go wrong.</summary>
-    /// <param name="api">Such as <see cref="ApiKey.Produce"/>.</param>
-    /// <param name="times">So many requests.</param>
+    /// <summary>Selects the next requests of an API for fault injection.</summary>
+    /// <param name="api">The API, such as <see cref="ApiKey.Produce"/>.</param>
+    /// <param name="times">The number of requests.</param>
     public FaultyRequests Next(ApiKey api, int times = 1)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(times);
         return new(_faults, api, times);
     }
 
-    /// <summary>All requests of an API, until the fault is disposed or the broker reset.</summary>
+    /// <summary>
+    /// Selects all requests of an API for fault injection, until the fault is disposed or the broker is reset.
+    /// </summary>
     public FaultyRequests Every(ApiKey api) => new(_faults, api, 0);
 
     /// <summary>
-    /// Elects the leader of a partition anew. Consumers and producers that know the former one are told so
-    /// (FENCED_LEADER_EPOCH, and NOT_LEADER_OR_FOLLOWER for the next Produce) and look for the leader again.
+    /// Triggers a new leader election for a partition. Clients that know the previous leader get an error
+    /// (FENCED_LEADER_EPOCH, and NOT_LEADER_OR_FOLLOWER for the next Produce) and look up the leader again.
     /// </summary>
     /// <exception cref="InvalidOperationException">There is no such partition.</exception>
     public async Task ChangeLeaderAsync(string topic, int partition = 0)
@@ -103,22 +104,22 @@ public sealed class MillraceBroker : IAsyncDisposable
             return true;
         });
         if (!isKnown)
-            throw new InvalidOperationException($"There is no partition {partition} of a topic {topic}.");
+            throw new InvalidOperationException($"Partition {partition} of topic {topic} does not exist.");
         Next(ApiKey.Produce).FailsWith(ErrorCode.NotLeaderOrFollower);
     }
 
-    /// <summary>Stops the broker in order and starts it again with all that it has; every client is cut off.</summary>
-    public Task RestartAsync() => BeginAnewAsync(() =>
+    /// <summary>Shuts the broker down cleanly and restarts it with its data. All clients are disconnected.</summary>
+    public Task RestartAsync() => StopAndStartAsync(() =>
     {
         _parts!.StopCleaner();
         return _parts.Close();
     });
 
     /// <summary>
-    /// Makes the broker as new for the next test: no topics, groups or faults. Clients that are still there are cut off
-    /// and connect again.
+    /// Resets the broker for the next test: no topics, groups or faults. Connected clients are disconnected and
+    /// reconnect.
     /// </summary>
-    public Task ResetAsync() => BeginAnewAsync(() =>
+    public Task ResetAsync() => StopAndStartAsync(() =>
     {
         _disk = new MemoryDisk();
         _faults.Clear();
@@ -132,7 +133,7 @@ public sealed class MillraceBroker : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    private async Task BeginAnewAsync(Func<bool> end)
+    private async Task StopAndStartAsync(Func<bool> end)
     {
         var wasCleanlyShutDown = await _loop.Do(() =>
         {
@@ -153,7 +154,7 @@ public sealed class MillraceBroker : IAsyncDisposable
         return done.Task;
     }
 
-    /// <summary>Builds the broker and lets clients in. On the loop.</summary>
+    /// <summary>Builds the broker and starts accepting clients. Loop thread only.</summary>
     private bool Serve(bool wasCleanlyShutDown)
     {
         var address = (IPEndPoint)_listener.LocalEndPoint!;
@@ -184,7 +185,7 @@ public sealed class MillraceBroker : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Memory needs no flush: who waits for one is answered at once.</summary>
+    /// <summary>Memory needs no flush, so flush requests complete immediately.</summary>
     private sealed class FlushQueue(SelectLoop loop) : IFlushQueue
     {
         public void Enqueue(Partition partition) => loop.Post(partition.Flush);

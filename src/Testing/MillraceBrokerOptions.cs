@@ -1,11 +1,11 @@
 namespace Millrace.Testing;
 
-/// <summary>What a test may want otherwise than by default.</summary>
+/// <summary>Options for a test broker.</summary>
 public sealed record MillraceBrokerOptions
 {
     /// <summary>
-    /// The broker's clock: of timestamps, retention, sessions and every timeout. With one that stands still nothing
-    /// expires until the test moves it.
+    /// The broker's clock, for timestamps, retention, sessions and every timeout. With a fake clock nothing expires
+    /// until the test advances it.
     /// </summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -14,6 +14,6 @@ public sealed record MillraceBrokerOptions
     /// </summary>
     public Dictionary<string, string> Settings { get; init; } = [];
 
-    /// <summary>Takes what the broker tells its operator, a line each; by default the error output.</summary>
+    /// <summary>Receives the broker's log messages, one line each; by default standard error.</summary>
     public Action<string> Log { get; init; } = Console.Error.WriteLine;
 }

@@ -59,14 +59,14 @@ internal sealed partial class World
             if (!_heard.Add(line) || DamageLine().Match(line) is not { Success: true } match)
                 continue;
             var from = long.Parse(match.Groups["from"].Value, CultureInfo.InvariantCulture);
-            if (match.Groups["kind"].Value == "cut")
+            if (match.Groups["kind"].Value == "truncated")
                 ledger.ToldCut(from);
             else
                 ledger.ToldDamage(from, long.Parse(match.Groups["last"].Value, CultureInfo.InvariantCulture) + 1);
         }
     }
 
-    [GeneratedRegex(@"offsets? (?<from>\d+)( to (?<last>\d+))? (are|is) (?<kind>damaged|missing|cut)")]
+    [GeneratedRegex(@"offsets? (?<from>\d+)( to (?<last>\d+))? (are|is) (?<kind>damaged|missing|truncated)")]
     private static partial Regex DamageLine();
 
     /// <summary>Everything in the log, straight from it.</summary>

@@ -3,30 +3,35 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Log;
 
-/// <summary>Who appends, hence what is checked and what is assigned.</summary>
+/// <summary>The source of an append, which determines what is validated and whether offsets are assigned.</summary>
 internal enum AppendOrigin
 {
-    /// <summary>A producer: everything is checked, offsets are assigned. It does not begin a transaction
-    /// here.</summary>
+    /// <summary>
+    /// A producer: the batch is fully validated and gets offsets. It may not begin a transaction on this partition.
+    /// </summary>
     Client,
 
-    /// <summary>A producer that may begin a transaction here, for the partition is known to be part of it.</summary>
+    /// <summary>
+    /// A producer that may begin a transaction here, because the partition is verified to be part of it.
+    /// </summary>
     VerifiedClient,
 
-    /// <summary>The same with an epoch for each transaction (KIP-890): its sequences begin at 0.</summary>
+    /// <summary>
+    /// A verified producer that bumps its epoch for each transaction (KIP-890), so its sequences start at 0.
+    /// </summary>
     VerifiedClientWithEpochs,
 
     /// <summary>A coordinator of this broker: epochs are checked, offsets assigned, control batches allowed.</summary>
     Coordinator,
 
-    /// <summary>The leader of the partition: offsets and epochs stand in the batch.</summary>
+    /// <summary>The partition leader: the batch already carries its offsets and leader epoch.</summary>
     Replica,
 }
 
-/// <summary>A record at fault in a refused batch (KIP-467).</summary>
+/// <summary>An invalid record in a rejected batch (KIP-467).</summary>
 internal readonly record struct RecordError(int BatchIndex, string Message);
 
-/// <summary>What became of an append.</summary>
+/// <summary>The outcome of an append.</summary>
 internal readonly record struct AppendResult
 {
     public ErrorCode Error { get; init; }
@@ -37,20 +42,20 @@ internal readonly record struct AppendResult
     /// <summary>An acknowledgement waits for the log to be durable up to here (exclusive).</summary>
     public Offset NextOffset { get; init; }
 
-    /// <summary>-1 unless the topic's timestamps are of the append.</summary>
+    /// <summary>The log append time; -1 unless the topic uses LogAppendTime.</summary>
     public long LogAppendTimeMs { get; init; }
 
-    /// <summary>-1 where Kafka answers an error without it.</summary>
+    /// <summary>The log start offset; -1 for the errors where Kafka omits it from the response.</summary>
     public Offset LogStartOffset { get; init; }
 
     public bool IsDuplicate { get; init; }
 
     public string? ErrorMessage { get; init; }
 
-    /// <summary>Kafka tells the client the message of some errors only.</summary>
+    /// <summary>Whether the response includes the error message. Kafka includes it for some errors only.</summary>
     public bool TellsMessage { get; init; }
 
-    /// <summary>Empty unless single records are at fault.</summary>
+    /// <summary>Per-record errors; empty unless individual records are invalid.</summary>
     public IReadOnlyList<RecordError> RecordErrors { get; init; }
 
     internal static AppendResult Refused(

@@ -5,22 +5,22 @@ using Millrace.Protocol.Records.Compression;
 
 namespace Millrace.Core.Log;
 
-/// <summary>What the validator says of the bytes that a client sent for one partition.</summary>
+/// <summary>The result of validating the bytes that a client sent for one partition.</summary>
 internal readonly record struct BatchVerdict
 {
     public ErrorCode Error { get; init; }
 
     public string? Message { get; init; }
 
-    /// <summary>Kafka tells the client the message of some errors only.</summary>
+    /// <summary>Whether the response includes the error message. Kafka includes it for some errors only.</summary>
     public bool TellsMessage { get; init; }
 
     public IReadOnlyList<RecordError>? RecordErrors { get; init; }
 
-    /// <summary>Kafka names the log's start in the answer to some errors only.</summary>
+    /// <summary>Whether the response omits the log start offset, as Kafka does for some errors.</summary>
     public bool HidesLogStart { get; init; }
 
-    /// <summary>The batch is the first so many bytes.</summary>
+    /// <summary>The size in bytes of the batch, which starts at the beginning of the data.</summary>
     public int Length { get; init; }
 
     /// <summary>Holds the batch to store instead, with the topic's codec. The caller disposes it.</summary>
@@ -31,7 +31,7 @@ internal readonly record struct BatchVerdict
 }
 
 /// <summary>
-/// Checks a client's batch as Kafka's log does, in Kafka's order, and corrects its greatest timestamp in place. A good
+/// Validates a client's batch with Kafka's checks, in Kafka's order, and corrects its max timestamp in place. A valid
 /// uncompressed batch costs one pass for the CRC and one over the records (<see cref="RecordScan"/>), and allocates
 /// nothing.
 /// </summary>
@@ -65,7 +65,7 @@ internal static class BatchValidator
         }
     }
 
-    /// <summary>Exactly one batch of format 2; a part of a second one behind it is ignored.</summary>
+    /// <summary>Requires exactly one batch of message format 2. A partial second batch after it is ignored.</summary>
     private static BatchVerdict CheckFrame(ReadOnlySpan<byte> data, out RecordBatch batch)
     {
         BatchVerdict verdict = Refusal(RecordBatch.TryRead(data, out batch));
@@ -85,14 +85,14 @@ internal static class BatchValidator
     {
         RecordBatchError.None => default,
         RecordBatchError.InvalidLength =>
-            RefuseFrame("The length field is below the smallest message."),
+            RefuseFrame("The length field is below the minimum message size."),
         RecordBatchError.UnknownMagic =>
-            RefuseFrame("The batch is of an unknown format."),
+            RefuseFrame("The batch has an unknown magic byte."),
         RecordBatchError.TooShort =>
-            BatchVerdict.Refuse(ErrorCode.CorruptMessage, "The length field is below the smallest batch.", true),
+            BatchVerdict.Refuse(ErrorCode.CorruptMessage, "The length field is below the minimum batch size.", true),
         RecordBatchError.OldMagic =>
             BatchVerdict.Refuse(ErrorCode.InvalidRecord, "Message formats 0 and 1 are not supported.", true),
-        _ => BatchVerdict.Refuse(ErrorCode.InvalidRecord, "There is no whole batch.", true),
+        _ => BatchVerdict.Refuse(ErrorCode.InvalidRecord, "The data holds no complete batch.", true),
     };
 
     private static BatchVerdict RefuseFrame(string message) =>
@@ -118,7 +118,7 @@ internal static class BatchValidator
     }
 
     /// <summary>
-    /// The quick way: true only where <see cref="Walk"/> would find nothing wrong. Where it is false only that knows.
+    /// Fast path: true only if <see cref="Walk"/> would find no error. If false, <see cref="Walk"/> must decide.
     /// </summary>
     internal static bool AreAllGood(
         RecordBatch batch, ReadOnlySpan<byte> bytes, LogSettings settings, Instant now, out long maxTimestamp)
@@ -128,7 +128,8 @@ internal static class BatchValidator
         return scan.IsSound
             && (scan.AreOffsetsDense || batch.Compression == CompressionType.None)
             && (scan.HasKeyInEach || !settings.Compact)
-            && (scan.MinTimestamp >= 0 || scan.MinTimestamp == scan.MaxTimestamp) // between them all are good then
+            // Checking the min and max then covers every timestamp.
+            && (scan.MinTimestamp >= 0 || scan.MinTimestamp == scan.MaxTimestamp)
             && !IsTimeWrong(scan.MinTimestamp, batch.TimestampType, settings, now)
             && !IsTimeWrong(scan.MaxTimestamp, batch.TimestampType, settings, now);
     }

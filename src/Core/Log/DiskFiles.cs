@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Millrace.Core.Log;
 
-/// <summary>Small whole files: read at once, or written so that a reader finds the old or the new content.</summary>
+/// <summary>Reads and writes small files as a whole, optionally with atomic replacement.</summary>
 internal static class DiskFiles
 {
     public static byte[] ReadAll(IDisk disk, string path)
@@ -16,7 +16,9 @@ internal static class DiskFiles
     public static string[] ReadLines(IDisk disk, string path) =>
         Encoding.UTF8.GetString(ReadAll(disk, path)).Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>Writes over what is there, without any promise; the open file comes back for a flush.</summary>
+    /// <summary>
+    /// Overwrites a file, neither atomically nor durably, and returns it open so that the caller can flush it.
+    /// </summary>
     public static IDiskFile Replace(IDisk disk, string path, ReadOnlySpan<byte> content)
     {
         IDiskFile file = disk.Open(path);
@@ -25,7 +27,7 @@ internal static class DiskFiles
         return file;
     }
 
-    /// <summary>Replaces the file at once and durably.</summary>
+    /// <summary>Replaces the file atomically and durably.</summary>
     public static void WriteAtomically(IDisk disk, string path, ReadOnlySpan<byte> content)
     {
         string temporary = path + ".tmp";

@@ -7,7 +7,7 @@ namespace Millrace.Core.Log;
 /// 2. A full disk, a closed file and a deleted file are not failures.
 /// 3. No write or flush that starts after the failure reaches the disk, and no flush in progress succeeds.
 /// </summary>
-/// <param name="disk">The disk below.</param>
+/// <param name="disk">The underlying disk.</param>
 /// <param name="name">The data directory, as the operator knows it.</param>
 internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 {
@@ -75,7 +75,7 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 
     private sealed class FailStopFile(FailStopDisk disk, IDiskFile file) : IDiskFile
     {
-        private readonly Action _flush = file.Flush; // made once, for a log is flushed thousands of times a second
+        private readonly Action _flush = file.Flush; // cached, because a log is flushed thousands of times a second
 
         public long Length => file.Length;
 

@@ -1,32 +1,32 @@
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// A data directory. Paths are relative to it, with '/' between names. Whatever fails is an
-/// <see cref="IOException"/>, and a <see cref="DiskFullException"/> where only room was missing.
+/// A data directory. Paths are relative to it and separated by '/'. Every failure is an <see cref="IOException"/>; it
+/// is a <see cref="DiskFullException"/> if the only problem is lack of disk space.
 /// </summary>
 internal interface IDisk
 {
     /// <summary>The failure that took the whole directory offline; null while it is online.</summary>
     IOException? Failure => null;
 
-    /// <summary>Opens for reading and writing; makes the file where it is missing.</summary>
+    /// <summary>Opens a file for reading and writing, creating it if it is missing.</summary>
     IDiskFile Open(string path);
 
     bool Exists(string path);
 
-    /// <summary>Deletes a file; nothing if it is missing.</summary>
+    /// <summary>Deletes a file; does nothing if it is missing.</summary>
     void Delete(string path);
 
     /// <summary>
-    /// Moves a file or directory; a file at the new place is replaced. Not a file that is open and goes on being used:
-    /// see <see cref="IDiskFile.MoveTo"/>.
+    /// Moves a file or directory, replacing any file at the destination. For an open file that stays in use, call
+    /// <see cref="IDiskFile.MoveTo"/> instead.
     /// </summary>
     void Rename(string from, string to);
 
-    /// <summary>Nothing if it is there. The directory above must be.</summary>
+    /// <summary>Creates a directory unless it exists. The parent directory must exist.</summary>
     void CreateDirectory(string path);
 
-    /// <summary>Deletes the directory with all that is in it; nothing if it is missing.</summary>
+    /// <summary>Deletes a directory recursively; does nothing if it is missing.</summary>
     void DeleteDirectory(string path);
 
     /// <summary>The names of the files and directories in a directory.</summary>
@@ -37,10 +37,11 @@ internal interface IDisk
 }
 
 /// <summary>
-/// An open file. Reads, writes, a flush and a move may run at the same time, and beside a disposal, behind which each
-/// is a <see cref="FileClosedException"/>. A file that is deleted while it is open, or whose directory is renamed, may
-/// still be read for a time, but need not: at any moment that becomes a <see cref="FileNotFoundException"/>. It takes
-/// its space until it is disposed, which it must be before another of its name is made.
+/// An open file. Reads, writes, a flush, a move and disposal may run concurrently. After disposal every operation
+/// throws <see cref="FileClosedException"/>.
+/// If the file is deleted or its directory is renamed while it is open, reads may keep working for a while or throw
+/// <see cref="FileNotFoundException"/> at any time. A deleted file occupies disk space until it is disposed, and must
+/// be disposed before another file of the same name is created.
 /// </summary>
 internal interface IDiskFile : IDisposable
 {
@@ -51,48 +52,49 @@ internal interface IDiskFile : IDisposable
 
     /// <summary>
     /// Whether a range of the file, which is <paramref name="end"/> bytes long, can be read without waiting for the
-    /// disk. A guess: nothing but time depends on it.
+    /// disk. This is an estimate, and affects performance only.
     /// </summary>
     bool IsCached(long position, int length, long end) => true;
 
-    /// <summary>Waits until a range is in memory. What can't be read is met by who reads it.</summary>
+    /// <summary>Waits until a range is in memory. Read errors are left for the subsequent read to report.</summary>
     void Prefetch(long position, int length)
     {
     }
 
-    /// <exception cref="DiskFullException">There is no room; a part may have been written.</exception>
+    /// <exception cref="DiskFullException">The disk is full; part of the data may have been written.</exception>
     void Write(long position, ReadOnlySpan<byte> source);
 
     /// <summary>Makes what was written durable.</summary>
-    /// <exception cref="IOException">It may be lost, and a second flush would not bring it back. That goes for a full
-    /// disk too, if it is found only now: <see cref="DiskFullException"/> says that nothing was tried.</exception>
+    /// <exception cref="IOException">The data may be lost, and a second flush would not restore it. This includes a
+    /// full disk that is detected only at flush time: <see cref="DiskFullException"/> means that no flush was
+    /// attempted.</exception>
     void Flush();
 
     void Truncate(long length);
 
     /// <summary>
-    /// Takes space for the first <paramref name="length"/> bytes without making the file longer: a write into them does
-    /// not find the disk full.
+    /// Allocates disk space for the first <paramref name="length"/> bytes without extending the file, so that writes to
+    /// them cannot fail on a full disk.
     /// </summary>
-    /// <exception cref="DiskFullException">There is no such space.</exception>
+    /// <exception cref="DiskFullException">There is not enough disk space.</exception>
     void Reserve(long length);
 
-    /// <summary>Renames the file, which replaces one at the new place; it stays open.</summary>
+    /// <summary>Renames the file, replacing any file at the destination. The file stays open.</summary>
     void MoveTo(string path);
 
     /// <summary>
-    /// The operating system's descriptor, which stays open until <see cref="TakeBack"/>, also behind a disposal; -1
-    /// where there is none.
+    /// Acquires the operating system's file descriptor, which stays open until it is released, even after disposal.
+    /// Returns -1 if the file has no descriptor.
     /// </summary>
     int Lend() => -1;
 
-    /// <summary>Ends one loan.</summary>
+    /// <summary>Releases one acquisition of the file descriptor.</summary>
     void TakeBack()
     {
     }
 }
 
-/// <summary>There is no room for what was to be written: nothing else is wrong, and later there may be room.</summary>
+/// <summary>A write failed only for lack of disk space; it may succeed later.</summary>
 internal class DiskFullException(string message, Exception? inner = null) : IOException(message, inner);
 
 /// <summary>The file was disposed.</summary>

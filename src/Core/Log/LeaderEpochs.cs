@@ -5,10 +5,10 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// Where each leader epoch of a partition begins (leader-epoch-checkpoint, KIP-101). Changed under the partition's
-/// lock; readers take the immutable list. Epochs and start offsets grow strictly. The file is written at a checkpoint
-/// of the log; what it lacks, recovery reads from the batches, for which the recovery point stays below
-/// <see cref="FirstUnflushed"/>.
+/// The start offset of each leader epoch of a partition (leader-epoch-checkpoint, KIP-101). Modified under the
+/// partition's lock; readers use an immutable list. Epochs and start offsets are strictly increasing.
+/// The file is written at each log checkpoint. Recovery reads any missing epochs from the batches, so the recovery
+/// point never passes <see cref="FirstUnflushed"/>.
 /// </summary>
 internal sealed class LeaderEpochs
 {
@@ -28,7 +28,7 @@ internal sealed class LeaderEpochs
         _entries = read ?? [];
     }
 
-    /// <summary>There was no file, or a damaged one: recovery assigns the epochs again from the batches.</summary>
+    /// <summary>The file was missing or corrupt, so recovery rebuilds the epochs from the batches.</summary>
     public bool WasLost { get; }
 
     public string Path => _path;
@@ -37,12 +37,10 @@ internal sealed class LeaderEpochs
 
     public LeaderEpoch Latest => _entries is [.., var last] ? last.Epoch : LeaderEpoch.None;
 
-    /// <summary>
-    /// Where the first epoch begins that the file does not know; the greatest number if it knows all.
-    /// </summary>
+    /// <summary>The start offset of the first epoch that is not yet in the file; long.MaxValue if all are.</summary>
     public long FirstUnflushed => Volatile.Read(ref _firstUnflushed);
 
-    /// <summary>A batch of this epoch begins here.</summary>
+    /// <summary>Records the start offset of a batch's epoch if the epoch is new.</summary>
     public void Assign(LeaderEpoch epoch, Offset startOffset)
     {
         if (epoch > Latest && epoch.Value >= 0)
@@ -69,7 +67,7 @@ internal sealed class LeaderEpochs
         return new EpochEndOffset(above == 0 ? epoch : entries[above - 1].Epoch, entries[above].StartOffset);
     }
 
-    /// <summary>Forgets the epochs that begin at or above an offset.</summary>
+    /// <summary>Removes the epochs that start at or above an offset.</summary>
     public void TruncateTo(Offset offset)
     {
         Entry[] kept = [.. _entries.Where(e => e.StartOffset < offset)];
@@ -78,7 +76,7 @@ internal sealed class LeaderEpochs
     }
 
     /// <summary>
-    /// Forgets the epochs that end at or below the log's start, which the oldest left then begins at.
+    /// Removes the epochs that end at or below the log start offset, and starts the oldest remaining one there.
     /// </summary>
     public void StartAt(Offset logStartOffset)
     {
@@ -126,7 +124,7 @@ internal sealed class LeaderEpochs
         Volatile.Write(ref _unflushed, 1);
     }
 
-    /// <summary>Null where the file is damaged.</summary>
+    /// <summary>Parses the file's lines; null if the file is corrupt.</summary>
     private static Entry[]? Parse(string[] lines)
     {
         var entries = new List<Entry>();

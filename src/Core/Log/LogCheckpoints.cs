@@ -4,15 +4,19 @@ using Millrace.Protocol;
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// What a data directory's checkpoint files say of its logs: up to where each is on stable storage
-/// (recovery-point-offset-checkpoint), where it starts (log-start-offset-checkpoint, which unlike Kafka's names every
-/// log: a crash can bring back segments before the start, and the first segment can be lost), how far consumers could
-/// see (replication-offset-checkpoint), up to where each was compacted (cleaner-offset-checkpoint), and below what
-/// offset it may lack some for that reason (gaps-offset-checkpoint, which is Millrace's own: a cleaning that was not
-/// brought to its end leaves gaps that Kafka's file does not tell of). Owned by the node; any thread. 1. No file says
-/// more than the log held on stable storage. 2. A log that is not open keeps its lines until the topic is deleted. 3.
-/// The lines of a deleted topic are gone before another topic of its name is created: whatever a file says of a log
-/// that is to be opened, it says of that log.
+/// The checkpoint files of a data directory. Owned by the node; thread-safe. For each log they store:
+/// - recovery-point-offset-checkpoint: the offset below which the log is on stable storage.
+/// - log-start-offset-checkpoint: the log start offset. Unlike Kafka's file it lists every log, because a crash can
+/// bring back segments below the start, and the first segment can be lost.
+/// - replication-offset-checkpoint: the high watermark.
+/// - cleaner-offset-checkpoint: the offset up to which the log is compacted.
+/// - gaps-offset-checkpoint: the offset below which compaction may have left gaps. Only Millrace has this file: an
+/// interrupted cleaning leaves gaps that Kafka's file does not record.
+/// Invariants:
+/// 1. No file claims more than the log held on stable storage.
+/// 2. A log that is not open keeps its entries until the topic is deleted.
+/// 3. A deleted topic's entries are removed before a topic of the same name is created, so an entry always describes
+/// the log that is being opened.
 /// </summary>
 internal sealed class LogCheckpoints(IDisk disk)
 {
@@ -22,13 +26,13 @@ internal sealed class LogCheckpoints(IDisk disk)
     private readonly OffsetCheckpoint _recoveryPoints = new(disk, RecoveryPointPath);
     private readonly OffsetCheckpoint _logStarts = new(disk, OffsetCheckpoint.LogStart);
     private readonly OffsetCheckpoint _highWatermarks = new(disk, OffsetCheckpoint.HighWatermark);
-    private readonly List<(PartitionLog Log, Offset Start)> _newStarts = []; // noted, not yet written
-    private bool _isToForget; // lines are gone here and not yet in the files
+    private readonly List<(PartitionLog Log, Offset Start)> _newStarts = []; // recorded, not yet written
+    private bool _isToForget; // entries were removed in memory but not yet from the files
     private readonly OffsetCheckpoint _cleaned = new(disk, OffsetCheckpoint.Cleaner);
     private readonly OffsetCheckpoint _gaps = new(disk, OffsetCheckpoint.Gaps);
-    private bool? _areGapsKnown; // null until it is asked: the file may be lost, or have been Kafka's to write
+    private bool? _areGapsKnown; // null until first use: the file may be lost, or Kafka wrote the directory
 
-    /// <summary>The files that were there and could not be read; they are made again.</summary>
+    /// <summary>The checkpoint files that exist but are corrupt; they are rewritten.</summary>
     public IEnumerable<string> Damaged => new (OffsetCheckpoint File, string Path)[]
     {
         (_recoveryPoints, RecoveryPointPath), (_logStarts, OffsetCheckpoint.LogStart),
@@ -36,7 +40,7 @@ internal sealed class LogCheckpoints(IDisk disk)
         (_gaps, OffsetCheckpoint.Gaps),
     }.Where(file => file.File.IsDamaged).Select(file => file.Path);
 
-    /// <summary>Those that a file has a line of.</summary>
+    /// <summary>The partitions that have an entry in any checkpoint file.</summary>
     public IEnumerable<TopicPartition> Partitions
     {
         get
@@ -49,7 +53,7 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>How a log is to be opened.</summary>
+    /// <summary>Returns the checkpointed state with which to open a log.</summary>
     public LogOpening Opening(TopicPartition partition, bool cleanlyClosed, Action<Notice> report)
     {
         lock (_lock)
@@ -66,7 +70,7 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>Takes down where a log stands; a line that would say nothing is left out.</summary>
+    /// <summary>Records a log's current offsets in memory. Entries that carry no information are omitted.</summary>
     public void Note(PartitionLog log, Offset highWatermark)
     {
         Offset point = log.RecoveryPoint;
@@ -84,7 +88,7 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>Up to where each log was cleaned that was.</summary>
+    /// <summary>The partitions that have a cleaner checkpoint.</summary>
     public IReadOnlyList<TopicPartition> Cleaned
     {
         get
@@ -94,21 +98,21 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>None if it never was cleaned.</summary>
+    /// <summary>The offset up to which a log is compacted; None if it has never been compacted.</summary>
     public Offset CleanedTo(TopicPartition partition)
     {
         lock (_lock)
             return _cleaned.Of(partition);
     }
 
-    /// <summary>Up to where a log is clean; None if that is no longer to be said.</summary>
+    /// <summary>Records the offset up to which a log is compacted; None removes the entry.</summary>
     public void NoteCleaned(TopicPartition partition, Offset end)
     {
         lock (_lock)
             _cleaned.Set(partition, end);
     }
 
-    /// <summary>Below what offset a log may lack some.</summary>
+    /// <summary>Records the offset below which a log may have gaps.</summary>
     public void NoteGaps(PartitionLog log, Offset below)
     {
         lock (_lock)
@@ -118,7 +122,9 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>The gaps of every log are noted: from now on a log without a line has none.</summary>
+    /// <summary>
+    /// Declares that the gaps of every log are recorded: from now on a log without an entry has no gaps.
+    /// </summary>
     public void KnowGaps()
     {
         lock (_lock)
@@ -130,22 +136,22 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>Up to where a log is on stable storage whose other facts stand elsewhere.</summary>
+    /// <summary>Records the recovery point of a log whose other offsets are stored elsewhere.</summary>
     public void NoteRecoveryPoint(TopicPartition partition, Offset point)
     {
         lock (_lock)
             _recoveryPoints.Set(partition, point);
     }
 
-    /// <summary>None where it is not known.</summary>
+    /// <summary>The recovery point of a log; None if it is unknown.</summary>
     public Offset RecoveryPointOf(TopicPartition partition)
     {
         lock (_lock)
             return _recoveryPoints.Of(partition);
     }
 
-    /// <summary>Makes what was taken down durable; nothing if nothing is new.</summary>
-    /// <exception cref="IOException">The old files are still in force.</exception>
+    /// <summary>Makes the recorded offsets durable; does nothing if none has changed.</summary>
+    /// <exception cref="IOException">The old files remain in effect.</exception>
     public void Write()
     {
         lock (_lock)
@@ -162,8 +168,8 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>The logs are deleted, and nothing of them holds for one that begins again under the name.</summary>
-    /// <exception cref="IOException">The old files are still in force.</exception>
+    /// <summary>Removes the entries of deleted logs, so that they do not apply to a new log of the same name.</summary>
+    /// <exception cref="IOException">The old files remain in effect.</exception>
     public void Forget(IEnumerable<TopicPartition> partitions)
     {
         lock (_lock)
@@ -181,10 +187,10 @@ internal sealed class LogCheckpoints(IDisk disk)
     }
 
     /// <summary>
-    /// Brings to the files what was forgotten and could not be written. Before a topic is created that may have a
-    /// former one's name.
+    /// Retries writing removals that could not be written earlier. Call it before creating a topic, which may reuse the
+    /// name of a deleted one.
     /// </summary>
-    /// <exception cref="IOException">The old files are still in force.</exception>
+    /// <exception cref="IOException">The old files remain in effect.</exception>
     public void ForgetAll()
     {
         lock (_lock)
@@ -196,10 +202,13 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    /// <summary>What the file of gaps says holds for every log, open or not.</summary>
+    /// <summary>Whether the gaps checkpoint is valid for every log, open or not.</summary>
     public bool AreGapsKnown => _areGapsKnown ??= !_gaps.IsMissing && !_gaps.IsDamaged;
 
-    /// <summary>Where the cleaner's file says more than this one, Kafka was at work here since.</summary>
+    /// <summary>
+    /// The offset below which a log may have gaps; null if unknown. A cleaner checkpoint beyond the gaps checkpoint
+    /// means that Kafka has compacted the log since, so gaps may be anywhere.
+    /// </summary>
     private Offset? GapsBelow(TopicPartition partition)
     {
         Offset cleaned = Offset.Max(_cleaned.Of(partition), Offset.Zero);

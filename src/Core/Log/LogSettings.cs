@@ -31,10 +31,10 @@ internal sealed record LogSettings
     /// <summary>message.timestamp.after.max.ms</summary>
     public long TimestampAfterMaxMs { get; init; } = 60L * 60 * 1000;
 
-    /// <summary>cleanup.policy holds "compact".</summary>
+    /// <summary>cleanup.policy includes "compact".</summary>
     public bool Compact { get; init; }
 
-    /// <summary>cleanup.policy holds "delete".</summary>
+    /// <summary>cleanup.policy includes "delete".</summary>
     public bool Delete { get; init; } = true;
 
     /// <summary>min.cleanable.dirty.ratio</summary>
@@ -52,7 +52,7 @@ internal sealed record LogSettings
     /// <summary>compression.type; null for "producer".</summary>
     public CompressionType? Compression { get; init; }
 
-    /// <summary>compression.gzip.level and its like, for <see cref="Compression"/>.</summary>
+    /// <summary>The level for <see cref="Compression"/>: compression.gzip.level or its equivalent.</summary>
     public int CompressionLevel { get; init; } = Protocol.Records.Compression.Codec.DefaultLevel;
 
     /// <summary>retention.ms; -1 for no limit.</summary>
@@ -77,7 +77,7 @@ internal sealed record LogSettings
     public bool IsRelaxed { get; init; }
 
     /// <summary>
-    /// So much is appended before a flush is asked for that nobody waits for, so that the page cache can let it go.
+    /// Start a background flush after this many appended bytes, so that the page cache can evict them.
     /// </summary>
     public long WriteBehindBytes { get; init; } = long.MaxValue;
 
@@ -87,15 +87,18 @@ internal sealed record LogSettings
     /// <summary>preallocate</summary>
     public bool Preallocate { get; init; }
 
-    /// <summary>Not where space is reserved: cutting the zeros off would give that back too.</summary>
+    /// <summary>
+    /// Whether zeros are written ahead of appends. Off if disk space is reserved, because truncating the zeros would
+    /// release the reservation too.
+    /// </summary>
     public bool WritesZerosAhead { get; init; } = true;
 
     /// <summary>producer.id.expiration.ms</summary>
     public long ProducerIdExpirationMs { get; init; } = 24L * 60 * 60 * 1000;
 
     /// <summary>
-    /// The most that a compressed batch may grow to while it is checked: max.decompressed.message.bytes, but not above
-    /// what good batches need, since a small batch can hold gigabytes.
+    /// The maximum decompressed size of a batch during validation: max.decompressed.message.bytes, capped at what valid
+    /// batches need, since a small batch can expand to gigabytes.
     /// </summary>
     public int MaxDecompressedBytes { get; init; } = 16 * 1024 * 1024;
 }

@@ -8,17 +8,17 @@ namespace Millrace.Core.Log;
 /// <summary>Whole batches of one segment file, not copied yet.</summary>
 internal readonly record struct LogSlice
 {
-    /// <summary>OffsetOutOfRange, CorruptMessage or KafkaStorageError where the log has nothing to give.</summary>
+    /// <summary>OffsetOutOfRange, CorruptMessage or KafkaStorageError if the read failed.</summary>
     public ErrorCode Error { get; private init; }
 
-    /// <summary>Null if the slice is empty.</summary>
+    /// <summary>The segment that holds the batches; null if the slice is empty.</summary>
     public IRecordSource? Source { get; private init; }
 
     public long Position { get; private init; }
 
     public int Length { get; private init; }
 
-    /// <summary>All records of the slice lie below.</summary>
+    /// <summary>The exclusive upper bound of the slice's offsets.</summary>
     public Offset EndOffset { get; private init; }
 
     /// <summary>A size limit, a segment's end or corruption ends the slice, not the end of the visible log.</summary>
@@ -33,10 +33,10 @@ internal readonly record struct LogSlice
 
     public void CopyTo(Span<byte> destination) => Source?.Read(Position, destination[..Length]);
 
-    /// <summary>Waits for the disk in the place of who copies it.</summary>
+    /// <summary>Loads the slice into the page cache, so that copying it does not wait for the disk.</summary>
     public void Prefetch() => Prefetch(Position, Length);
 
-    /// <summary>The same for as many bytes that follow it, up to 2 MiB.</summary>
+    /// <summary>Prefetches as many bytes after the slice as the slice holds, up to 2 MiB.</summary>
     public void PrefetchNext() => Prefetch(Position + Length, Math.Min(Length, 2 << 20));
 
     private void Prefetch(long position, int length)
@@ -47,22 +47,22 @@ internal readonly record struct LogSlice
         }
         catch (IOException)
         {
-            // Who copies it finds the same.
+            // The subsequent copy reports the same error.
         }
     }
 }
 
-/// <summary>A record found by its time: where, when, and the epoch of its batch.</summary>
+/// <summary>The result of a lookup by timestamp: the record's offset and timestamp, and its batch's epoch.</summary>
 internal readonly record struct TimestampOffset(Offset Offset, long Timestamp, LeaderEpoch Epoch)
 {
     public static readonly TimestampOffset None = new(Offset.None, -1, LeaderEpoch.None);
 
-    /// <summary>No answer: the log could not be read.</summary>
+    /// <summary>The lookup failed because the log could not be read.</summary>
     public static readonly TimestampOffset Unreadable = new(Offset.None, -2, LeaderEpoch.None);
 }
 
 /// <summary>
-/// The end of an epoch (OffsetForLeaderEpoch): the greatest known epoch not above the asked, and its end.
+/// The result of OffsetForLeaderEpoch: the greatest known epoch not above the requested one, and its end offset.
 /// </summary>
 internal readonly record struct EpochEndOffset(LeaderEpoch Epoch, Offset EndOffset)
 {

@@ -5,9 +5,9 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// One offset for each of many partitions, in a text file of the data directory, as Kafka lays it out: "0", the count,
-/// then "topic partition offset". Its owner alone uses it, on one thread at a time.
-/// 1. The file holds what the last <see cref="Write"/> that succeeded found, whole.
+/// A text file with one offset per partition, in Kafka's checkpoint format: "0", the count, then lines of "topic
+/// partition offset". Not thread-safe.
+/// 1. The file holds the complete state as of the last successful <see cref="Write"/>.
 /// </summary>
 internal sealed class OffsetCheckpoint
 {
@@ -21,8 +21,8 @@ internal sealed class OffsetCheckpoint
     private readonly Dictionary<TopicPartition, Offset> _offsets = [];
     private bool _isChanged;
 
-    /// <remarks>A damaged file counts as none.</remarks>
-    /// <exception cref="IOException">The file is there and can't be read.</exception>
+    /// <remarks>A corrupt file is treated as empty.</remarks>
+    /// <exception cref="IOException">The file exists but cannot be read.</exception>
     public OffsetCheckpoint(IDisk disk, string path)
     {
         _disk = disk;
@@ -33,19 +33,19 @@ internal sealed class OffsetCheckpoint
             _offsets.Clear();
     }
 
-    /// <summary>There was no file.</summary>
+    /// <summary>The file did not exist when it was loaded.</summary>
     public bool IsMissing { get; }
 
-    /// <summary>There was a file, and it could not be read.</summary>
+    /// <summary>The file existed but could not be parsed.</summary>
     public bool IsDamaged { get; }
 
-    /// <summary>Those that have a line.</summary>
+    /// <summary>The partitions that have an entry.</summary>
     public IReadOnlyCollection<TopicPartition> Partitions => _offsets.Keys;
 
-    /// <summary>None where there is no line.</summary>
+    /// <summary>The offset of a partition; None if it has no entry.</summary>
     public Offset Of(TopicPartition partition) => _offsets.GetValueOrDefault(partition, Offset.None);
 
-    /// <summary>None takes the line away.</summary>
+    /// <summary>Sets the offset of a partition; None removes its entry.</summary>
     public void Set(TopicPartition partition, Offset offset)
     {
         if (Of(partition) == offset)
@@ -57,11 +57,11 @@ internal sealed class OffsetCheckpoint
             _offsets[partition] = offset;
     }
 
-    /// <summary>The next <see cref="Write"/> makes a file, be there anything to say or not.</summary>
+    /// <summary>Forces the next <see cref="Write"/> to write the file, even if nothing has changed.</summary>
     public void WriteAnyway() => _isChanged = true;
 
-    /// <summary>Makes the offsets durable; nothing if none has changed.</summary>
-    /// <exception cref="IOException">The old file is still in force.</exception>
+    /// <summary>Makes the offsets durable; does nothing if none has changed.</summary>
+    /// <exception cref="IOException">The old file remains in effect.</exception>
     public void Write()
     {
         if (!_isChanged)

@@ -5,18 +5,18 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log;
 
-/// <content>Appending: check, stamp, write, count.</content>
+/// <content>The append path: validation, offset assignment, writing and segment rolling.</content>
 internal sealed partial class PartitionLog
 {
-    /// <summary>How far back from a snapshot a producer's last batches are looked for.</summary>
-    private const long MostOffsetsRecalled = 100_000;
+    /// <summary>How many offsets before a snapshot are scanned for a producer's recent batches.</summary>
+    private const long MaxOffsetsRecalled = 100_000;
 
     private long _jitterMs;
-    private long _producersLoadedAt; // until the batches below are recalled; 0 if there are none
+    private long _producersLoadedAt; // snapshot offset until the batches below it are reloaded; otherwise 0
 
     /// <summary>
-    /// Checks a client's bytes, which may have a part of a second batch behind the first; other origins are trusted.
-    /// Without the partition's lock: records may have to be decompressed.
+    /// Validates a client's bytes, which may include part of a second batch; other origins are trusted. Called without
+    /// the partition's lock, because records may have to be decompressed.
     /// </summary>
     public BatchVerdict Validate(Span<byte> data, Instant now, AppendOrigin origin) => IsClient(origin)
         ? BatchValidator.Validate(data, Settings, now)
@@ -27,8 +27,8 @@ internal sealed partial class PartitionLog
         Append(data, Validate(data, now, origin), epoch, now, origin);
 
     /// <summary>
-    /// Appends one batch, patched in place, of which <see cref="Validate"/> gave the verdict. Nothing is appended
-    /// unless the error is None, nor if the batch is a duplicate.
+    /// Appends one batch, patched in place, given its result from <see cref="Validate"/>. Nothing is appended on an
+    /// error or for a duplicate.
     /// </summary>
     public AppendResult Append(
         Span<byte> data, in BatchVerdict verdict, LeaderEpoch epoch, Instant now, AppendOrigin origin)
@@ -81,7 +81,7 @@ internal sealed partial class PartitionLog
         if (origin == AppendOrigin.Replica)
         {
             if (batch.BaseOffset < _logEndOffset)
-                return AppendResult.Refused(ErrorCode.InvalidRecord, LogStartOffset, "It is below the log's end.");
+                return AppendResult.Refused(ErrorCode.InvalidRecord, LogStartOffset, "Offset is below the log end.");
             epoch = new LeaderEpoch(batch.PartitionLeaderEpoch);
         }
         else
@@ -97,15 +97,15 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// A snapshot has of each producer the last batch only, but a producer may send again any of its last five whose
-    /// answer a restart has cut off. They are read from the log when they are first missed.
+    /// Reloads the producers' recent batches from the log, on the first out-of-order sequence. A snapshot holds only
+    /// each producer's last batch, but a producer may retry any of its last five if a restart lost the response.
     /// </summary>
     private bool TryRecallBatches()
     {
         if (_producersLoadedAt == 0)
             return false;
         var read = new ProducerStates();
-        var from = new Offset(Math.Max(LogStartOffset.Value, _producersLoadedAt - MostOffsetsRecalled));
+        var from = new Offset(Math.Max(LogStartOffset.Value, _producersLoadedAt - MaxOffsetsRecalled));
         _producersLoadedAt = 0;
         Recovery.ReplayProducers(_segments, read, from);
         _producers.Recall(read);
@@ -126,10 +126,10 @@ internal sealed partial class PartitionLog
         if (ended is { IsAborted: true } aborted)
         {
             active.Aborted.Add(new AbortedTransaction(
-                aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableBehind(aborted)));
+                aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableAfter(aborted)));
         }
 
-        // Before the end is published: a reader that sees the records knows that they are unstable.
+        // Set before the log end offset is published, so that a reader that sees the records sees them as unstable.
         if (batch.IsTransactional && !batch.IsControl && batch.BaseOffset < Volatile.Read(ref _firstUnstableOffset))
             Volatile.Write(ref _firstUnstableOffset, batch.BaseOffset);
         Volatile.Write(ref _appendedBytes, _appendedBytes + batch.SizeInBytes);
@@ -163,8 +163,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Nothing is changed until all that can fail for want of room has succeeded; what it left behind is written over
-    /// by the next attempt.
+    /// Rolls a new segment. No state changes until every step that can fail on a full disk has succeeded; the next
+    /// attempt overwrites any leftover files.
     /// </summary>
     private void StartSegment(Instant now)
     {
@@ -186,8 +186,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// By how much the segment is rolled before segment.ms, so that many logs do not roll at once: spread evenly over
-    /// segment.jitter.ms by the partition's name and the offset.
+    /// How much earlier than segment.ms the segment rolls, so that many logs do not roll at once. A hash of the
+    /// partition name and base offset spreads it evenly over segment.jitter.ms.
     /// </summary>
     private long Jitter(Segment segment)
     {

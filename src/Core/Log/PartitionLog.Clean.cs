@@ -4,17 +4,17 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Log;
 
-/// <summary>What the cleaner needs: a look at what may not go, and its segment in the place of others.</summary>
+/// <summary>Support for the log cleaner: the records that must be retained, and the segment swap.</summary>
 internal sealed partial class PartitionLog
 {
     internal IDisk Disk => _disk;
 
     internal string Directory => _directory;
 
-    /// <summary>Below it offsets may be missing, because the cleaner was at work there.</summary>
+    /// <summary>The offset below which compaction may have left gaps.</summary>
     internal Offset GapsBelow => new(Volatile.Read(ref _gapsBelow));
 
-    /// <summary>The cleaner is about to take records away up to there.</summary>
+    /// <summary>Allows gaps below an offset. Called before the cleaner removes records there.</summary>
     internal void AllowGaps(Offset below)
     {
         if (below > GapsBelow)
@@ -29,14 +29,15 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Of each producer what must stay in the log, so that it can go on and stays fenced. Under the partition's lock.
+    /// The batch of each producer that must stay in the log, so that the producer can continue and older epochs stay
+    /// fenced. Called under the partition's lock.
     /// </summary>
     internal Dictionary<long, LastRecord> LastRecords() => _producers.ById.ToDictionary(
         producer => producer.Key,
         producer => new LastRecord(
             producer.Value.BatchCount > 0 ? producer.Value.LastBatch.LastOffset : -1, producer.Value.Epoch));
 
-    /// <summary>The aborted transactions of which anything may stand below an offset.</summary>
+    /// <summary>The aborted transactions that may have records below an offset.</summary>
     /// <exception cref="DamagedLogException">An index can't be read.</exception>
     internal List<AbortedTransaction> AbortedTransactionsBelow(Offset end)
     {
@@ -57,18 +58,18 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Puts a cleaned segment, which is on stable storage, in the place of those it was made from. False if the log has
-    /// changed meanwhile, or is offline. Whatever moment the power fails at, an opening finds the old or the new.
-    /// Without the partition's lock, <paramref name="gate"/>: it is taken for the renaming, not while it waits for
-    /// the disk.
+    /// Replaces segments with the cleaned segment made from them, which is already on stable storage. Returns false if
+    /// the log has changed meanwhile or is offline. After a power failure at any point, recovery finds either the old
+    /// segments or the new one. Call it without the partition's lock, <paramref name="gate"/>, which is taken for the
+    /// renames but not during flushes.
     /// </summary>
     internal bool Replace(Segment[] old, CleanedSegment cleaned, Lock gate)
     {
-        // What has superseded a record must be on stable storage before that record goes.
+        // A record may be removed only once the record that supersedes it is on stable storage.
         if (FlushedOffset < _segments[^1].BaseOffset && Flush() != Protocol.ErrorCode.None)
             return false;
         foreach (Segment segment in old)
-            _ = segment.Indexes; // readers that still hold it must not look under a name that is another's
+            _ = segment.Indexes; // load now: the file names will soon belong to the new segment
         if (!Guarded(() =>
         {
             SwapFiles.Rename(_disk, cleaned.Path, SwapFiles.Cleaned, SwapFiles.Swap);
@@ -96,7 +97,9 @@ internal sealed partial class PartitionLog
         return Guarded(() => _disk.FlushDirectory(_directory));
     }
 
-    /// <summary>Where the segments stand in the log one behind the other, none of them the last; else -1.</summary>
+    /// <summary>
+    /// The index of the segments if they are consecutive in the log and none is the active one; else -1.
+    /// </summary>
     private int PlaceOf(Segment[] old)
     {
         Segment[] segments = _segments;

@@ -4,26 +4,29 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Log;
 
-/// <summary>What a checkpoint writes: the producers as of an offset. Taken under the partition's lock.</summary>
+/// <summary>
+/// The producer state at an offset, to be written by a checkpoint. Captured under the partition's lock.
+/// </summary>
 internal sealed record LogCheckpoint(Offset Offset, byte[] Producers, Segment Active);
 
-/// <content>Files: rolled, cut, checkpointed, taken out of the way.</content>
+/// <content>File management: rolling, truncation, checkpoints and deletion.</content>
 internal sealed partial class PartitionLog
 {
     private readonly List<(Segment Segment, Instant Deadline)> _retired = [];
-    private readonly List<Segment> _emptied = []; // dropped on a full disk, before the log's start was noted
+    private readonly List<Segment> _emptied = []; // dropped on a full disk, before the log start was checkpointed
     private Segment[] _obsolete = [];
     private long _snapshotOffset;
 
     /// <summary>
-    /// The offsets of the last two snapshots of checkpoints; null until the first. Recovery trusts the indexes up to
-    /// one below the recovery point, where the newest seldom is, and without one reads the whole segment.
+    /// The offsets of the last two checkpoint snapshots; null until the first checkpoint. Two are kept because recovery
+    /// trusts the indexes only up to a snapshot below the recovery point, which the newest rarely is. Without such a
+    /// snapshot it reads the whole segment.
     /// </summary>
     private Queue<long>? _checkpoints;
 
     /// <summary>
-    /// Moves the start of the log forward and drops the segments that are wholly below it; their files go with
-    /// <see cref="DeleteObsolete"/>.
+    /// Advances the log start offset and drops the segments entirely below it. <see cref="DeleteObsolete"/> deletes
+    /// their files.
     /// </summary>
     public bool AdvanceLogStartOffset(Offset offset)
     {
@@ -39,13 +42,13 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Deletes the files of segments that the log has dropped, file.delete.delay.ms after it first takes them out of
-    /// the way. Without the partition's lock: it waits for the disk, and for a flush that is at work on the files.
+    /// Marks dropped segments as deleted, and deletes their files file.delete.delay.ms later. Call it without the
+    /// partition's lock: it waits for the disk and for any flush in progress.
     /// </summary>
-    /// <param name="now">The time.</param>
-    /// <param name="isDiskFull">Room is needed, perhaps even to note the log's start: all goes at once, in the order of
-    /// the offsets and durably one by one, so that no crash leaves a gap.</param>
-    /// <returns>True when none is left.</returns>
+    /// <param name="now">The current time.</param>
+    /// <param name="isDiskFull">Disk space is needed, possibly even to checkpoint the log start offset. All dropped
+    /// segments are freed immediately, in offset order and durably one by one, so that a crash leaves no gap.</param>
+    /// <returns>True if no dropped segments remain.</returns>
     public bool DeleteObsolete(Instant now, bool isDiskFull = false)
     {
         lock (_flushing)
@@ -56,13 +59,13 @@ internal sealed partial class PartitionLog
             Segment[] obsolete;
             lock (_segmentsLock)
             {
-                obsolete = [.. _obsolete.Where(MayGo)];
+                obsolete = [.. _obsolete.Where(CanDelete)];
                 _obsolete = [.. _obsolete.Except(obsolete)];
             }
 
             if (obsolete.Length > 0)
             {
-                // A power failure must leave the old segments or what has taken their place.
+                // A power failure must leave either the old segments or their replacements.
                 Guarded(() =>
                 {
                     if (Interlocked.Exchange(ref _newNames, 0) != 0)
@@ -85,7 +88,9 @@ internal sealed partial class PartitionLog
         }
     }
 
-    /// <summary>Starts a new segment, so that the one before can be deleted; nothing if the last is empty.</summary>
+    /// <summary>
+    /// Starts a new segment so that the previous one can be deleted; does nothing if the active one is empty.
+    /// </summary>
     public void Roll(Instant now)
     {
         if (!_offline && _segments[^1].Size > 0)
@@ -93,12 +98,11 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// The log is at rest: its file is to end with its last batch, as those expect who read it with Kafka's tools. True
-    /// if that wants a flush.
+    /// Truncates an idle log's file to its last batch, as Kafka's tools expect. Returns true if a flush is needed.
     /// </summary>
     public bool TrimZeros() => !_offline && _segments[^1].HasZerosAhead && Guarded(_segments[^1].Trim);
 
-    /// <summary>Cuts off all from an offset on; a batch that crosses it goes wholly.</summary>
+    /// <summary>Removes everything from an offset on, including the whole batch that contains the offset.</summary>
     public ErrorCode TruncateTo(Offset offset, Instant now)
     {
         lock (_flushing)
@@ -112,8 +116,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Begins a checkpoint, after which recovery need not read what is below; null if there is nothing new. Under the
-    /// partition's lock.
+    /// Begins a checkpoint, after which recovery need not read earlier batches; null if nothing has changed. Called
+    /// under the partition's lock.
     /// </summary>
     public LogCheckpoint? BeginCheckpoint() =>
         _offline || LogEndOffset.Value == _snapshotOffset && _epochs.FirstUnflushed == long.MaxValue
@@ -124,7 +128,7 @@ internal sealed partial class PartitionLog
     /// Makes the log, its epochs, its indexes and the producers of a checkpoint durable, in this order. On one thread
     /// at a time, without the partition's lock.
     /// </summary>
-    /// <exception cref="IOException">Recovery reads more than it had to; the log itself is as it was.</exception>
+    /// <exception cref="IOException">The log is unchanged, but recovery will have to read more.</exception>
     public void WriteCheckpoint(LogCheckpoint checkpoint)
     {
         if (Flush() != ErrorCode.None)
@@ -154,8 +158,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// A dropped file keeps its name as deleted, without content, until the log's start is noted: by it an opening
-    /// knows that the segment was dropped and is not lost.
+    /// Empties the dropped segments in offset order. Each file keeps its .deleted name until the log start offset is
+    /// checkpointed, so that recovery can distinguish a dropped segment from a lost one.
     /// </summary>
     private void EmptyInOrder()
     {
@@ -188,10 +192,12 @@ internal sealed partial class PartitionLog
         }
     }
 
-    /// <summary>What the cleaner has replaced is out of the way already.</summary>
-    private bool MayGo(Segment segment) => segment.IsMarkedDeleted || segment.NextOffset <= DurableStartOffset;
+    /// <summary>
+    /// Whether a dropped segment may be deleted. Segments that the cleaner replaced are already marked.
+    /// </summary>
+    private bool CanDelete(Segment segment) => segment.IsMarkedDeleted || segment.NextOffset <= DurableStartOffset;
 
-    /// <summary>The files of these segments are to be deleted.</summary>
+    /// <summary>Queues the segments' files for deletion.</summary>
     private void Retire(Segment[] segments)
     {
         lock (_segmentsLock)
@@ -199,7 +205,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// With those that the log has dropped and a crash would bring back: the log would be cut at a hole in them.
+    /// The live segments plus the dropped ones that a crash would bring back. Those must be flushed too, or recovery
+    /// would truncate the log at a hole in them.
     /// </summary>
     private Segment[] SegmentsOnDisk()
     {
@@ -223,7 +230,7 @@ internal sealed partial class PartitionLog
         }
     }
 
-    /// <summary>The one way in which the segments change; readers see the old or the new.</summary>
+    /// <summary>Replaces the segment array atomically. Every change to the segments uses this method.</summary>
     private void ChangeSegments(Func<Segment[], Segment[]> change)
     {
         lock (_segmentsLock)

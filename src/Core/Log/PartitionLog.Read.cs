@@ -5,17 +5,17 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log;
 
-/// <content>Reading: without a lock, from any thread.</content>
+/// <content>The read path: lock-free and callable from any thread.</content>
 internal sealed partial class PartitionLog
 {
-    private const int MostMarkers = 100;
+    private const int MaxMarkers = 100;
     private static readonly IReadOnlyList<AbortedTransaction> NoneAborted = [];
 
     /// <summary>
-    /// Whole batches from the one that holds <paramref name="from"/> on, all below <paramref name="upperBound"/>, not
-    /// copied. With <paramref name="atLeastOneBatch"/> the first may exceed <paramref name="maxBytes"/>. A failed read
-    /// leaves the log online: what it holds elsewhere may be sound. CorruptMessage where the offset itself is damaged
-    /// or missing: one behind the damage can be read.
+    /// Returns whole batches, without copying, from the one that holds <paramref name="from"/> up to
+    /// <paramref name="upperBound"/>. With <paramref name="atLeastOneBatch"/> the first may exceed
+    /// <paramref name="maxBytes"/>. A failed read leaves the log online, because its other data may be intact. The
+    /// error is CorruptMessage if the offset itself is corrupt or missing; later offsets can still be read.
     /// </summary>
     public LogSlice Read(Offset from, int maxBytes, Offset upperBound, bool atLeastOneBatch)
     {
@@ -56,7 +56,7 @@ internal sealed partial class PartitionLog
         return LogSlice.Empty;
     }
 
-    /// <summary>Whether <see cref="Read"/>, and who copies its slice, would not have to wait for the disk.</summary>
+    /// <summary>Whether <see cref="Read"/> and copying its slice would complete without waiting for the disk.</summary>
     public bool IsCached(Offset from, int maxBytes)
     {
         Segment[] segments = _segments;
@@ -66,7 +66,7 @@ internal sealed partial class PartitionLog
         }
         catch (IOException)
         {
-            return true; // it fails at once
+            return true; // the read fails without waiting
         }
     }
 
@@ -101,25 +101,25 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// The first record with the timestamp or a later one; None if there is none, Unreadable if the disk refuses.
+    /// The first record at or after a timestamp; None if no record matches, Unreadable on an I/O error.
     /// </summary>
-    public TimestampOffset OffsetForTimestamp(long timestamp) => Looked(() => Find(timestamp));
+    public TimestampOffset OffsetForTimestamp(long timestamp) => SearchOrUnreadable(() => Find(timestamp));
 
     /// <summary>
-    /// The first record with the greatest timestamp of the log; None if it is empty, Unreadable if the disk refuses.
+    /// The first record with the log's max timestamp; None if the log is empty, Unreadable on an I/O error.
     /// </summary>
-    public TimestampOffset MaxTimestampOffset() => Looked(FindLatest);
+    public TimestampOffset MaxTimestampOffset() => SearchOrUnreadable(FindLatest);
 
     /// <summary>
-    /// When the first record from an offset on was written: the first timestamp of its batch, in milliseconds; null
-    /// behind the end, and where it has none or can't be read. Markers of transactions are no records: a consumer that
-    /// commits the offset behind its last record stands before one.
+    /// The base timestamp, in milliseconds, of the first data batch from an offset on. Null past the log end, or if the
+    /// batch has no timestamp or cannot be read. Transaction markers are skipped, because a consumer's committed offset
+    /// often points at one.
     /// </summary>
     public long? TimestampAt(Offset offset)
     {
         Span<byte> header = stackalloc byte[RecordBatch.HeaderSize];
         Offset at = Offset.Max(offset, LogStartOffset);
-        for (int markers = 0; markers < MostMarkers; markers++)
+        for (int markers = 0; markers < MaxMarkers; markers++)
         {
             LogSlice found = Read(at, 0, LogEndOffset, atLeastOneBatch: true);
             if (found.Source is not { } source)
@@ -144,7 +144,7 @@ internal sealed partial class PartitionLog
 
     public EpochEndOffset EndOffsetForEpoch(LeaderEpoch epoch) => _epochs.EndOffsetFor(epoch, LogEndOffset);
 
-    /// <summary>Sealed segments that were not used since the last call give back their memory.</summary>
+    /// <summary>Releases the memory of sealed segments that have not been used since the last call.</summary>
     public void ReleaseIdle()
     {
         foreach (Segment segment in _segments)
@@ -157,7 +157,7 @@ internal sealed partial class PartitionLog
         return LogSlice.Failed(ErrorCode.CorruptMessage);
     }
 
-    /// <summary>The first segment ends before the second begins, where no offset may be missing.</summary>
+    /// <summary>Describes the offsets missing between two adjacent segments, where no gap is allowed.</summary>
     private static DamagedRange MissingBetween(Segment segment, Segment next)
     {
         Span<byte> window = stackalloc byte[BatchScanner.WindowSize];
@@ -169,7 +169,7 @@ internal sealed partial class PartitionLog
             DamageKind.Missing, new Offset(end), next.BaseOffset, segment.Path + ".log", scanner.Next, segment.Size);
     }
 
-    private static TimestampOffset Looked(Func<TimestampOffset> find)
+    private static TimestampOffset SearchOrUnreadable(Func<TimestampOffset> find)
     {
         try
         {

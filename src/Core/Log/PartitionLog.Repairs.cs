@@ -2,12 +2,14 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Log;
 
-/// <content>Files that can be made again from the log: a disk that damages them may damage the log next.</content>
+/// <content>
+/// Rebuilds files derived from the log, and reports it: a disk that corrupts them may corrupt the log next.
+/// </content>
 internal sealed partial class PartitionLog
 {
     /// <summary>
-    /// The epochs of all batches, durably: the recovery point stays below those that the file does not know. They were
-    /// there to be lost if somebody has closed the log, or brought it to a checkpoint.
+    /// Rebuilds the leader epochs from the batches and flushes them, because the recovery point cannot pass an
+    /// unflushed epoch. The file should exist if the log was closed cleanly or checkpointed.
     /// </summary>
     private void RestoreEpochs(List<string> repaired, LogOpening opening)
     {
@@ -24,10 +26,10 @@ internal sealed partial class PartitionLog
         Guarded(_epochs.Flush);
     }
 
-    /// <summary>A file is found damaged while the log is in use. Any thread.</summary>
+    /// <summary>Reports, once, a derived file that was found corrupt while the log is in use. Thread-safe.</summary>
     private void OnRepair(string path)
     {
-        // A reader may hold a segment whose files have just gone.
+        // A reader may hold a segment whose files have just been deleted.
         if (_offline || !_disk.Exists(path))
             return;
         lock (_reported)
@@ -40,6 +42,6 @@ internal sealed partial class PartitionLog
     }
 
     private void ReportRepaired(IReadOnlyList<string> paths) => _report(
-        $"{Partition}: made again from the log, for it was damaged or missing: {string.Join(", ", paths)}. "
-        + "No record is lost, but sound files do not change by themselves: look after the disk.");
+        $"{Partition}: rebuilt damaged or missing files from the log: {string.Join(", ", paths)}. "
+        + "No records were lost, but this can indicate a failing disk: check the disk.");
 }

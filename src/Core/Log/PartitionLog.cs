@@ -6,34 +6,35 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// What is known of a log before it is opened: how it was closed, and the broker's checkpoints of it.
+/// The state known before a log is opened: whether it was closed cleanly, and its checkpointed offsets.
 /// </summary>
 internal readonly record struct LogOpening(bool CleanlyClosed, Offset RecoveryPoint, Offset LogStartOffset)
 {
     /// <summary>
-    /// The start is what was noted of this log, not a guess: a first segment behind it is not the first.
+    /// The log start offset comes from a checkpoint, so a first segment above it means that segments were lost.
     /// </summary>
     public bool IsStartKnown { get; init; }
 
     /// <summary>
-    /// Below it the cleaner was at work, and offsets may be missing without damage; null where that is not known, and
-    /// they may be missing anywhere in a compacted log.
+    /// The offset below which compaction may have left gaps. Null if unknown, in which case a compacted log may have
+    /// gaps anywhere.
     /// </summary>
     public Offset? GapsBelow { get; init; }
 
-    /// <summary>Hears, in words for the operator, what the log cannot give. Any thread.</summary>
+    /// <summary>Receives operator messages about damaged, missing or rebuilt data. Called on any thread.</summary>
     public Action<Notice>? Report { get; init; }
 }
 
 /// <summary>
-/// The log of one partition: its segments, producers and leader epochs in one directory, in Kafka's file formats.
-/// The partition owns it and holds its lock around every call that changes it; <see cref="Flush"/>,
-/// <see cref="WriteCheckpoint"/>, <see cref="DeleteObsolete"/> and all reads may run beside those, without the lock.
-/// 1. Neither LogStartOffset nor FlushedOffset exceeds LogEndOffset; none goes back but by <see cref="TruncateTo"/>.
-/// 2. What a reader finds below LogEndOffset is whole: the end is published after the bytes are in the file.
-/// 3. All below FlushedOffset survives a power failure. 4. After a failed write or flush the log is offline, for good:
-/// only recovery may say what the disk holds. A full disk is no failure: an append is refused, and changes nothing.
-/// 5. Nothing is given that is damaged; what is damaged is reported once.
+/// The log of one partition: its segments, producer state and leader epochs in one directory, in Kafka's file formats.
+/// The partition owns it and holds its lock around every call that modifies it. <see cref="Flush"/>,
+/// <see cref="WriteCheckpoint"/>, <see cref="DeleteObsolete"/> and all reads may run concurrently, without the lock.
+/// 1. LogStartOffset and FlushedOffset never exceed LogEndOffset. Only <see cref="TruncateTo"/> lowers any of them.
+/// 2. Batches below LogEndOffset are complete: the end is published after the bytes are in the file.
+/// 3. Everything below FlushedOffset survives a power failure.
+/// 4. After a failed write or flush the log stays offline, because only recovery can determine what the disk holds.
+/// 5. A full disk is not a failure: the append is rejected and changes nothing.
+/// 6. Corrupt data is never returned, and each corruption is reported once.
 /// </summary>
 internal sealed partial class PartitionLog
 {
@@ -56,8 +57,8 @@ internal sealed partial class PartitionLog
     private long _logEndOffset;
     private long _flushedOffset;
     private long _appendedBytes;
-    private long _flushedBytes; // of those appended, when the last flush began
-    private long _durableBytes; // the same of the last that succeeded
+    private long _flushedBytes; // _appendedBytes when the last flush began
+    private long _durableBytes; // _appendedBytes when the last successful flush began
     private long _firstUnstableOffset;
     private long _gapsBelow;
 
@@ -82,7 +83,7 @@ internal sealed partial class PartitionLog
         LimitGaps(Offset.Min(opening.GapsBelow.Value, recovery.FoundEnd));
         _logEndOffset = _endAtOpening = _segments[^1].NextOffset.Value;
         if (opening.CleanlyClosed && !recovery.HasNewFiles)
-            _newNames = 0; // whoever closed it flushed them
+            _newNames = 0; // the clean shutdown flushed the directory
         if (_epochs.WasLost && _logEndOffset > _segments[0].BaseOffset.Value)
             RestoreEpochs(recovery.Repaired, opening);
         _epochs.TruncateTo(new Offset(_logEndOffset + 1));
@@ -98,7 +99,8 @@ internal sealed partial class PartitionLog
         _firstUnstableOffset = _producers.FirstUnstable(LogEndOffset);
         _jitterMs = Jitter(_segments[^1]);
         if (_snapshotOffset < _logEndOffset && _logStartOffset == _logEndOffset)
-            Guarded(() => WriteSnapshot(LogEndOffset, ProducerSnapshot.Encode(_producers))); // no batch tells of them
+            // No batch is left from which to rebuild the producer state.
+            Guarded(() => WriteSnapshot(LogEndOffset, ProducerSnapshot.Encode(_producers)));
         _flushedOffset = opening.CleanlyClosed ? _logEndOffset
             : opening.RecoveryPoint.Value <= _logEndOffset ? opening.RecoveryPoint.Value
             : 0;
@@ -129,27 +131,27 @@ internal sealed partial class PartitionLog
 
     public Offset LogEndOffset => new(Volatile.Read(ref _logEndOffset));
 
-    /// <summary>All below is on stable storage.</summary>
+    /// <summary>The offset below which the log is on stable storage.</summary>
     public Offset FlushedOffset => new(Volatile.Read(ref _flushedOffset));
 
-    /// <summary>So many bytes were appended since the last flush began.</summary>
+    /// <summary>Bytes appended since the last flush began.</summary>
     public long UnflushedBytes => Volatile.Read(ref _appendedBytes) - Volatile.Read(ref _flushedBytes);
 
-    /// <summary>So many bytes are not known to be on stable storage: those, and what a flush is at work on.</summary>
+    /// <summary>Bytes not yet known to be on stable storage, including those of a flush in progress.</summary>
     public long PendingBytes => Volatile.Read(ref _appendedBytes) - Volatile.Read(ref _durableBytes);
 
-    /// <summary>Appended since the opening.</summary>
+    /// <summary>Bytes appended since the log was opened.</summary>
     public long AppendedBytes => Volatile.Read(ref _appendedBytes);
 
-    /// <summary>The same in offsets.</summary>
+    /// <summary>Offsets appended since the log was opened.</summary>
     public long AppendedRecords => LogEndOffset.Value - _endAtOpening;
 
-    /// <summary>From here on recovery has to read the log; all below is on stable storage.</summary>
+    /// <summary>The offset from which recovery must read the log; everything below is on stable storage.</summary>
     public Offset RecoveryPoint => new(Math.Min(Volatile.Read(ref _flushedOffset), _epochs.FirstUnflushed));
 
     /// <summary>
-    /// Up to where the log's start is on stable storage (log-start-offset-checkpoint): segments above stay, for after a
-    /// crash the log would begin there again.
+    /// The log start offset as stored in log-start-offset-checkpoint. Segments above it are kept, because the log would
+    /// start there again after a crash.
     /// </summary>
     public Offset DurableStartOffset { get; set; }
 
@@ -157,13 +159,15 @@ internal sealed partial class PartitionLog
 
     public bool IsOffline => _offline || _disk.Failure is not null;
 
-    /// <summary>Its directory goes or is gone: another log may be made under the name.</summary>
+    /// <summary>
+    /// The log's directory is deleted or being deleted; another log may be created under the same name.
+    /// </summary>
     public bool IsDeleted { get; private set; }
 
-    /// <summary>What took the log offline; null if nothing did but its own end.</summary>
+    /// <summary>The error that took the log offline; null if it is online, or was merely closed or deleted.</summary>
     public IOException? Failure => _failure;
 
-    /// <summary>The last append found no room on the disk.</summary>
+    /// <summary>The last append failed because the disk is full.</summary>
     public bool IsDiskFull { get; private set; }
 
     public long SizeInBytes => _segments.Sum(segment => segment.Size);
@@ -174,20 +178,18 @@ internal sealed partial class PartitionLog
 
     internal ProducerStates Producers => _producers;
 
-    /// <summary>
-    /// Opens or creates the log; after an unclean stop it is recovered and what is left made durable.
-    /// </summary>
+    /// <summary>Opens or creates the log. After an unclean shutdown it is recovered and then flushed.</summary>
     /// <exception cref="IOException">The directory cannot be read or written.</exception>
     public static PartitionLog Open(
         IDisk disk, TopicPartition partition, LogSettings settings, Instant now, LogOpening opening)
     {
         var log = new PartitionLog(disk, partition, settings, now, opening);
         if (log.FlushedOffset < log.LogEndOffset && log.Flush() != ErrorCode.None)
-            throw new IOException($"The log of {partition} cannot be flushed.");
+            throw new IOException($"Cannot flush the log of {partition}.");
         return log;
     }
 
-    /// <summary>The next flush makes it durable, before any record counts as that.</summary>
+    /// <summary>Writes the topic ID. The next flush makes it durable, before any record counts as durable.</summary>
     public void AssignTopicId(Uuid topicId)
     {
         _segments[^1].FlushLater([PartitionMetadata.Put(_disk, _directory, topicId)]);
@@ -196,8 +198,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// The end of what read_committed shows below a high watermark: open transactions, and those whose markers are not
-    /// below it, hold it back.
+    /// The end of what read_committed consumers see: the high watermark, or the first offset of the earliest
+    /// transaction that is open or whose marker is not below the high watermark.
     /// </summary>
     public Offset LastStableOffset(Offset highWatermark) =>
         Offset.Min(highWatermark, new Offset(Volatile.Read(ref _firstUnstableOffset)));
@@ -209,11 +211,11 @@ internal sealed partial class PartitionLog
             Volatile.Write(ref _firstUnstableOffset, _producers.FirstUnstable(highWatermark));
     }
 
-    /// <summary>Forgets producers that are silent beyond producer.id.expiration.ms.</summary>
+    /// <summary>Removes producers that have been inactive for longer than producer.id.expiration.ms.</summary>
     public void RemoveExpiredProducers(Instant now) => _producers.RemoveExpired(now, Settings.ProducerIdExpirationMs);
 
     /// <summary>
-    /// Makes all that was appended before the call durable. Any thread, without the partition's lock.
+    /// Makes everything appended before the call durable. Callable on any thread, without the partition's lock.
     /// </summary>
     public ErrorCode Flush()
     {
@@ -224,7 +226,7 @@ internal sealed partial class PartitionLog
             Volatile.Write(ref _flushedBytes, Volatile.Read(ref _appendedBytes));
             long end = Volatile.Read(ref _logEndOffset);
             bool newNames = Interlocked.Exchange(ref _newNames, 0) != 0;
-            Segment[] segments = SegmentsOnDisk(); // taken after the end, so they hold all below
+            Segment[] segments = SegmentsOnDisk(); // read after the end offset, so they cover everything below it
             try
             {
                 FlushSegments(segments);
@@ -244,8 +246,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Closes the files. If <paramref name="clean"/>, all is flushed first, and the producers and indexes written, so
-    /// that the next opening need not read the log; true if that succeeded.
+    /// Closes the files. If <paramref name="clean"/>, first flushes the log and writes the producer snapshot and
+    /// indexes, so that the next open needs no recovery. Returns true if that clean close succeeded.
     /// </summary>
     public bool Close(bool clean)
     {
@@ -265,8 +267,8 @@ internal sealed partial class PartitionLog
     }
 
     /// <summary>
-    /// Takes the directory out of the way at once, under Kafka's name for what is to be deleted, and deletes it and
-    /// closes the files, for the space is free only then: a reader's slice fails from now on.
+    /// Renames the directory to Kafka's -delete name, deletes it, and closes the files to free their disk space. Slices
+    /// that readers still hold fail from then on.
     /// </summary>
     public void Delete()
     {
@@ -286,7 +288,7 @@ internal sealed partial class PartitionLog
         }
     }
 
-    /// <summary>The same for a log that is not open.</summary>
+    /// <summary>Deletes the directory of a log that is not open.</summary>
     public static void Delete(IDisk disk, TopicPartition partition, Uuid topicId)
     {
         string doomed = $"{partition}.{topicId.High:x16}{topicId.Low:x16}-delete";
@@ -296,7 +298,9 @@ internal sealed partial class PartitionLog
         disk.DeleteDirectory(doomed);
     }
 
-    /// <summary>All that an opening reads is on stable storage already, as in a log that was not written.</summary>
+    /// <summary>
+    /// Whether everything that the next open reads is already on stable storage, as for an unmodified log.
+    /// </summary>
     private bool IsCheckpointed =>
         LogEndOffset.Value == _snapshotOffset && FlushedOffset == LogEndOffset
         && _epochs.FirstUnflushed == long.MaxValue && !_segments[^1].HasUnflushedFiles
@@ -314,8 +318,8 @@ internal sealed partial class PartitionLog
         }) && Flush() == ErrorCode.None;
 
     /// <summary>
-    /// The last segment's index files, as Kafka wants them of every segment. Empty ones need no flush: nothing is lost
-    /// with them.
+    /// Writes the active segment's index files, which Kafka expects for every segment. Empty ones need no flush,
+    /// because losing them loses nothing.
     /// </summary>
     private bool CloseIndexes()
     {
@@ -332,7 +336,7 @@ internal sealed partial class PartitionLog
 
     private void FlushSegments(Segment[] segments)
     {
-        // From the last segment back to the first with nothing new; an empty last one proves nothing.
+        // Walk back to the first segment with nothing to flush. The last one may be empty, so it never ends the walk.
         for (int i = segments.Length - 1; i >= 0; i--)
         {
             if (segments[i].NextOffset.Value > _flushedOffset || segments[i].HasUnflushedFiles)
@@ -379,7 +383,9 @@ internal sealed partial class PartitionLog
         }
     }
 
-    /// <summary>The first failure is the one to know; what fails in a closed or deleted log is none.</summary>
+    /// <summary>
+    /// Takes the log offline. Only the first failure is kept; errors in a closed or deleted log are ignored.
+    /// </summary>
     private void Fail(IOException failure)
     {
         if (!_offline)

@@ -8,9 +8,9 @@ namespace Millrace.Core.Log;
 internal static class PartitionMetadata
 {
     private const string Key = "topic_id: ";
-    private const int MostDamagedBits = 6; // of one character
+    private const int MaxDamagedBits = 6; // the bits of one base64 character
 
-    /// <summary>The id; empty if the file is missing or says none.</summary>
+    /// <summary>Reads the topic ID; zero if the file is missing or holds no valid ID.</summary>
     public static Uuid Read(IDisk disk, string directory)
     {
         string path = PathIn(directory);
@@ -21,18 +21,20 @@ internal static class PartitionMetadata
     }
 
     /// <summary>
-    /// Whether an id that was read can be another one with a damaged byte or character: ids of two topics differ in
-    /// about 64 of 128 bits.
+    /// Whether the ID that was read looks like the written one with a corrupt byte or character. The IDs of two
+    /// different topics differ in about 64 of 128 bits.
     /// </summary>
     public static bool IsDamaged(Uuid read, Uuid written) =>
         read != written
         && BitOperations.PopCount(read.High ^ written.High) + BitOperations.PopCount(read.Low ^ written.Low)
-            <= MostDamagedBits;
+            <= MaxDamagedBits;
 
     public static void Write(IDisk disk, string directory, Uuid topicId) =>
         DiskFiles.WriteAtomically(disk, PathIn(directory), Text(topicId));
 
-    /// <summary>Without any promise: the open file comes back for a flush.</summary>
+    /// <summary>
+    /// Writes the file, neither atomically nor durably, and returns it open so that the caller can flush it.
+    /// </summary>
     public static IDiskFile Put(IDisk disk, string directory, Uuid topicId) =>
         DiskFiles.Replace(disk, PathIn(directory), Encoding.UTF8.GetBytes(Text(topicId)));
 

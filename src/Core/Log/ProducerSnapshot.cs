@@ -3,7 +3,7 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log;
 
-/// <summary>The file of a partition's producers (Kafka's format 1): of each, the last batch only.</summary>
+/// <summary>The producer snapshot file (Kafka's version 1), which holds only the last batch of each producer.</summary>
 internal static class ProducerSnapshot
 {
     private const short Version = 1;
@@ -37,7 +37,7 @@ internal static class ProducerSnapshot
     }
 
     /// <summary>
-    /// Adds what the file holds to <paramref name="states"/>; false, and nothing added, if it is damaged.
+    /// Adds the file's producers to <paramref name="states"/>. Returns false, adding nothing, if the file is corrupt.
     /// </summary>
     public static bool TryDecode(ReadOnlySpan<byte> file, ProducerStates states)
     {

@@ -2,14 +2,14 @@ using System.Runtime.CompilerServices;
 
 namespace Millrace.Core.Log;
 
-/// <summary>A batch as far as duplicates are concerned.</summary>
+/// <summary>The batch metadata needed to detect duplicates.</summary>
 internal readonly record struct ProducedBatch(
     int FirstSequence, int LastSequence, long LastOffset, int OffsetDelta, long Timestamp)
 {
     public long FirstOffset => LastOffset - OffsetDelta;
 }
 
-/// <summary>What a partition knows of one producer: its epoch and its last five batches, oldest first.</summary>
+/// <summary>One producer's state in a partition: its epoch and its last five batches, oldest first.</summary>
 internal sealed class ProducerState(short epoch)
 {
     private const int Remembered = 5;
@@ -20,15 +20,17 @@ internal sealed class ProducerState(short epoch)
 
     public int CoordinatorEpoch { get; set; } = -1;
 
-    /// <summary>-1 while no transaction is open.</summary>
+    /// <summary>The first offset of the open transaction; -1 if none is open.</summary>
     public long CurrentTransactionFirstOffset { get; set; } = -1;
 
     public bool HasOpenTransaction => CurrentTransactionFirstOffset >= 0;
 
-    /// <summary>When the producer was last heard of, by the clock or its records, whichever is later.</summary>
+    /// <summary>The time of the producer's last append or its records' max timestamp, whichever is later.</summary>
     public long LastTimestamp { get; set; }
 
-    /// <summary>Of its last record or marker; null until there is one after the log was opened.</summary>
+    /// <summary>
+    /// The timestamp of the producer's last record or marker; null if it has none since the log was opened.
+    /// </summary>
     public long? LastRecordTimestamp { get; set; }
 
     public int BatchCount { get; private set; }
@@ -55,7 +57,7 @@ internal sealed class ProducerState(short epoch)
         _batches[BatchCount++] = batch;
     }
 
-    /// <summary>Puts before the batches those that another reading of the log found before them.</summary>
+    /// <summary>Prepends the earlier batches that a replay of the log found for this producer.</summary>
     public void Recall(ProducerState read)
     {
         if (BatchCount == 0 || read.Epoch != Epoch)

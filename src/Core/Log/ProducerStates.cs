@@ -7,8 +7,8 @@ namespace Millrace.Core.Log;
 /// <summary>
 /// The idempotent producers of one partition (KIP-98, KIP-360). Owned by the log, used under the partition's lock.
 /// 1. A batch is a duplicate only if epoch, first and last sequence equal those of one of the producer's last five.
-/// 2. An unknown producer may begin at any sequence; a known one must go on where it stopped.
-/// 3. At most <see cref="MaxProducers"/> are known; the longest silent without open transaction give way.
+/// 2. An unknown producer may begin at any sequence; a known one must continue with its next sequence.
+/// 3. At most <see cref="MaxProducers"/> are tracked; the longest idle without an open transaction are evicted.
 /// 4. A transaction is open from its first batch to its marker, and unstable until the high watermark has passed the
 /// marker.
 /// </summary>
@@ -25,14 +25,14 @@ internal sealed class ProducerStates
     /// <summary>Whether any transaction is open or unstable.</summary>
     public bool HasTransactions => _open.Count + _ended.Count > 0;
 
-    /// <summary>In no order.</summary>
+    /// <summary>The producers by ID, unordered.</summary>
     internal IReadOnlyDictionary<long, ProducerState> ById => _producers;
 
     internal IEnumerable<KeyValuePair<long, ProducerState>> All => _producers.OrderBy(pair => pair.Key);
 
     /// <summary>
-    /// Whether a batch of a client or coordinator may be appended; <paramref name="duplicate"/> is set if it has been
-    /// already.
+    /// Checks whether a client's or coordinator's batch may be appended. Sets <paramref name="duplicate"/> if it was
+    /// appended before.
     /// </summary>
     public ErrorCode Check(scoped in RecordBatch batch, AppendOrigin origin, out ProducedBatch? duplicate)
     {
@@ -67,7 +67,7 @@ internal sealed class ProducerStates
             : ErrorCode.None;
     }
 
-    /// <summary>That of the producer's last marker; -1 if there is none.</summary>
+    /// <summary>The coordinator epoch of the producer's last marker; -1 if it has no marker.</summary>
     public int CoordinatorEpochOf(long producerId) => _producers.GetValueOrDefault(producerId)?.CoordinatorEpoch ?? -1;
 
     /// <summary>Whether the producer has begun a transaction that its marker has not ended.</summary>
@@ -76,8 +76,8 @@ internal sealed class ProducerStates
         && state.HasOpenTransaction;
 
     /// <summary>
-    /// A batch with its final offsets has been written, or is read again during recovery; a control batch must be
-    /// whole. The transaction that it ends comes back.
+    /// Applies a batch with its final offsets, after it is written or during recovery. A control batch must include its
+    /// record. Returns the transaction that the batch ends, if any.
     /// </summary>
     public EndedTransaction? Append(scoped in RecordBatch batch, Instant now)
     {
@@ -86,7 +86,7 @@ internal sealed class ProducerStates
         if (!_producers.TryGetValue(batch.ProducerId, out ProducerState? state))
         {
             if (_producers.Count >= MaxProducers)
-                Shed();
+                EvictOldest();
             _producers[batch.ProducerId] = state = new ProducerState(batch.ProducerEpoch);
         }
 
@@ -108,8 +108,8 @@ internal sealed class ProducerStates
     }
 
     /// <summary>
-    /// The first offset of a transaction that is open, or whose marker is not below the high watermark; the greatest
-    /// number if there is none.
+    /// The first offset of the earliest transaction that is open or whose marker is not below the high watermark;
+    /// long.MaxValue if no such transaction exists.
     /// </summary>
     public long FirstUnstable(Offset highWatermark)
     {
@@ -121,8 +121,8 @@ internal sealed class ProducerStates
         return first;
     }
 
-    /// <summary>What the last stable offset is once nothing but the open transactions holds it back.</summary>
-    public long LastStableBehind(in EndedTransaction ended) => _open.Count > 0 ? _open.Min : ended.LastOffset + 1;
+    /// <summary>The last stable offset after a transaction ends, counting only the transactions still open.</summary>
+    public long LastStableAfter(in EndedTransaction ended) => _open.Count > 0 ? _open.Min : ended.LastOffset + 1;
 
     public void Add(long producerId, ProducerState state)
     {
@@ -131,8 +131,7 @@ internal sealed class ProducerStates
             _open.Add(state.CurrentTransactionFirstOffset);
     }
 
-    /// <summary>Gives the producers the batches that a reading of the log's end found besides those that they have.
-    /// </summary>
+    /// <summary>Adds to each producer the earlier batches that a replay of the log's tail found.</summary>
     public void Recall(ProducerStates read)
     {
         foreach ((long id, ProducerState state) in _producers)
@@ -149,7 +148,7 @@ internal sealed class ProducerStates
         _ended.Clear();
     }
 
-    /// <summary>Forgets producers that wrote nothing for too long and have no transaction open.</summary>
+    /// <summary>Removes producers that have been idle for too long and have no open transaction.</summary>
     public void RemoveExpired(Instant now, long expirationMs)
     {
         foreach ((long id, ProducerState state) in _producers)
@@ -159,8 +158,9 @@ internal sealed class ProducerStates
         }
     }
 
-    /// <summary>Markers and the records of coordinators have no sequences; what is late is told by its
-    /// epochs.</summary>
+    /// <summary>
+    /// Checks a coordinator's batch by its epochs, since markers and coordinator records have no sequences.
+    /// </summary>
     private static ErrorCode CheckCoordinator(ProducerState state, scoped in RecordBatch batch) =>
         batch.ProducerEpoch < state.Epoch ? ErrorCode.InvalidProducerEpoch
         : TransactionMarker.TryRead(batch, out TransactionMarker marker)
@@ -192,8 +192,8 @@ internal sealed class ProducerStates
         return firstSequence == (last == int.MaxValue ? 0 : last + 1);
     }
 
-    /// <summary>Makes room for a tenth, so that a flood of producers costs little each.</summary>
-    private void Shed()
+    /// <summary>Evicts a tenth of the producers at once, to amortize the cost when many new ones arrive.</summary>
+    private void EvictOldest()
     {
         long[] oldest = [.. _producers.Where(pair => pair.Value.CurrentTransactionFirstOffset < 0)
             .OrderBy(pair => pair.Value.LastTimestamp).ThenBy(pair => pair.Key)

@@ -6,31 +6,36 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// Opens what a directory holds. Segments below the recovery point are taken as they are, and after a clean close all
-/// but the last. What lies behind is read again: lengths, ascending offsets, and above the recovery point checksums.
-/// 1. What cannot be read above the recovery point was never known to be on stable storage: the log is cut there, and
-/// no batch behind it survives. 2. What cannot be read below stays where it is and is known as damaged. 3. A log that
-/// ends below its recovery point, or is lost as a whole, goes on at the recovery point, so that no offset is given
-/// twice. 4. Everything that is cut, damaged or missing is reported, before it is cut. 5. What lies above the recovery
-/// point is written once more before it counts as durable: a flush that failed in an earlier life leaves pages that
-/// only look as if they were on the disk. 6. <see cref="ZerosAhead"/> are no part of the log, and go without a word.
+/// Opens and recovers the segments in a log directory. Segments below the recovery point are trusted, and after a clean
+/// shutdown all but the last are. The rest is re-read to check lengths, ascending offsets and, above the recovery
+/// point, checksums.
+/// 1. Unreadable data above the recovery point was never known to be durable: the log is truncated there, and no later
+/// batch survives.
+/// 2. Unreadable data below the recovery point stays in place and is marked as damaged.
+/// 3. A log that ends below its recovery point, or is lost entirely, resumes at the recovery point, so that no offset
+/// is assigned twice.
+/// 4. Everything truncated, damaged or missing is reported, before any truncation.
+/// 5. Data above the recovery point is rewritten before it counts as durable, because a failed flush in an earlier
+/// process leaves pages that only appear to be on disk.
+/// 6. <see cref="ZerosAhead"/> are not part of the log and are removed silently.
 /// </summary>
 internal sealed class Recovery(
     IDisk disk, string directory, LogSettings settings, Instant now, LogOpening opening, Action<DamagedRange> report)
 {
     private readonly List<Segment> _segments = [];
 
-    /// <summary>Where the log ends that the directory has: what is missing from there to the recovery point is lost.
+    /// <summary>
+    /// The end offset of the log as found on disk. Offsets from there to the recovery point are lost.
     /// </summary>
     public Offset FoundEnd { get; private set; }
 
-    /// <summary>The log is made: its directory is empty, and nothing is known of it.</summary>
+    /// <summary>The log is being created: its directory is empty and it has no checkpoints.</summary>
     public bool IsNew { get; init; }
 
-    /// <summary>Files were made that the directory did not have.</summary>
+    /// <summary>Recovery created files in the directory.</summary>
     public bool HasNewFiles { get; private set; }
 
-    /// <summary>Files that should have been sound, were not, and are made again from the log.</summary>
+    /// <summary>The derived files that were unexpectedly corrupt or missing and are rebuilt from the log.</summary>
     public List<string> Repaired { get; } = [];
 
     /// <summary>The segments in order, at least one; the last is ready for appends.</summary>
@@ -45,12 +50,12 @@ internal sealed class Recovery(
         long[] bases = DropBelowStart(FindSegments());
         if (opening.IsStartKnown && bases.Length > 0 && bases[0] > opening.LogStartOffset.Value)
         {
-            if (!disk.List(directory).Any(TellsOfStart))
+            if (!disk.List(directory).Any(MarksDroppedStart))
                 ReportLostStart(bases[0]);
         }
         else
         {
-            foreach (string name in disk.List(directory).Where(TellsOfStart))
+            foreach (string name in disk.List(directory).Where(MarksDroppedStart))
                 disk.Delete($"{directory}/{name}");
         }
 
@@ -81,7 +86,7 @@ internal sealed class Recovery(
                 segment.WriteAgain();
             if (!isLast && !Continues(segment, bases[i + 1], isWhole))
             {
-                CutBehind(segment, bases[(i + 1)..]);
+                DeleteSegmentsAfter(segment, bases[(i + 1)..]);
                 break;
             }
 
@@ -94,17 +99,17 @@ internal sealed class Recovery(
         FoundEnd = _segments[^1].NextOffset;
         if (_segments[^1].NextOffset < opening.RecoveryPoint)
             AddMissing(_segments[^1], opening.RecoveryPoint);
-        var goesOnAt = Offset.Max(opening.RecoveryPoint, opening.LogStartOffset);
-        if (_segments[^1].NextOffset < goesOnAt)
-            GoOnAt(goesOnAt);
+        var resumeAt = Offset.Max(opening.RecoveryPoint, opening.LogStartOffset);
+        if (_segments[^1].NextOffset < resumeAt)
+            ResumeAt(resumeAt);
         return [.. _segments];
     }
 
     /// <summary>
-    /// The producers as of the end of the log, from the newest good snapshot and the batches behind it; the aborted
-    /// transactions among these get to their segments.
+    /// Loads the producer state at the log end from the newest valid snapshot and the batches after it. Aborted
+    /// transactions among those batches are added to their segments.
     /// </summary>
-    /// <returns>The offset of the snapshot; the log's first if there is none.</returns>
+    /// <returns>The snapshot's offset, or the log's first offset if no snapshot is usable.</returns>
     public static Offset LoadProducers(
         IDisk disk, string directory, Segment[] segments, ProducerStates producers,
         Action<Offset, string>? onDamage = null)
@@ -125,7 +130,7 @@ internal sealed class Recovery(
             disk.Delete(path);
         }
 
-        bool isNewest = true; // which stays, if it is sound: see TrustedOffset
+        bool isNewest = true; // the newest of the older snapshots is kept if valid: see TrustedOffset
         foreach (long older in NumbersOf(disk, directory, ".snapshot").OrderDescending().Skip(1))
         {
             string path = SnapshotPath(directory, new Offset(older));
@@ -149,7 +154,9 @@ internal sealed class Recovery(
         return new Offset(loaded);
     }
 
-    /// <summary>The aborted transactions of a segment whose file is damaged, from the log.</summary>
+    /// <summary>
+    /// Rebuilds from the log the aborted transactions of a segment whose transaction index is corrupt.
+    /// </summary>
     public static List<AbortedTransaction> RebuildAborted(
         IDisk disk, string directory, Segment[] segments, Segment damaged)
     {
@@ -177,7 +184,7 @@ internal sealed class Recovery(
 
     public static string SnapshotPath(string directory, Offset offset) => $"{directory}/{offset.Value:D20}.snapshot";
 
-    /// <summary>The producers that wrote from an offset on.</summary>
+    /// <summary>Replays the batches from an offset on into a producer state.</summary>
     public static void ReplayProducers(Segment[] segments, ProducerStates producers, Offset from)
     {
         foreach (Segment segment in segments.Where(segment => segment.NextOffset > from))
@@ -203,13 +210,13 @@ internal sealed class Recovery(
                 {
                     onAborted(new AbortedTransaction(
                         aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset,
-                        producers.LastStableBehind(aborted)));
+                        producers.LastStableAfter(aborted)));
                 }
             }
 
             if (!scanner.IsDamaged)
                 break;
-            DamagedRange damage = Resync.Behind(segment, scanner.Next, scanner.Expected);
+            DamagedRange damage = Resync.DamageAt(segment, scanner.Next, scanner.Expected);
             scanner = new CheckedScanner(segment, damage.EndPosition, damage.End.Value, window);
         }
     }
@@ -225,7 +232,7 @@ internal sealed class Recovery(
             : null;
     }
 
-    /// <summary>The epochs of all batches, where their file is lost.</summary>
+    /// <summary>Rebuilds the leader epochs from all batches, after their checkpoint file was lost.</summary>
     public static void RebuildEpochs(Segment[] segments, LeaderEpochs epochs)
     {
         Span<byte> window = stackalloc byte[BatchScanner.WindowSize];
@@ -241,7 +248,7 @@ internal sealed class Recovery(
     }
 
     /// <summary>
-    /// Up to where index files are known to be on stable storage: a checkpoint writes its snapshot after them.
+    /// The offset up to which index files are known to be durable: a checkpoint writes its snapshot after them.
     /// </summary>
     private Offset TrustedOffset()
     {
@@ -250,12 +257,13 @@ internal sealed class Recovery(
         long newest = NumbersOf(disk, directory, ".snapshot")
             .Where(offset => offset < opening.RecoveryPoint.Value)
             .DefaultIfEmpty(0)
-            .Aggregate(Math.Max); // Max() of numbers is left to the JIT, in each start
+            .Aggregate(Math.Max); // Enumerable.Max() would be JIT-compiled at every startup
         return new Offset(newest);
     }
 
-    /// <summary>An index that is missing of a segment whose batches are not read is made here; one that is damaged is
-    /// met when it is used.</summary>
+    /// <summary>
+    /// Rebuilds the missing indexes of a segment that is not scanned. Corrupt indexes are detected on first use.
+    /// </summary>
     private void RestoreMissing(Segment segment, HashSet<string> names)
     {
         string[] missing = [.. new[] { ".index", ".timeindex" }
@@ -270,19 +278,22 @@ internal sealed class Recovery(
         }
         catch (DiskFullException)
         {
-            // They are made in memory when they are used.
+            // The indexes are rebuilt in memory on first use.
         }
     }
 
-    /// <summary>Where both can be decoded, the offset index has pointed where no batch begins.</summary>
+    /// <summary>
+    /// The paths of a segment's corrupt index files. If both can be decoded, the offset index is the corrupt one: it
+    /// pointed to a position where no batch starts.
+    /// </summary>
     private string[] Unsound(Segment segment)
     {
         string[] unsound = [.. SegmentIndexes.Unsound(disk, segment.Path, segment.Size)];
         return [.. (unsound.Length > 0 ? unsound : [".index"]).Select(suffix => segment.Path + suffix)];
     }
 
-    /// <summary>Takes as much of a segment as its index files vouch for.</summary>
-    /// <returns>How many offsets the files hold, and their latest time; null if they are not to be trusted.</returns>
+    /// <summary>Accepts, without scanning, the prefix of a segment that its index files cover.</summary>
+    /// <returns>The files' offset entry count and last time entry; null if the files cannot be trusted.</returns>
     private (int Offsets, TimeIndex.Entry Latest)? LoadPrefix(Segment segment, Offset trusted)
     {
         segment.StartEmpty();
@@ -307,7 +318,7 @@ internal sealed class Recovery(
     }
 
     /// <summary>
-    /// Counts the sound batches from where the segment stands on, and says whether nothing was in their way.
+    /// Adds the valid batches from the segment's current size on. Returns true if no damage was found.
     /// </summary>
     private bool Scan(Segment segment, LeaderEpochs epochs)
     {
@@ -333,7 +344,7 @@ internal sealed class Recovery(
                 return false;
             }
 
-            DamagedRange damage = Resync.Behind(
+            DamagedRange damage = Resync.DamageAt(
                 segment, segment.Size, length, end, segment.BaseOffset + int.MaxValue, opening.RecoveryPoint);
             segment.Skip(damage);
             report(damage);
@@ -363,7 +374,7 @@ internal sealed class Recovery(
         }
     }
 
-    /// <summary>The end of a log that is torn, as it is after a crash in the middle of a write.</summary>
+    /// <summary>Truncates a torn log tail, as left by a crash in the middle of a write.</summary>
     private void Cut(Segment segment, long length)
     {
         Offset end = Offset.Max(
@@ -374,16 +385,18 @@ internal sealed class Recovery(
         segment.File.Flush();
     }
 
-    /// <summary>How far the batch that is cut says it goes, if its header is of the batch that was to come.</summary>
+    /// <summary>
+    /// The end offset that the torn batch's header claims, if it is the header of the expected next batch.
+    /// </summary>
     private static Offset EndByHeader(Segment segment, long length)
     {
-        const int mostRecords = 1 << 20;
+        const int maxRecords = 1 << 20;
         Span<byte> bytes = stackalloc byte[RecordBatch.HeaderSize];
         if (length - segment.Size < bytes.Length || segment.File.Read(segment.Size, bytes) < bytes.Length)
             return segment.NextOffset;
         RecordBatch header = RecordBatch.FromHeader(bytes);
         return header.Magic == 2 && header.BaseOffset == segment.NextOffset.Value
-            && header.LastOffsetDelta is >= 0 and < mostRecords
+            && header.LastOffsetDelta is >= 0 and < maxRecords
             ? new Offset(header.LastOffset + 1)
             : segment.NextOffset;
     }
@@ -401,20 +414,20 @@ internal sealed class Recovery(
         return true;
     }
 
-    private void CutBehind(Segment segment, long[] lost)
+    private void DeleteSegmentsAfter(Segment segment, long[] lost)
     {
         foreach (long baseOffset in lost)
         {
-            Segment behind = NewSegment(baseOffset);
-            long length = behind.File.Length;
-            Offset end = Resync.LastOffset(behind.File, 0, length, behind.BaseOffset);
-            Offset from = Offset.Max(segment.NextOffset, behind.BaseOffset);
-            report(new DamagedRange(DamageKind.Cut, from, end, behind.Path + ".log", 0, length));
-            behind.DeleteFiles();
+            Segment later = NewSegment(baseOffset);
+            long length = later.File.Length;
+            Offset end = Resync.LastOffset(later.File, 0, length, later.BaseOffset);
+            Offset from = Offset.Max(segment.NextOffset, later.BaseOffset);
+            report(new DamagedRange(DamageKind.Cut, from, end, later.Path + ".log", 0, length));
+            later.DeleteFiles();
         }
     }
 
-    private void GoOnAt(Offset offset)
+    private void ResumeAt(Offset offset)
     {
         if (_segments[^1].Size > 0)
             _segments[^1].Seal();
@@ -441,10 +454,10 @@ internal sealed class Recovery(
     };
 
     /// <summary>
-    /// A segment was dropped, and the checkpoint of the log's start could not be written: what is dropped on a full
-    /// disk is emptied under its name as deleted, and may have been about to be.
+    /// Whether a .log.deleted file shows that a segment was dropped before the log start offset could be checkpointed.
+    /// On a full disk such a file is emptied, though a crash may come before that.
     /// </summary>
-    private bool TellsOfStart(string name)
+    private bool MarksDroppedStart(string name)
     {
         if (!name.EndsWith(".log.deleted", StringComparison.Ordinal))
             return false;
@@ -462,7 +475,7 @@ internal sealed class Recovery(
     }
 
     /// <summary>
-    /// A crash can undo a deletion, of any of several segments: what is wholly below the log's start is not the log's.
+    /// Deletes the segments entirely below the log start offset. A crash can undo the deletion of any of them.
     /// </summary>
     private long[] DropBelowStart(long[] bases)
     {
@@ -478,7 +491,7 @@ internal sealed class Recovery(
         foreach (string name in disk.List(directory))
         {
             if (name.EndsWith(".tmp", StringComparison.Ordinal)
-                || (name.EndsWith(".deleted", StringComparison.Ordinal) && !TellsOfStart(name)))
+                || (name.EndsWith(".deleted", StringComparison.Ordinal) && !MarksDroppedStart(name)))
                 disk.Delete($"{directory}/{name}");
         }
 

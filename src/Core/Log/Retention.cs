@@ -4,12 +4,12 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Log;
 
 /// <summary>
-/// Deletes the oldest segments of a log by age and by size (retention.ms, retention.bytes), whole segments only and
-/// never above the high watermark. Called under the partition's lock, now and then.
+/// Deletes the oldest segments of a log by age and by size (retention.ms, retention.bytes): whole segments only, and
+/// never above the high watermark. Called periodically under the partition's lock.
 /// </summary>
 internal static class Retention
 {
-    /// <summary>How far the log's start moved.</summary>
+    /// <summary>Applies retention and returns by how many offsets the log start advanced.</summary>
     public static long Apply(PartitionLog log, Instant now, Offset highWatermark)
     {
         Offset before = log.LogStartOffset;
@@ -23,7 +23,7 @@ internal static class Retention
         return log.LogStartOffset - before;
     }
 
-    /// <summary>What <see cref="Apply"/> would delete now: whole segments, and the offsets in them.</summary>
+    /// <summary>The segments and offsets that <see cref="Apply"/> would delete now.</summary>
     public static Expired Due(PartitionLog log, Instant now, Offset highWatermark)
     {
         Segment[] segments = [.. log.Segments];
@@ -53,7 +53,7 @@ internal static class Retention
     }
 }
 
-/// <summary>What retention takes from a log, or from those of a topic.</summary>
+/// <summary>The number of segments and offsets that retention deletes from a log or a topic.</summary>
 internal readonly record struct Expired(int Segments, long Offsets)
 {
     public static Expired operator +(Expired one, Expired other) =>

@@ -13,7 +13,7 @@ internal readonly record struct TransactionMarker(bool IsCommit, int Coordinator
     private const short Abort = 0;
     private const short Commit = 1;
 
-    /// <summary>False for other control batches, and for what is none.</summary>
+    /// <summary>Reads a batch's transaction marker; false for data batches and other control batches.</summary>
     public static bool TryRead(scoped in RecordBatch batch, out TransactionMarker marker)
     {
         marker = default;
@@ -31,7 +31,7 @@ internal readonly record struct TransactionMarker(bool IsCommit, int Coordinator
         return type is Abort or Commit;
     }
 
-    /// <summary>The control batch for one producer.</summary>
+    /// <summary>Encodes the marker as a control batch for one producer.</summary>
     public byte[] Encode(ProducerIdAndEpoch producer, Instant now)
     {
         Span<byte> key = stackalloc byte[4];
@@ -51,5 +51,5 @@ internal readonly record struct TransactionMarker(bool IsCommit, int Coordinator
     }
 }
 
-/// <summary>A transaction with its marker, as one partition knows it.</summary>
+/// <summary>A completed transaction in one partition, from its first record to its marker.</summary>
 internal readonly record struct EndedTransaction(long ProducerId, long FirstOffset, long LastOffset, bool IsAborted);

@@ -2,9 +2,9 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Model;
 
-/// <summary>Randomness as an input.</summary>
+/// <summary>The source of randomness, injected so that tests can be deterministic.</summary>
 internal interface IRandomness
 {
-    /// <summary>An id that nothing else has; its text does not begin with a dash.</summary>
+    /// <summary>A new unique ID whose text form does not begin with a dash.</summary>
     Uuid NewUuid();
 }

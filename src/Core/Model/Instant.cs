@@ -1,6 +1,6 @@
 namespace Millrace.Core.Model;
 
-/// <summary>A moment as an input: milliseconds since 1970-01-01T00:00:00Z, Kafka's unit of time.</summary>
+/// <summary>A point in time: milliseconds since 1970-01-01T00:00:00Z, Kafka's unit of time.</summary>
 public readonly record struct Instant(long Milliseconds) : IComparable<Instant>
 {
     /// <summary>No deadline.</summary>
@@ -16,9 +16,7 @@ public readonly record struct Instant(long Milliseconds) : IComparable<Instant>
 
     public static bool operator >=(Instant left, Instant right) => left.Milliseconds >= right.Milliseconds;
 
-    /// <summary>
-    /// The moment <paramref name="milliseconds"/> later; past the end of time it is <see cref="Never"/>.
-    /// </summary>
+    /// <summary>The instant <paramref name="milliseconds"/> later; <see cref="Never"/> on overflow.</summary>
     public static Instant operator +(Instant instant, long milliseconds) =>
         milliseconds > 0 && instant.Milliseconds > long.MaxValue - milliseconds
             ? Never

@@ -19,5 +19,5 @@ public static class Invariant
     private static void Broken(string text) => throw new InvariantBrokenException(text);
 }
 
-/// <summary>A bug in this program. Nobody catches it but the process, which ends.</summary>
+/// <summary>A bug in this program. It is not handled, and terminates the process.</summary>
 public sealed class InvariantBrokenException(string text) : Exception($"Broken invariant: {text}");

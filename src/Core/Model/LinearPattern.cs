@@ -4,19 +4,17 @@ using System.Text.RegularExpressions;
 namespace Millrace.Core.Model;
 
 /// <summary>
-/// A regular expression that a stranger gave, for whole texts: it takes time in proportion to the text times the size
-/// of its automaton, and that size has a bound. Immutable.
+/// An untrusted regular expression, matched against whole strings. Matching time is proportional to the input length
+/// times the automaton size, which is bounded. Immutable.
+/// The engine's size limit is process-wide and is read at compile time, so expressions are compiled one at a time, and
+/// only here.
 /// </summary>
-/// <remarks>
-/// <para>The engine's bound is one for the process and is read when an expression is compiled, so expressions are
-/// compiled one at a time, here alone.</para>
-/// </remarks>
 internal sealed class LinearPattern
 {
-    /// <summary>Characters of an expression. Kafka has no such bound.</summary>
+    /// <summary>The maximum length of an expression. Kafka has no such limit.</summary>
     public const int MostCharacters = 1000;
 
-    /// <summary>Nodes of the automaton where no more are asked for; a{100} has as many.</summary>
+    /// <summary>The default limit on automaton nodes; a{100} has this many.</summary>
     public const int MostNodes = 500;
 
     private const string Limit = "REGEX_NONBACKTRACKING_MAX_AUTOMATA_SIZE";
@@ -29,14 +27,14 @@ internal sealed class LinearPattern
 
     public bool Matches(string text) => _regex.IsMatch(text);
 
-    /// <summary>False, with what is wrong, for what is no regular expression or too large a one.</summary>
+    /// <summary>Parses an expression. Returns false, with the reason, if it is invalid or too large.</summary>
     public static bool TryParse(
         string text, [NotNullWhen(true)] out LinearPattern? pattern, [NotNullWhen(false)] out string? problem) =>
         TryParse(text, text, MostNodes, out pattern, out problem);
 
-    /// <summary>The same for a text in another syntax, with its translation.</summary>
+    /// <summary>Parses an expression written in another syntax, given its .NET translation.</summary>
     public static bool TryParse(
-        string text, string translation, int mostNodes, [NotNullWhen(true)] out LinearPattern? pattern,
+        string text, string translation, int maxNodes, [NotNullWhen(true)] out LinearPattern? pattern,
         [NotNullWhen(false)] out string? problem)
     {
         pattern = null;
@@ -45,9 +43,9 @@ internal sealed class LinearPattern
             return false;
         try
         {
-            // Parsed alone, without the matcher: within the anchors a stray parenthesis could be taken for good.
+            // Parse it alone first: inside the anchoring group a stray parenthesis could pass as valid.
             _ = new Regex(translation, RegexOptions.CultureInvariant);
-            pattern = new LinearPattern(Compile($@"\A(?:{translation})\z", mostNodes));
+            pattern = new LinearPattern(Compile($@"\A(?:{translation})\z", maxNodes));
             return true;
         }
         catch (Exception failure) when (failure is ArgumentException or NotSupportedException)
@@ -57,15 +55,15 @@ internal sealed class LinearPattern
         }
     }
 
-    /// <summary>Null for a text that is short enough to be looked at.</summary>
+    /// <summary>The error for an expression that is too long; null if its length is acceptable.</summary>
     public static string? WhatIsTooLong(string text) =>
         text.Length > MostCharacters ? $"it is longer than {MostCharacters} characters" : null;
 
-    private static Regex Compile(string text, int mostNodes)
+    private static Regex Compile(string text, int maxNodes)
     {
         lock (Compiler)
         {
-            AppContext.SetData(Limit, mostNodes);
+            AppContext.SetData(Limit, maxNodes);
             return new Regex(text, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
         }
     }

@@ -11,11 +11,13 @@ public readonly record struct ApiVersions(ApiKey Key, short Lowest, short Highes
 /// <summary>Versions of each API.</summary>
 public static partial class Apis
 {
-    /// <summary>Null for a key that has no specification.</summary>
+    /// <summary>The versions of an API; null for a key that has no specification.</summary>
     public static ApiVersions? Find(short key) =>
         (uint)key < (uint)Index.ByKey.Length ? Index.ByKey[key] : null;
 
-    /// <summary>A class of its own: initialisers in the files of a partial class have no order.</summary>
+    /// <summary>
+    /// A separate class, because the order of initializers across a partial class's files is undefined.
+    /// </summary>
     private static class Index
     {
         public static readonly ApiVersions?[] ByKey = Build();

@@ -3,7 +3,7 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Protocol.Messages;
 
 /// <summary>
-/// What stands before every request body. Version 2 (flexible requests) ends in tagged fields, yet the client id keeps
+/// The header before every request body. Version 2 (flexible requests) ends in tagged fields, but the client ID keeps
 /// its int16 length in both versions.
 /// </summary>
 public readonly record struct RequestHeader(short ApiKey, short ApiVersion, int CorrelationId, string ClientId)

@@ -10,7 +10,7 @@ public enum CompressionType
     Zstd = 4,
 }
 
-/// <summary>Bit 3 of a batch's attributes: who gave the timestamps.</summary>
+/// <summary>Bit 3 of a batch's attributes: whether the producer or the broker set the timestamps.</summary>
 public enum TimestampType
 {
     CreateTime = 0,

@@ -34,7 +34,9 @@ public static class Crc32C
         return Arm.Crc32.Arm64.IsSupported ? ~AppendArm(~crc, data) : ~AppendTable(~crc, data);
     }
 
-    /// <summary>The portable way, one byte at a time: state in, state out, both without the final inversion.</summary>
+    /// <summary>
+    /// The portable fallback, one byte at a time. Takes and returns the state without the final inversion.
+    /// </summary>
     internal static uint AppendTable(uint state, ReadOnlySpan<byte> data)
     {
         foreach (byte value in data)
@@ -80,7 +82,8 @@ public static class Crc32C
         ulong third = 0;
         fixed (byte* bytes = &start)
         {
-            byte* ahead = bytes + (3 * stream); // the processor does not foresee three streams; a hint never faults
+            // The CPU does not prefetch three streams by itself; a prefetch hint never faults.
+            byte* ahead = bytes + (3 * stream);
             for (byte* at = bytes; at < bytes + stream; at += Step, ahead += 3 * Step)
             {
                 Sse.Prefetch0(ahead);

@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Millrace.Protocol.Records;
 
 /// <summary>
-/// A growing array from the shared pool. Owned by whoever made it; <see cref="Dispose"/> gives the array back, and
-/// spans taken from it are dead from then on. Written to again, it takes another.
+/// A growable buffer backed by the shared array pool, owned by its creator. <see cref="Dispose"/> returns the array and
+/// invalidates all spans taken from it. A later write rents a new array.
 /// </summary>
 public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) : IBufferWriter<byte>, IDisposable
 {
@@ -12,12 +12,12 @@ public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) :
 
     public int Length { get; private set; }
 
-    /// <summary>Bytes beyond which it does not grow.</summary>
+    /// <summary>The maximum size in bytes.</summary>
     public int Limit { get; set; } = limit;
 
     public bool IsFull => Length >= Limit;
 
-    /// <summary>What has been written; writable, since headers are patched in place.</summary>
+    /// <summary>The written bytes; writable, since headers are patched in place.</summary>
     public Span<byte> Span => _array.AsSpan(0, Length);
 
     public ReadOnlyMemory<byte> Memory => _array.AsMemory(0, Length);
@@ -63,10 +63,10 @@ public sealed class PooledBuffer(int capacity = 256, int limit = int.MaxValue) :
         long needed = (long)Length + count;
         if (needed <= _array.Length)
             return;
-        int most = Math.Min(Limit, Array.MaxLength);
-        if (needed > most)
+        int maxLength = Math.Min(Limit, Array.MaxLength);
+        if (needed > maxLength)
             throw new BufferLimitException();
-        long doubled = Math.Min(2L * Math.Max(_array.Length, 128), most);
+        long doubled = Math.Min(2L * Math.Max(_array.Length, 128), maxLength);
         byte[] larger = ArrayPool<byte>.Shared.Rent((int)Math.Max(needed, doubled));
         Span.CopyTo(larger);
         ArrayPool<byte>.Shared.Return(_array);

@@ -1,7 +1,7 @@
 namespace Millrace.Protocol.Records;
 
 /// <summary>
-/// One record, seen over the bytes of its batch. An absent key or value is an empty span with Has... false.
+/// A view of one record in its batch's bytes. A null key or value is an empty span with HasKey or HasValue false.
 /// </summary>
 public readonly ref struct Record
 {
@@ -31,7 +31,7 @@ public readonly ref struct Record
 /// <summary>One header of a record.</summary>
 public readonly ref struct RecordHeader
 {
-    /// <summary>UTF-8, as far as the producer kept to it.</summary>
+    /// <summary>The header name: UTF-8, but not validated.</summary>
     public ReadOnlySpan<byte> Key { get; init; }
 
     public bool HasValue { get; init; }

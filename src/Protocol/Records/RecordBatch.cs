@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Millrace.Protocol.Records;
 
-/// <summary>Why the bytes at hand do not start with a whole batch.</summary>
+/// <summary>Why a buffer does not start with a complete batch.</summary>
 public enum RecordBatchError
 {
     None,
@@ -19,11 +19,11 @@ public enum RecordBatchError
     /// <summary>A message set of format 0 or 1.</summary>
     OldMagic,
 
-    /// <summary>A format that nobody defined.</summary>
+    /// <summary>The magic byte is undefined.</summary>
     UnknownMagic,
 }
 
-/// <summary>One record batch of format 2, seen over its bytes. KIP-98.</summary>
+/// <summary>A view of one record batch of message format 2 (KIP-98).</summary>
 public readonly ref struct RecordBatch
 {
     /// <summary>Base offset and length, which the length field does not count.</summary>
@@ -76,7 +76,9 @@ public readonly ref struct RecordBatch
 
     public long LastOffset => BaseOffset + LastOffsetDelta;
 
-    /// <summary>What record timestamps count from; the delete horizon where <see cref="HasDeleteHorizon"/>.</summary>
+    /// <summary>
+    /// The base of the records' timestamp deltas; the delete horizon if <see cref="HasDeleteHorizon"/>.
+    /// </summary>
     public long BaseTimestamp => BinaryPrimitives.ReadInt64BigEndian(Bytes[BaseTimestampAt..]);
 
     public long MaxTimestamp => BinaryPrimitives.ReadInt64BigEndian(Bytes[MaxTimestampAt..]);
@@ -94,7 +96,7 @@ public readonly ref struct RecordBatch
 
     public int Count => BinaryPrimitives.ReadInt32BigEndian(Bytes[CountAt..]);
 
-    /// <summary>The codec's number, which may be one that nobody defined (5 to 7).</summary>
+    /// <summary>The codec number, which may be undefined (5 to 7).</summary>
     public CompressionType Compression => (CompressionType)(Attributes & CodecMask);
 
     public TimestampType TimestampType => (TimestampType)((Attributes & TimestampTypeBit) >> 3);
@@ -107,12 +109,12 @@ public readonly ref struct RecordBatch
 
     public bool HasProducerId => ProducerId > NoProducerId;
 
-    /// <summary>The record section as it stands in the batch, compressed or not.</summary>
+    /// <summary>The record section as stored in the batch, compressed or not.</summary>
     public ReadOnlySpan<byte> RecordBytes => Bytes[HeaderSize..];
 
     public bool IsCrcValid => Crc32C.Compute(Bytes[AttributesAt..]) == Crc;
 
-    /// <summary>Reads the batch at the start of <paramref name="data"/>; the CRC is not looked at.</summary>
+    /// <summary>Reads the batch at the start of <paramref name="data"/>; the CRC is not checked.</summary>
     public static RecordBatchError TryRead(ReadOnlySpan<byte> data, out RecordBatch batch)
     {
         batch = default;
@@ -139,9 +141,7 @@ public readonly ref struct RecordBatch
     /// <summary>A view of the header alone, for scans that leave the records on the disk.</summary>
     public static RecordBatch FromHeader(ReadOnlySpan<byte> header) => new(header[..HeaderSize]);
 
-    /// <summary>
-    /// The batches in <paramref name="data"/> one after the other, up to the first that is not whole.
-    /// </summary>
+    /// <summary>Enumerates the batches in <paramref name="data"/>, up to the first incomplete one.</summary>
     public static RecordBatches Enumerate(ReadOnlySpan<byte> data) => new(data);
 
     /// <summary>The records, given the record section without compression.</summary>
@@ -157,10 +157,10 @@ public ref struct RecordBatches
 
     public readonly RecordBatch Current => _current;
 
-    /// <summary>The bytes behind <see cref="Current"/>.</summary>
+    /// <summary>The bytes after <see cref="Current"/>.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; }
 
-    /// <summary>Why the walk ended; Incomplete at the end of a good buffer.</summary>
+    /// <summary>Why the enumeration ended; Incomplete at the end of a valid buffer.</summary>
     public RecordBatchError Error { get; private set; }
 
     public readonly RecordBatches GetEnumerator() => this;

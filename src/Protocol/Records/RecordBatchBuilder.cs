@@ -17,7 +17,7 @@ public sealed class RecordBatchBuilder : IDisposable
     private long _baseTimestamp = RecordBatch.NoTimestamp;
     private long _maxTimestamp = RecordBatch.NoTimestamp;
 
-    /// <param name="capacity">Bytes that will probably come.</param>
+    /// <param name="capacity">The expected size in bytes.</param>
     public RecordBatchBuilder(int capacity = 1024)
     {
         _records = new PooledBuffer(capacity);
@@ -45,12 +45,14 @@ public sealed class RecordBatchBuilder : IDisposable
     public bool IsControl { get; set; }
 
     /// <summary>
-    /// When tombstones of the batch may go (KIP-534). It takes the place of the base timestamp, so it is set before the
-    /// first record.
+    /// The time after which the batch's tombstones may be removed (KIP-534). It replaces the base timestamp, so it must
+    /// be set before the first record is appended.
     /// </summary>
     public long? DeleteHorizonMs { get; init; }
 
-    /// <summary>The last offset of a batch that has lost the records at its end; null if it has not.</summary>
+    /// <summary>
+    /// Overrides the last offset delta, for a batch whose final records were removed; otherwise null.
+    /// </summary>
     public int? LastOffsetDelta { get; init; }
 
     public int Count { get; private set; }
@@ -99,15 +101,15 @@ public sealed class RecordBatchBuilder : IDisposable
         int size = 1 + Varint.SizeOf(timestampDelta) + Varint.SizeOf(record.OffsetDelta)
             + SizeOf(record.HasKey, record.Key) + SizeOf(record.HasValue, record.Value)
             + Varint.SizeOf(record.HeaderCount) + record.HeaderBytes.Length;
-        Span<byte> room = _records.GetSpan(Varint.MaxIntSize + size);
-        int at = Varint.Write(room, size);
-        room[at++] = 0;
-        at += Varint.Write(room[at..], timestampDelta);
-        at += Varint.Write(room[at..], record.OffsetDelta);
-        at += Write(room[at..], record.HasKey, record.Key);
-        at += Write(room[at..], record.HasValue, record.Value);
-        at += Varint.Write(room[at..], record.HeaderCount);
-        record.HeaderBytes.CopyTo(room[at..]);
+        Span<byte> destination = _records.GetSpan(Varint.MaxIntSize + size);
+        int at = Varint.Write(destination, size);
+        destination[at++] = 0;
+        at += Varint.Write(destination[at..], timestampDelta);
+        at += Varint.Write(destination[at..], record.OffsetDelta);
+        at += Write(destination[at..], record.HasKey, record.Key);
+        at += Write(destination[at..], record.HasValue, record.Value);
+        at += Varint.Write(destination[at..], record.HeaderCount);
+        record.HeaderBytes.CopyTo(destination[at..]);
         _records.Advance(at + record.HeaderBytes.Length);
         _lastOffsetDelta = record.OffsetDelta;
         _maxTimestamp = Math.Max(_maxTimestamp, record.Timestamp);
@@ -141,14 +143,16 @@ public sealed class RecordBatchBuilder : IDisposable
         return whole.Span;
     }
 
-    /// <summary><see cref="Build"/> for those who keep it for a while; as long valid.</summary>
+    /// <summary>
+    /// Like <see cref="Build"/>, but returns memory that can be stored; valid until the next call on this builder.
+    /// </summary>
     public Memory<byte> BuildMemory()
     {
         Build();
         return MemoryMarshal.AsMemory((_compressed ?? _records).Memory);
     }
 
-    /// <summary>Makes ready for the next batch; the properties stay.</summary>
+    /// <summary>Resets the builder for the next batch, keeping its properties.</summary>
     public void Clear()
     {
         _records.Clear();
@@ -188,23 +192,23 @@ public sealed class RecordBatchBuilder : IDisposable
     private static int SizeOf(bool present, ReadOnlySpan<byte> bytes) =>
         present ? Varint.SizeOf(bytes.Length) + bytes.Length : 1;
 
-    private static int Write(Span<byte> room, bool present, ReadOnlySpan<byte> bytes)
+    private static int Write(Span<byte> destination, bool present, ReadOnlySpan<byte> bytes)
     {
-        int at = Varint.Write(room, present ? bytes.Length : -1);
-        bytes.CopyTo(room[at..]);
+        int at = Varint.Write(destination, present ? bytes.Length : -1);
+        bytes.CopyTo(destination[at..]);
         return at + bytes.Length;
     }
 
-    /// <summary>Headers as a record has them, after their count.</summary>
+    /// <summary>Encodes headers in the record format, without their count.</summary>
     public static PooledBuffer Encode(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         var buffer = new PooledBuffer();
         foreach ((string name, byte[]? value) in headers)
         {
             byte[] key = Encoding.UTF8.GetBytes(name);
-            Span<byte> room = buffer.GetSpan((2 * Varint.MaxIntSize) + key.Length + (value?.Length ?? 0));
-            int at = Write(room, true, key);
-            at += Write(room[at..], value is not null, value);
+            Span<byte> destination = buffer.GetSpan((2 * Varint.MaxIntSize) + key.Length + (value?.Length ?? 0));
+            int at = Write(destination, true, key);
+            at += Write(destination[at..], value is not null, value);
             buffer.Advance(at);
         }
 

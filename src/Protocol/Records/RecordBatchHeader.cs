@@ -11,9 +11,7 @@ public static class RecordBatchHeader
     public static void SetPartitionLeaderEpoch(Span<byte> batch, int epoch) =>
         BinaryPrimitives.WriteInt32BigEndian(batch[RecordBatch.LeaderEpochAt..], epoch);
 
-    /// <summary>
-    /// Sets who gave the timestamps and the greatest of them; the CRC is made anew if that is a change.
-    /// </summary>
+    /// <summary>Sets the timestamp type and max timestamp, and recomputes the CRC if either changes.</summary>
     public static void SetMaxTimestamp(Span<byte> batch, TimestampType type, long timestamp)
     {
         short attributes = BinaryPrimitives.ReadInt16BigEndian(batch[RecordBatch.AttributesAt..]);
@@ -28,7 +26,7 @@ public static class RecordBatchHeader
         UpdateCrc(batch);
     }
 
-    /// <summary>Sets who produced the batch and its place in the producer's sequence; makes the CRC anew.</summary>
+    /// <summary>Sets the producer ID, epoch and base sequence, and recomputes the CRC.</summary>
     public static void SetProducer(Span<byte> batch, long id, short epoch, int baseSequence)
     {
         BinaryPrimitives.WriteInt64BigEndian(batch[RecordBatch.ProducerIdAt..], id);
@@ -37,9 +35,7 @@ public static class RecordBatchHeader
         UpdateCrc(batch);
     }
 
-    /// <summary>
-    /// Makes a whole batch without records of a batch's header: offsets, sequence and producer stay as they are.
-    /// </summary>
+    /// <summary>Turns a batch's header into a valid empty batch with the same offsets, sequence and producer.</summary>
     public static void MakeEmpty(Span<byte> header)
     {
         short attributes = BinaryPrimitives.ReadInt16BigEndian(header[RecordBatch.AttributesAt..]);

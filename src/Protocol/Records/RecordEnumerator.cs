@@ -32,7 +32,7 @@ public ref struct RecordEnumerator
     [UnscopedRef]
     public readonly ref readonly Record Current => ref _current;
 
-    /// <summary>What is wrong with the records; null while all is well.</summary>
+    /// <summary>Why the records are malformed; null if no error was found so far.</summary>
     public string? Error { get; private set; }
 
     public readonly RecordEnumerator GetEnumerator() => this;
@@ -106,7 +106,7 @@ public ref struct RecordEnumerator
     {
         if (_count < 0)
             return Fail("The count of records is negative.");
-        return _position < _data.Length && Fail("Bytes are left behind the announced count of records.");
+        return _position < _data.Length && Fail("Bytes are left after the announced count of records.");
     }
 
     private bool Fail(string error)

@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace Millrace.Protocol.Records;
 
 /// <summary>
-/// What a batch's records have in common, found in one pass that keeps no record. <see cref="IsSound"/> is true where
-/// <see cref="RecordEnumerator"/> ends without an error, in a batch whose producer gave the timestamps; the other
-/// fields are meaningful only then. What is wrong with records that are not sound, the enumerator says.
+/// A summary of a batch's records, computed in one pass without materializing them. <see cref="IsSound"/> is true if
+/// the batch uses CreateTime and <see cref="RecordEnumerator"/> would end without an error; the other fields are
+/// meaningful only then. Use the enumerator to find out what is wrong otherwise.
 /// </summary>
 public readonly record struct RecordScan
 {
@@ -16,12 +16,12 @@ public readonly record struct RecordScan
 
     public long MaxTimestamp { get; private init; }
 
-    /// <summary>The records' offsets count from the batch's by one.</summary>
+    /// <summary>The records' offsets are consecutive from the batch's base offset.</summary>
     public bool AreOffsetsDense { get; private init; }
 
     public bool HasKeyInEach { get; private init; }
 
-    /// <summary>Looks at all records, given the record section without compression.</summary>
+    /// <summary>Scans all records, given the uncompressed record section.</summary>
     public static RecordScan Of(scoped in RecordBatch batch, ReadOnlySpan<byte> data)
     {
         int count = batch.Count;
@@ -70,7 +70,7 @@ public readonly record struct RecordScan
         };
     }
 
-    /// <summary>-1 if they don't end before the record does.</summary>
+    /// <summary>The position after a record's headers; -1 if they extend past the record.</summary>
     private static int EndOfHeaders(ref byte start, int end, int at, int headers)
     {
         if (headers < 0 || headers > end - at)
@@ -88,7 +88,7 @@ public readonly record struct RecordScan
         return at;
     }
 
-    /// <remarks>Reads no byte at or behind <paramref name="end"/>, which lies within the data.</remarks>
+    /// <remarks>Reads no byte at or past <paramref name="end"/>, which lies within the data.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryReadInt(ref byte start, int end, ref int at, out int value)
     {
@@ -112,7 +112,7 @@ public readonly record struct RecordScan
             }
         }
 
-        // A copy, for what is passed by reference would live in memory in the callers' loops too.
+        // Pass a copy: a variable passed by reference cannot stay in a register in the callers' loops.
         int position = at;
         bool isRead = TryReadLonger(ref start, end, ref position, out int longer);
         (at, value) = (position, longer);

@@ -1,6 +1,6 @@
 namespace Millrace.Protocol.Wire;
 
-/// <summary>A structure that stands on the wire or in a log record in one or more versions.</summary>
+/// <summary>A versioned structure that is serialized on the wire or in a log record.</summary>
 public interface IMessage
 {
     /// <summary>Fills this instance. Byte fields stay slices of the frame and live as long as it does.</summary>

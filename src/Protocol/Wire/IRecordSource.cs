@@ -7,22 +7,22 @@ public interface IRecordSource
     void Read(long position, Span<byte> destination);
 
     /// <summary>
-    /// A descriptor of the file that has the bytes at the same positions, good until it is given back with
-    /// <see cref="TakeBack"/>, whatever becomes of the file; -1 where there is none.
+    /// Acquires a descriptor of the file that holds the bytes at the same positions. It stays valid until
+    /// <see cref="TakeBack"/>, whatever happens to the file. Returns -1 if the source has no descriptor.
     /// </summary>
     /// <exception cref="IOException">The file is gone.</exception>
     int Lend() => -1;
 
-    /// <summary>Ends one loan.</summary>
+    /// <summary>Releases one acquisition of the descriptor.</summary>
     void TakeBack()
     {
     }
 }
 
-/// <summary>Stored bytes that go between those of a <see cref="WireWriter"/>.</summary>
-/// <param name="Source">Has lent the descriptor, and takes it back when the bytes are sent, or never will be.</param>
-/// <param name="Descriptor">Of the file.</param>
-/// <param name="Position">Of the first byte in the file.</param>
-/// <param name="Length">Bytes.</param>
-/// <param name="At">How many of the writer's own bytes go before.</param>
+/// <summary>A file range that is sent between the bytes of a <see cref="WireWriter"/>.</summary>
+/// <param name="Source">The descriptor's owner, to which it is released once the bytes are sent or discarded.</param>
+/// <param name="Descriptor">The file descriptor.</param>
+/// <param name="Position">The file position of the first byte.</param>
+/// <param name="Length">The length in bytes.</param>
+/// <param name="At">The number of the writer's own bytes that precede the range.</param>
 public readonly record struct StoredSlice(IRecordSource Source, int Descriptor, long Position, int Length, int At);

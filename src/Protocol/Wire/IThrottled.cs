@@ -1,6 +1,6 @@
 namespace Millrace.Protocol.Wire;
 
-/// <summary>An answer that tells the client for how long it is over its quotas.</summary>
+/// <summary>A response that carries the time for which the client is throttled by its quotas.</summary>
 public interface IThrottled
 {
     int ThrottleTimeMs { get; set; }

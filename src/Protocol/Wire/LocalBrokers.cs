@@ -7,25 +7,25 @@ namespace Millrace.Protocol.Wire;
 public interface ILocalRequests
 {
     /// <summary>
-    /// Takes whole requests, with their sizes, as if they had come through the socket; the responses go there. Returns
-    /// when the bytes of the call before, which it may change, are the caller's again: one that takes nothing waits
-    /// for the last. From one thread at a time.
+    /// Submits complete, size-prefixed requests as if they had arrived on the socket, which still carries the
+    /// responses. The broker may modify the bytes. Returns when the previous call's bytes belong to the caller again,
+    /// so an empty call waits for the last ones. Call from one thread at a time.
     /// </summary>
     void Take(Memory<byte> requests);
 
-    /// <summary>Closes the connection, also for who waits in <see cref="Take"/>. From any thread.</summary>
+    /// <summary>Closes the connection and unblocks a caller waiting in <see cref="Take"/>. Thread-safe.</summary>
     void Leave();
 }
 
 /// <summary>
-/// The brokers of this process: a client of one of them finds the other end of its connection here, and spares the
-/// socket what it sends. Any thread.
+/// The registry of brokers in this process. An in-process client finds the broker's end of its connection here, and
+/// sends its requests without the socket. Thread-safe.
 /// </summary>
 public static class LocalBrokers
 {
     private static ImmutableList<Func<IPEndPoint, IPEndPoint, ILocalRequests?>> _all = [];
 
-    /// <summary>Each broker says which connection is that between a client's address and its own.</summary>
+    /// <summary>Registers a broker's lookup from client and server address to connection.</summary>
     public static void Add(Func<IPEndPoint, IPEndPoint, ILocalRequests?> broker) =>
         ImmutableInterlocked.Update(ref _all, all => all.Add(broker));
 

@@ -32,7 +32,7 @@ public readonly struct RecordData
 
     public bool IsNull => !_isPresent;
 
-    /// <summary>Bytes; 0 for null.</summary>
+    /// <summary>The length in bytes; 0 for null.</summary>
     public int Length { get; }
 
     /// <summary>The bytes of a field read from a frame. Writable: the broker stamps offsets in place.</summary>
@@ -47,7 +47,9 @@ public readonly struct RecordData
             _source.Read(_position, destination[..Length]);
     }
 
-    /// <summary>The stored bytes with the file they are in, lent; false where they must be copied.</summary>
+    /// <summary>
+    /// Acquires the descriptor of the file that stores the bytes; false if they must be copied instead.
+    /// </summary>
     internal bool TryLend(int at, out StoredSlice slice)
     {
         var descriptor = _source?.Lend() ?? -1;

@@ -1,49 +1,49 @@
 namespace Millrace.Protocol.Wire;
 
-/// <summary>Something that is used again and again, so that the hot path leaves no garbage.</summary>
+/// <summary>A pooled object, reused so that the hot path does not allocate.</summary>
 public interface IRecyclable
 {
-    /// <summary>Becomes as new; what it consists of is recycled.</summary>
+    /// <summary>Resets the object and recycles its parts.</summary>
     void Clear();
 
-    /// <summary>Clears this and gives it to who wants one next on this thread. Nobody may hold it any more.</summary>
+    /// <summary>Clears the object and returns it to this thread's pool. No reference to it may be kept.</summary>
     void Recycle();
 }
 
 /// <summary>
-/// Cleared instances of one type. Each thread has its own, so many and no more: what is given beyond is left to the
-/// garbage collector, as is what nobody gives.
+/// A bounded per-thread pool of cleared instances of one type. Instances beyond the limit, and those never returned,
+/// are left to the garbage collector.
 /// </summary>
 public static class Recycled<T>
     where T : class, IRecyclable, new()
 {
-    private const int MostKept = 1024;
+    private const int MaxPooled = 1024;
 
     [ThreadStatic]
     private static Stack<T>? _kept;
 
     public static T Take() => _kept is not null && _kept.TryPop(out var kept) ? kept : new T();
 
-    /// <summary>Takes an instance that is clear.</summary>
+    /// <summary>Returns a cleared instance to the pool.</summary>
     public static void Give(T cleared)
     {
         _kept ??= new Stack<T>();
-        if (_kept.Count < MostKept)
+        if (_kept.Count < MaxPooled)
             _kept.Push(cleared);
     }
 }
 
-/// <summary>The lists in what is recycled: they keep their memory unless it is much.</summary>
+/// <summary>Reuses the lists inside pooled objects. A list keeps its capacity unless it is large.</summary>
 public static class RecycledList
 {
-    private const int MostKeptElements = 256;
-    private const int MostKeptLists = 256;
+    private const int MaxPooledCapacity = 256;
+    private const int MaxPooledLists = 256;
 
     /// <summary>An empty list that <paramref name="count"/> elements are about to go into.</summary>
     public static List<T> For<T>(List<T>? list, int count) =>
         list is { Count: 0 } ? list : new List<T>(Math.Min(count, WireReader.PreallocatedElements));
 
-    /// <summary>The list without its elements, which are recycled. Where there is none, one that was given.</summary>
+    /// <summary>Empties a list and recycles its elements. For null, returns a pooled or new list.</summary>
     public static List<T> Emptied<T>(List<T>? list)
         where T : class, IRecyclable
     {
@@ -54,20 +54,20 @@ public static class RecycledList
         return EmptiedValues(list);
     }
 
-    /// <summary>The list without its elements.</summary>
+    /// <summary>Empties a list; returns a new one if it is null or large.</summary>
     public static List<T> EmptiedValues<T>(List<T>? list)
     {
-        if (list is null || list.Capacity > MostKeptElements)
+        if (list is null || list.Capacity > MaxPooledCapacity)
             return [];
         list.Clear();
         return list;
     }
 
-    /// <summary>Takes an empty list from where null is to be; gives null.</summary>
+    /// <summary>Pools the empty list of a field that is being set to null, and returns null.</summary>
     public static List<T>? Give<T>(List<T>? empty)
     {
         var given = Given<T>.Lists ??= new Stack<List<T>>();
-        if (empty is { Count: 0 } && given.Count < MostKeptLists)
+        if (empty is { Count: 0 } && given.Count < MaxPooledLists)
             given.Push(empty);
         return null;
     }

@@ -3,13 +3,13 @@ using System.Text;
 namespace Millrace.Protocol.Wire;
 
 /// <summary>
-/// Gives the same string for the same UTF-8 bytes, so that the names which every request of a connection repeats are
-/// decoded once. Owned by one loop; bounded: a slot holds the last string that fell into it.
+/// Interns strings by their UTF-8 bytes, so that names repeated in every request are decoded once. Owned by one loop.
+/// Bounded: each slot holds the last string that hashed to it.
 /// </summary>
 public sealed class StringCache
 {
     private const int Slots = 1024;
-    private const int LongestCached = 128;
+    private const int MaxCachedBytes = 128;
 
     private readonly (byte[] Utf8, string Text)[] _slots = new (byte[], string)[Slots];
 
@@ -17,7 +17,7 @@ public sealed class StringCache
     {
         if (utf8.IsEmpty)
             return "";
-        if (utf8.Length > LongestCached)
+        if (utf8.Length > MaxCachedBytes)
             return Encoding.UTF8.GetString(utf8);
 
         ref var slot = ref _slots[Hash(utf8) % Slots];

@@ -11,9 +11,10 @@ namespace Millrace.Protocol.Wire;
 /// <remarks>
 /// <para>Classic encodings have an int16 or int32 length, flexible ones (KIP-482) an unsigned varint of length + 1.
 /// </para>
-/// <para>1. No read passes the end of the frame. 2. Nothing is allocated by an announced count, only by bytes that are
-/// there, at most <see cref="MostElements"/> array elements a frame. An element in memory, and in an answer, takes many
-/// times its bytes, so a client's request may have fewer (<see cref="ElementsOfRequest"/>).</para>
+/// <para>1. No read passes the end of the frame.</para>
+/// <para>2. Allocation follows the bytes present, never an announced count.</para>
+/// <para>3. A frame has at most <see cref="MostElements"/> array elements; a client's request has at most
+/// <see cref="ElementsOfRequest"/>.</para>
 /// </remarks>
 /// <exception cref="MalformedFrameException">Any read beyond the end or of a value that the type forbids.</exception>
 public ref struct WireReader
@@ -21,19 +22,24 @@ public ref struct WireReader
     /// <summary>Array elements allowed in one frame; Kafka allows as many in one array.</summary>
     public const int MostElements = 1_000_000;
 
-    /// <summary>Array elements allowed in a client's request, however large.</summary>
+    /// <summary>
+    /// Array elements allowed in a client's request, however large. Lower than the frame limit, because an element
+    /// takes many times its wire size in memory and in the response.
+    /// </summary>
     public const int MostElementsOfRequest = 500_000;
 
     /// <summary>Array elements allowed in a client's request, however small they are.</summary>
     public const int TinyElements = 20_000;
 
-    /// <summary>Bytes of a request for each element beyond those: an empty string has as many.</summary>
+    /// <summary>
+    /// Request bytes required for each element beyond <see cref="TinyElements"/>: the size of an empty string.
+    /// </summary>
     public const int BytesPerElement = sizeof(short);
 
     /// <summary>Capacity that a list gets before its elements are seen.</summary>
     public const int PreallocatedElements = 64;
 
-    private const int MostTags = 10_000;
+    private const int MaxTags = 10_000;
 
     private readonly Memory<byte> _frame;
     private readonly ReadOnlySpan<byte> _span;
@@ -57,7 +63,7 @@ public ref struct WireReader
     /// <summary>Array elements announced so far.</summary>
     public readonly int Elements => _elements - _elementsLeft;
 
-    /// <summary>Elements that all arrays of a request of so many bytes may have together.</summary>
+    /// <summary>The total number of array elements allowed in a request of the given size.</summary>
     public static int ElementsOfRequest(int bytes) =>
         Math.Min(MostElementsOfRequest, TinyElements + bytes / BytesPerElement);
 
@@ -95,32 +101,32 @@ public ref struct WireReader
     }
 
     public string String(bool flexible) =>
-        NullableString(flexible, false) ?? throw new MalformedFrameException("A string is null where none may be.");
+        NullableString(flexible, false) ?? throw new MalformedFrameException("A non-nullable string is null.");
 
     public string? NullableString(bool flexible, bool allowNull)
     {
         var length = flexible ? CompactLength() : Int16();
         if (length < 0)
-            return allowNull ? null : throw new MalformedFrameException("A string is null where none may be.");
+            return allowNull ? null : throw new MalformedFrameException("A non-nullable string is null.");
         if (length > short.MaxValue)
             throw new MalformedFrameException($"A string has {length} bytes, at most {short.MaxValue} are allowed.");
         var utf8 = Take(length);
         var text = _strings is null ? Encoding.UTF8.GetString(utf8) : _strings.Get(utf8);
 
-        // A byte that is no UTF-8 becomes a character of three, and what can be read must fit into an answer.
+        // Each invalid UTF-8 byte decodes to a three-byte character, and the string must still fit in a response.
         if (length > short.MaxValue / 3 && Encoding.UTF8.GetByteCount(text) > short.MaxValue)
             throw new MalformedFrameException($"A string of {length} bytes is not UTF-8 and too long to be sent back.");
         return text;
     }
 
     public ReadOnlyMemory<byte> Bytes(bool flexible) =>
-        NullableBytes(flexible, false) ?? throw new MalformedFrameException("Bytes are null where they may not be.");
+        NullableBytes(flexible, false) ?? throw new MalformedFrameException("Non-nullable bytes are null.");
 
     public ReadOnlyMemory<byte>? NullableBytes(bool flexible, bool allowNull)
     {
         var length = flexible ? CompactLength() : Int32();
         if (length < 0)
-            return allowNull ? null : throw new MalformedFrameException("Bytes are null where they may not be.");
+            return allowNull ? null : throw new MalformedFrameException("Non-nullable bytes are null.");
         return Slice(length);
     }
 
@@ -137,9 +143,9 @@ public ref struct WireReader
     {
         var count = flexible ? CompactLength() : Int32();
         if (count < 0)
-            return allowNull ? -1 : throw new MalformedFrameException("An array is null where none may be.");
+            return allowNull ? -1 : throw new MalformedFrameException("A non-nullable array is null.");
         if (count > Remaining)
-            throw new MalformedFrameException($"An array of {count} elements stands in {Remaining} bytes.");
+            throw new MalformedFrameException($"An array of {count} elements does not fit in {Remaining} bytes.");
         _elementsLeft -= count;
         if (_elementsLeft < 0)
             throw new MalformedFrameException($"The frame has more than {_elements} array elements.");
@@ -154,7 +160,7 @@ public ref struct WireReader
         return value;
     }
 
-    /// <summary>The same in an instance that was used before.</summary>
+    /// <summary>Reads a structure into a pooled instance.</summary>
     public T Recycled<T>(short version)
         where T : class, IMessage, IRecyclable, new()
     {
@@ -170,8 +176,8 @@ public ref struct WireReader
     public int TagCount()
     {
         var count = UnsignedVarint();
-        if (count > Remaining || count > MostTags)
-            throw new MalformedFrameException($"{count} tagged fields stand in {Remaining} bytes.");
+        if (count > Remaining || count > MaxTags)
+            throw new MalformedFrameException($"Too many tagged fields: {count} in {Remaining} bytes.");
         return (int)count;
     }
 
@@ -225,5 +231,5 @@ public ref struct WireReader
 
     [DoesNotReturn]
     private readonly void ThrowShort(int wanted) =>
-        throw new MalformedFrameException($"{wanted} bytes wanted at {Position}, {Remaining} are left.");
+        throw new MalformedFrameException($"Need {wanted} bytes at position {Position}, but {Remaining} are left.");
 }

@@ -5,45 +5,45 @@ using System.Text;
 namespace Millrace.Protocol.Wire;
 
 /// <summary>
-/// Writes Kafka's primitive types into a pooled buffer that grows as needed. One instance serves many messages, one
-/// after the other; dispose gives the buffer back.
+/// Writes Kafka's primitive types into a growable pooled buffer. One instance is reused for many messages; disposing it
+/// returns the buffer.
+/// If the owner sets <see cref="MostSlices"/>, large stored records are not copied. They are listed in
+/// <see cref="Slices"/>, which the owner sends between the buffered bytes. Their file descriptors are released by
+/// <see cref="Clear"/>, or earlier by the owner.
 /// </summary>
-/// <remarks>
-/// <para>Large stored records are not read where the owner allows <see cref="MostSlices"/>: they stand in
-/// <see cref="Slices"/>, which the owner sends between the bytes. What is lent for them goes back with
-/// <see cref="Clear"/>, or before as the owner says.</para>
-/// </remarks>
 public sealed class WireWriter : IDisposable
 {
-    private const int MostErrorCharacters = 1000;
+    private const int MaxErrorCharacters = 1000;
 
     private const int InitialCapacity = 512;
 
     private readonly List<StoredSlice> _slices = [];
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(InitialCapacity);
-    private int _slicesTakenBack;
+    private int _slicesReleased;
 
     /// <summary>Bytes written since the last <see cref="Clear"/>, without those of <see cref="Slices"/>.</summary>
     public int Length { get; private set; }
 
-    /// <summary>How many stored slices may be left in their files; 0 at first: all is read.</summary>
+    /// <summary>
+    /// The maximum number of slices sent directly from files; by default 0, so that everything is copied.
+    /// </summary>
     public int MostSlices { get; set; }
 
-    /// <summary>The smallest of them, in bytes.</summary>
+    /// <summary>The minimum size in bytes of a slice that is sent directly from its file.</summary>
     public int LeastSlice { get; set; }
 
-    /// <summary>What is to be sent from files, in order.</summary>
+    /// <summary>The file ranges to send, in order.</summary>
     public IReadOnlyList<StoredSlice> Slices => _slices;
 
     /// <summary>Bytes of <see cref="Slices"/>.</summary>
     public long SlicedBytes { get; private set; }
 
-    /// <summary>What was written; valid until the next write.</summary>
+    /// <summary>The written bytes; valid until the next write.</summary>
     public ReadOnlyMemory<byte> Written => _buffer.AsMemory(0, Length);
 
     public ReadOnlySpan<byte> WrittenSpan => _buffer.AsSpan(0, Length);
 
-    /// <summary>Takes the error codes that are written, other than NONE; null for nobody wants them.</summary>
+    /// <summary>Collects the error codes written, other than NONE; null disables collection.</summary>
     public List<ErrorCode>? Errors { get; set; }
 
     /// <summary>Bytes that the buffer holds before it grows.</summary>
@@ -51,31 +51,31 @@ public sealed class WireWriter : IDisposable
 
     public void Clear()
     {
-        while (_slicesTakenBack < _slices.Count)
+        while (_slicesReleased < _slices.Count)
             TakeBackSlice();
         _slices.Clear();
-        _slicesTakenBack = 0;
+        _slicesReleased = 0;
         Length = 0;
         SlicedBytes = 0;
     }
 
     /// <summary>
-    /// The first bytes have been sent, and the slices up to there taken back: the others move to the front.
+    /// Drops the first bytes, which have been sent, and the released slices. The rest moves to the front.
     /// </summary>
     public void Forget(int count)
     {
         _buffer.AsSpan(count, Length - count).CopyTo(_buffer);
         Length -= count;
-        for (var i = 0; i < _slicesTakenBack; i++)
+        for (var i = 0; i < _slicesReleased; i++)
             SlicedBytes -= _slices[i].Length;
-        _slices.RemoveRange(0, _slicesTakenBack);
-        _slicesTakenBack = 0;
+        _slices.RemoveRange(0, _slicesReleased);
+        _slicesReleased = 0;
         for (var i = 0; i < _slices.Count; i++)
             _slices[i] = _slices[i] with { At = _slices[i].At - count };
     }
 
-    /// <summary>The first of <see cref="Slices"/> that is still lent goes back to its file.</summary>
-    public void TakeBackSlice() => _slices[_slicesTakenBack++].Source.TakeBack();
+    /// <summary>Releases the descriptor of the first slice that still holds one.</summary>
+    public void TakeBackSlice() => _slices[_slicesReleased++].Source.TakeBack();
 
     public void Boolean(bool value) => Reserve(1)[0] = value ? (byte)1 : (byte)0;
 
@@ -135,9 +135,9 @@ public sealed class WireWriter : IDisposable
             Int16(-1);
     }
 
-    /// <summary>A text that may repeat what a client sent: what no reader would take is cut.</summary>
+    /// <summary>Writes an error message, truncated because it may quote arbitrarily long client input.</summary>
     public void ErrorMessage(string? value, bool flexible) => NullableString(
-        value?.Length > MostErrorCharacters ? value[..MostErrorCharacters] + "..." : value, flexible);
+        value?.Length > MaxErrorCharacters ? value[..MaxErrorCharacters] + "..." : value, flexible);
 
     public void Bytes(ReadOnlyMemory<byte> value, bool flexible)
     {
@@ -185,7 +185,7 @@ public sealed class WireWriter : IDisposable
 
     public void Raw(ReadOnlySpan<byte> bytes) => bytes.CopyTo(Reserve(bytes.Length));
 
-    /// <summary>Begins a tagged field; the value that is handed back goes to <see cref="EndTag"/>.</summary>
+    /// <summary>Begins a tagged field; pass the returned value to <see cref="EndTag"/>.</summary>
     public int BeginTag(uint tag)
     {
         UnsignedVarint(tag);
@@ -209,7 +209,7 @@ public sealed class WireWriter : IDisposable
     public void PatchInt32(int position, int value) =>
         BinaryPrimitives.WriteInt32BigEndian(_buffer.AsSpan(position, 4), value);
 
-    /// <summary>Room for <paramref name="count"/> bytes, which the caller fills at once.</summary>
+    /// <summary>Reserves <paramref name="count"/> bytes, which the caller must fill immediately.</summary>
     public Span<byte> Reserve(int count)
     {
         if (_buffer.Length - Length < count)

@@ -9,28 +9,27 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Testing.Machine;
 
 /// <summary>
-/// One client of a broker in a test. Its requests are handled one at a time, each when the one before is answered, as
-/// Kafka does it; what the test wants to go wrong goes wrong here.
+/// One client connection of a test broker. As in Kafka, each request is handled only after the previous one has its
+/// response. Injected faults are applied here. Owned by its loop and used only on it.
 /// </summary>
-/// <remarks>Owned by its loop, and touched on it alone.</remarks>
 internal sealed class ClientConnection(
     Socket socket, SelectLoop loop, RequestDispatcher dispatcher, Faults faults, Action<string> log) : IConnection
 {
     private const int SizeBytes = 4;
-    private const int FirstBytes = 16 * 1024;
-    private const int MostFrameBytes = 100 << 20;
+    private const int InitialBufferBytes = 16 * 1024;
+    private const int MaxFrameBytes = 100 << 20;
 
     private readonly IPEndPoint _client = (IPEndPoint)socket.RemoteEndPoint!;
     private readonly IPEndPoint _local = (IPEndPoint)socket.LocalEndPoint!;
     private readonly HashSet<IConnectionListener> _listeners = [];
     private readonly WireWriter _out = new();
-    private byte[] _in = new byte[FirstBytes];
+    private byte[] _in = new byte[InitialBufferBytes];
     private int _received;
     private int _sent;
     private PendingRequest? _pending;
     private Fault? _fault;
     private bool _isHandling;
-    private int _heldBack;
+    private int _pauseCount;
     private bool _isClosed;
 
     public ILoop Loop => loop;
@@ -45,20 +44,20 @@ internal sealed class ClientConnection(
 
     public int LocalPort => _local.Port;
 
-    /// <summary>The socket did not take all that is answered.</summary>
+    /// <summary>Whether response bytes are still waiting for the socket.</summary>
     public bool HasUnsent => !_isClosed && _sent < _out.Length;
 
-    public void HoldBack() => _heldBack++;
+    public void HoldBack() => _pauseCount++;
 
     public void GoOn()
     {
-        _heldBack--;
+        _pauseCount--;
         HandleFrames();
     }
 
     public void Listen(IConnectionListener listener) => _listeners.Add(listener);
 
-    /// <summary>Takes what the client has sent, and answers it.</summary>
+    /// <summary>Reads the client's available bytes and handles the complete requests.</summary>
     public void Receive()
     {
         int count;
@@ -83,7 +82,7 @@ internal sealed class ClientConnection(
 
     public void CloseAfter(PendingRequest request, string reason)
     {
-        log($"The connection of {ClientHost} is closed: {reason.TrimEnd('.')}.");
+        log($"Closed the connection from {ClientHost}: {reason.TrimEnd('.')}.");
         Close();
     }
 
@@ -105,10 +104,10 @@ internal sealed class ClientConnection(
         if (_isHandling)
             return;
         _isHandling = true;
-        while (!_isClosed && _heldBack == 0 && _pending is null && _received >= SizeBytes)
+        while (!_isClosed && _pauseCount == 0 && _pending is null && _received >= SizeBytes)
         {
             var size = BinaryPrimitives.ReadInt32BigEndian(_in);
-            if (size is <= 0 or > MostFrameBytes)
+            if (size is <= 0 or > MaxFrameBytes)
                 Close();
             if (_isClosed || _received < SizeBytes + size)
                 break;
@@ -143,27 +142,27 @@ internal sealed class ClientConnection(
         }
         catch (Exception failure)
         {
-            log($"A request of {ClientHost} failed: {failure}");
+            log($"A request from {ClientHost} failed: {failure}");
             Close();
         }
     }
 
-    /// <summary>The answer is known, or that there is none; a fault may keep it for a time, or for ever.</summary>
+    /// <summary>Completes a request, with or without a response. A fault may delay or drop the response.</summary>
     private void Respond(PendingRequest request, IMessage? response)
     {
         request.Waiter = null;
         var fault = _fault;
         _fault = null;
         if (fault is { Delay: var delay } && delay > TimeSpan.Zero)
-            loop.Schedule(loop.Steady + (long)delay.TotalMilliseconds, () => Answer(request, response));
+            loop.Schedule(loop.Steady + (long)delay.TotalMilliseconds, () => SendResponse(request, response));
         else if (fault is { LosesAnswer: true })
             Close();
         else
-            Answer(request, response);
+            SendResponse(request, response);
         fault?.HasHappened();
     }
 
-    private void Answer(PendingRequest request, IMessage? response)
+    private void SendResponse(PendingRequest request, IMessage? response)
     {
         try
         {
@@ -174,7 +173,7 @@ internal sealed class ClientConnection(
         }
         catch (Exception failure)
         {
-            log($"An answer to {ClientHost} can't be written: {failure}");
+            log($"Cannot write a response to {ClientHost}: {failure}");
             Close();
         }
 

@@ -1,6 +1,6 @@
 namespace Millrace.Testing.Machine;
 
-/// <summary>The bytes of a file, for all who have it open; at most 2 GB, as one segment of a log has.</summary>
+/// <summary>The content of an in-memory file, shared by all its handles; at most 2 GB, like a log segment.</summary>
 internal sealed class MemoryFile
 {
     private byte[] _bytes = [];
@@ -22,7 +22,7 @@ internal sealed class MemoryFile
         source.CopyTo(_bytes.AsSpan((int)position));
     }
 
-    /// <summary>Cuts the file, or makes it longer by zeros.</summary>
+    /// <summary>Truncates the file, or extends it with zeros.</summary>
     public void Truncate(long length)
     {
         var size = checked((int)length);

@@ -8,20 +8,18 @@ using ITimer = Millrace.Broker.ITimer;
 namespace Millrace.Testing.Machine;
 
 /// <summary>
-/// The one thread of a broker in a test: it serves the clients and does everything that a server has several threads
-/// for. Nothing in it is of one operating system.
+/// The single thread of a test broker: it serves the clients and does all the work that the server spreads over several
+/// threads. It uses no platform-specific API. Owned by <see cref="MillraceBroker"/>.
+/// 1. Clients, timers and all parts of the broker are accessed only on this thread; other threads only post work.
+/// 2. Time comes from the test's clock; the loop wakes when the test advances it.
+/// 3. A failure is logged and closes at most one connection. It never ends the test's process.
 /// </summary>
-/// <remarks>
-/// <para>Owned by <see cref="MillraceBroker"/>. 1. Clients, timers and all parts of the broker are touched on this
-/// thread alone; other threads only post. 2. Time is that of the test; when it moves it by hand the loop wakes up.
-/// 3. Whatever fails is told and ends a connection at most, never the process, which is the test's.</para>
-/// </remarks>
 internal sealed class SelectLoop : ILoop, IDisposable
 {
-    private const int LongestWaitMs = 60_000;
+    private const int MaxWaitMs = 60_000;
 
     private readonly Socket _listener;
-    private readonly Socket _alarmBell = Bell();
+    private readonly Socket _wakeSocket = CreateWakeSocket();
     private readonly TimeProvider _time;
     private readonly System.Threading.ITimer _alarm;
     private readonly long _startedAt;
@@ -35,9 +33,9 @@ internal sealed class SelectLoop : ILoop, IDisposable
     private List<Action> _running = [];
     private bool _isEnding;
 
-    /// <param name="listener">Lent: it goes on listening when the loop has ended.</param>
-    /// <param name="time">The test's.</param>
-    /// <param name="log">Hears what fails.</param>
+    /// <param name="listener">The listening socket. The loop does not own it, and leaves it open.</param>
+    /// <param name="time">The test's clock.</param>
+    /// <param name="log">Receives failure messages.</param>
     public SelectLoop(Socket listener, TimeProvider time, Action<string> log)
     {
         _listener = listener;
@@ -51,7 +49,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
         _thread.Start();
     }
 
-    /// <summary>Makes a connection of a socket that was accepted; null lets clients wait. On the loop.</summary>
+    /// <summary>Creates the connection for an accepted socket; while null, clients wait. Loop thread only.</summary>
     public Func<Socket, ClientConnection>? Accept { get; set; }
 
     public bool IsCurrent => Thread.CurrentThread == _thread;
@@ -88,10 +86,10 @@ internal sealed class SelectLoop : ILoop, IDisposable
         return done.Task;
     }
 
-    /// <summary>The connection is closed. On the loop.</summary>
+    /// <summary>Removes a closed connection. Loop thread only.</summary>
     public void Forget(Socket client) => _clients.Remove(client);
 
-    /// <summary>Ends the thread after the work that is posted by now, and every connection.</summary>
+    /// <summary>Stops the thread after the work posted so far, and closes every connection.</summary>
     public void Dispose()
     {
         Post(() => _isEnding = true);
@@ -99,7 +97,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
         foreach (var client in _clients.Keys)
             client.Dispose();
         _alarm.Dispose();
-        _alarmBell.Dispose();
+        _wakeSocket.Dispose();
     }
 
     private void Run()
@@ -110,7 +108,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
         {
             readable.Clear();
             writable.Clear();
-            readable.Add(_alarmBell);
+            readable.Add(_wakeSocket);
             if (Accept is not null)
                 readable.Add(_listener);
             readable.AddRange(_clients.Keys);
@@ -125,7 +123,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
 
     private void OnReadable(Socket socket)
     {
-        if (socket == _alarmBell)
+        if (socket == _wakeSocket)
             socket.Receive(stackalloc byte[1]);
         else if (socket != _listener)
             _clients.GetValueOrDefault(socket)?.Receive();
@@ -141,8 +139,8 @@ internal sealed class SelectLoop : ILoop, IDisposable
     }
 
     /// <summary>
-    /// Until the next timer by the test's clock. If that stands still the thread looks again after as long in real
-    /// time, which does no harm; if it jumps, the alarm goes off.
+    /// The time until the next timer on the test's clock. If that clock is stopped, the thread harmlessly checks again
+    /// after the same real time; if it jumps, the alarm wakes the thread.
     /// </summary>
     private int MicrosecondsToWait()
     {
@@ -154,7 +152,7 @@ internal sealed class SelectLoop : ILoop, IDisposable
 
         if (_timers.Next is not { } deadline)
             return -1;
-        var wait = (int)Math.Clamp(deadline.Milliseconds - Steady.Milliseconds, 0, LongestWaitMs);
+        var wait = (int)Math.Clamp(deadline.Milliseconds - Steady.Milliseconds, 0, MaxWaitMs);
         if (_time != TimeProvider.System)
             _alarm.Change(TimeSpan.FromMilliseconds(wait), Timeout.InfiniteTimeSpan);
         return wait * 1000;
@@ -191,16 +189,16 @@ internal sealed class SelectLoop : ILoop, IDisposable
     {
         try
         {
-            _alarmBell.Send([1]);
+            _wakeSocket.Send([1]);
         }
         catch (ObjectDisposedException)
         {
-            // The loop has ended: what was to wake it up has no meaning any more.
+            // The loop has stopped, so there is nothing to wake.
         }
     }
 
-    /// <summary>A socket that hears what it says.</summary>
-    private static Socket Bell()
+    /// <summary>Creates a UDP socket connected to itself, used to wake the loop.</summary>
+    private static Socket CreateWakeSocket()
     {
         var bell = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         bell.Bind(new IPEndPoint(IPAddress.Loopback, 0));

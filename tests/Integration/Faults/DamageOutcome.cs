@@ -154,6 +154,6 @@ internal sealed partial class DamageOutcome
 
     private static long Number(Group group) => long.Parse(group.Value, CultureInfo.InvariantCulture);
 
-    [GeneratedRegex(@"(?<log>\S+): offsets (?<first>\d+) to (?<last>\d+) are (damaged|missing|cut)")]
+    [GeneratedRegex(@"(?<log>\S+): offsets (?<first>\d+) to (?<last>\d+) are (damaged|missing|truncated)")]
     private static partial Regex Told();
 }

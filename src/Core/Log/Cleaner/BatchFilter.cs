@@ -5,13 +5,13 @@ using Millrace.Protocol.Records.Compression;
 
 namespace Millrace.Core.Log.Cleaner;
 
-/// <summary>What one cleaning goes by when it decides what stays.</summary>
+/// <summary>The inputs from which one cleaning decides which records to retain.</summary>
 /// <param name="Map">The last offset of each key.</param>
-/// <param name="Transactions">Of the log from its start.</param>
-/// <param name="LastRecords">What producers must find again.</param>
-/// <param name="End">Where the cleaning ends at the most: the batch before it stays, if only its header.</param>
+/// <param name="Transactions">The log's transactions, tracked from its start.</param>
+/// <param name="LastRecords">The last batch of each producer, which must be retained.</param>
+/// <param name="End">The upper bound of the cleaning. At least the header of the batch before it is retained.</param>
 /// <param name="Now">When the cleaning began.</param>
-/// <param name="Settings">Of the topic.</param>
+/// <param name="Settings">The topic's settings.</param>
 internal sealed record CleaningRules(
     OffsetMap Map,
     CleanedTransactions Transactions,
@@ -21,10 +21,10 @@ internal sealed record CleaningRules(
     LogSettings Settings);
 
 /// <summary>
-/// Decides batch by batch and record by record what stays, and writes that (KIP-58, KIP-534). Owned by one cleaning.
-/// 1. A batch of which all stays is copied bit by bit; otherwise its offsets, sequence, producer and codec stay.
-/// 2. The first cleaning that keeps a tombstone, or a marker with no data left, sets the batch's delete horizon; one
-/// behind the horizon drops it.
+/// Decides which batches and records to retain, and writes them (KIP-58, KIP-534). Owned by one cleaning.
+/// 1. A fully retained batch is copied unchanged; a filtered one keeps its offsets, sequence, producer and codec.
+/// 2. The first cleaning that retains a tombstone, or a marker with no data left, sets the batch's delete horizon. A
+/// cleaning after the horizon drops it.
 /// </summary>
 internal sealed class BatchFilter(CleaningRules rules)
 {
@@ -50,7 +50,7 @@ internal sealed class BatchFilter(CleaningRules rules)
             isObsolete = rules.Transactions.OnData(batch);
         }
 
-        bool isDropped = isObsolete && (!batch.IsControl || IsBehindHorizon(batch));
+        bool isDropped = isObsolete && (!batch.IsControl || IsPastHorizon(batch));
         bool staysEmpty = batch.LastOffset + 1 == rules.End.Value
             || (batch.HasProducerId && rules.LastRecords.TryGetValue(batch.ProducerId, out LastRecord last)
                 && last.IsIn(batch));
@@ -72,7 +72,7 @@ internal sealed class BatchFilter(CleaningRules rules)
         target.Append(header);
     }
 
-    /// <summary>False if no record stays.</summary>
+    /// <summary>Writes the batch's retained records; false if none is retained.</summary>
     private bool TryWriteRecords(BatchReader reader, RecordBatch batch, bool isObsolete, CleanedSegment target)
     {
         if (BatchRecords.Open(batch, rules.Settings.MaxDecompressedBytes, out BatchRecords opened) is var result
@@ -80,7 +80,7 @@ internal sealed class BatchFilter(CleaningRules rules)
             throw reader.Damaged($"it can't be decompressed ({result})");
         using (opened)
         {
-            int kept = Judge(reader, batch, opened.Bytes, out int count, out bool hasTombstones);
+            int kept = SelectRetained(reader, batch, opened.Bytes, out int count, out bool hasTombstones);
             RecordsRead += count;
             RecordsKept += kept;
             if (kept == 0)
@@ -94,7 +94,7 @@ internal sealed class BatchFilter(CleaningRules rules)
         }
     }
 
-    private int Judge(
+    private int SelectRetained(
         BatchReader reader, RecordBatch batch, ReadOnlySpan<byte> bytes, out int count, out bool hasTombstones)
     {
         count = 0;
@@ -105,7 +105,7 @@ internal sealed class BatchFilter(CleaningRules rules)
         {
             if (count == _stays.Length)
                 Array.Resize(ref _stays, 2 * count);
-            bool stays = batch.IsControl || Stays(batch, records.Current);
+            bool stays = batch.IsControl || IsRetained(batch, records.Current);
             _stays[count++] = stays;
             kept += stays ? 1 : 0;
             hasTombstones |= stays && !records.Current.HasValue;
@@ -114,15 +114,15 @@ internal sealed class BatchFilter(CleaningRules rules)
         return records.Error is null ? kept : throw reader.Damaged(records.Error);
     }
 
-    private bool Stays(scoped in RecordBatch batch, scoped in Record record)
+    private bool IsRetained(scoped in RecordBatch batch, scoped in Record record)
     {
         if (record.Offset > rules.Map.LatestOffset)
             return true;
         return record.HasKey && record.Offset >= rules.Map.OffsetOf(record.Key)
-            && (record.HasValue || !IsBehindHorizon(batch));
+            && (record.HasValue || !IsPastHorizon(batch));
     }
 
-    private bool IsBehindHorizon(scoped in RecordBatch batch) =>
+    private bool IsPastHorizon(scoped in RecordBatch batch) =>
         batch.HasDeleteHorizon && batch.BaseTimestamp <= rules.Now.Milliseconds;
 
     private void Rebuild(RecordBatch batch, ReadOnlySpan<byte> bytes, bool startsHorizon, CleanedSegment target)

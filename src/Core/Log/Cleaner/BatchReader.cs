@@ -6,9 +6,11 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Cleaner;
 
 /// <summary>
-/// Reads the batches of a closed segment whole, one after the other, and checks each: its place, its offsets, its CRC.
-/// Owned by one cleaning. 1. <see cref="Current"/> is valid until the next move. 2. A batch that fits no buffer is
-/// read only when its CRC is known to be right, so that a damaged length takes no memory.
+/// Reads the batches of a closed segment sequentially and checks the length, offsets and CRC of each. Owned by one
+/// cleaning.
+/// 1. <see cref="Current"/> is valid until the next move.
+/// 2. A batch larger than the buffer is loaded only after its CRC is verified, so that a corrupt length cannot cause a
+/// large allocation.
 /// </summary>
 internal sealed class BatchReader : IDisposable
 {
@@ -27,7 +29,7 @@ internal sealed class BatchReader : IDisposable
     /// <summary>Bytes read from files so far.</summary>
     public long BytesRead { get; private set; }
 
-    /// <summary>Behind the last batch that was read.</summary>
+    /// <summary>The offset after the last batch read.</summary>
     public Offset NextOffset => new(_expectedOffset);
 
     public RecordBatch Current
@@ -51,8 +53,8 @@ internal sealed class BatchReader : IDisposable
         _expectedOffset = segment.BaseOffset.Value;
     }
 
-    /// <summary>False at the end of the segment.</summary>
-    /// <exception cref="DamagedLogException">No sound batch follows.</exception>
+    /// <summary>Advances to the next batch; false at the end of the segment.</summary>
+    /// <exception cref="DamagedLogException">The next batch is corrupt.</exception>
     public bool MoveNext()
     {
         if (_currentSize > 0)
@@ -70,7 +72,7 @@ internal sealed class BatchReader : IDisposable
             throw Damaged($"a batch of format {header.Magic} can't be cleaned");
         int size = header.SizeInBytes;
         if (size < RecordBatch.HeaderSize || size > left)
-            throw Damaged("no batch has such a length");
+            throw Damaged("the batch length is invalid");
         if (header.LastOffsetDelta < 0 || header.BaseOffset < _expectedOffset)
             throw Damaged("its offsets are out of order");
         if (header.BaseOffset > Math.Max(_expectedOffset, _segment!.GapsBelow.Value))
@@ -91,7 +93,7 @@ internal sealed class BatchReader : IDisposable
         _buffer = [];
     }
 
-    /// <summary>The batch that stands here is not to be read.</summary>
+    /// <summary>Creates the exception for a corrupt batch at the current position.</summary>
     public DamagedLogException Damaged(string what) =>
         new($"{_segment!.Path}.log is damaged at position {Position}, offset {_expectedOffset}: {what}");
 

@@ -6,8 +6,9 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Cleaner;
 
 /// <summary>
-/// The segment that the cleaner writes, in files that nobody else looks at. Owned by one cleaning. 1. Its batches stand
-/// in the order of their offsets. 2. After <see cref="Flush"/> all of it is on stable storage, but for the names.
+/// The segment that the cleaner writes, in temporary files that readers do not see. Owned by one cleaning.
+/// 1. Its batches are in offset order.
+/// 2. After <see cref="Flush"/> the file contents are on stable storage, but the directory entries are not.
 /// </summary>
 internal sealed class CleanedSegment : IDisposable
 {
@@ -35,28 +36,29 @@ internal sealed class CleanedSegment : IDisposable
         _file = disk.Open(Path + ".log" + SwapFiles.Cleaned);
     }
 
-    /// <summary>Of its files, without their suffixes.</summary>
+    /// <summary>The path of the segment's files, without suffix.</summary>
     public string Path { get; }
 
     public long Size => _written + _buffered;
 
-    /// <summary>Behind the last batch.</summary>
+    /// <summary>The offset after the last batch.</summary>
     public Offset NextOffset { get; private set; }
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
         RecordBatch.TryRead(bytes, out RecordBatch batch);
         if (Size + bytes.Length > int.MaxValue)
-            throw new IOException($"{Path}.log would become larger than a segment can be");
+            throw new IOException($"{Path}.log would exceed the maximum segment size");
         int relative = (int)(batch.LastOffset - _baseOffset.Value);
-        if (batch.Count > 0 && batch.MaxTimestamp > _greatest.Timestamp) // an empty one has no record of that time
+        // An empty batch has no record with its max timestamp.
+        if (batch.Count > 0 && batch.MaxTimestamp > _greatest.Timestamp)
             _greatest = new TimeIndex.Entry(batch.MaxTimestamp, relative);
         _indexes.Note((int)Size, bytes.Length, relative, _greatest, _indexIntervalBytes);
         NextOffset = new Offset(batch.LastOffset + 1);
         Write(bytes);
     }
 
-    /// <summary>The transaction's marker stays, and so does its entry in the index.</summary>
+    /// <summary>Keeps the transaction index entry of an aborted transaction whose marker is retained.</summary>
     public void Keep(AbortedTransaction aborted) => _aborted.Add(aborted);
 
     public void Flush()
@@ -74,7 +76,7 @@ internal sealed class CleanedSegment : IDisposable
         _file.Flush();
     }
 
-    /// <summary>Closes it, and deletes what has not been given another name.</summary>
+    /// <summary>Closes the segment and deletes any of its files that were not renamed.</summary>
     public void Dispose()
     {
         ArrayPool<byte>.Shared.Return(_buffer);

@@ -5,9 +5,9 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Cleaner;
 
 /// <summary>
-/// Follows the transactions of a log from its first batch on, knowing beforehand which were aborted: says of data
-/// whether it is aborted, and of a marker whether its transaction has any data left. One pass over one log owns it.
-/// 1. All that it sees lies below the last stable offset, so every transaction is decided.
+/// Tracks a log's transactions from its first batch on, given the list of aborted ones. Determines whether a data batch
+/// is aborted and whether a marker's transaction has any data left. Owned by one pass over one log.
+/// 1. Every batch it sees is below the last stable offset, so every transaction is decided.
 /// </summary>
 internal sealed class CleanedTransactions
 {
@@ -18,7 +18,7 @@ internal sealed class CleanedTransactions
     private readonly Dictionary<long, AbortedTransaction> _aborted = [];
     private readonly HashSet<long> _withData = [];
 
-    /// <param name="aborted">Those with anything at or behind the first batch.</param>
+    /// <param name="aborted">The aborted transactions that extend to or past the first batch.</param>
     public CleanedTransactions(IEnumerable<AbortedTransaction> aborted) =>
         _ahead = new Queue<AbortedTransaction>(aborted.OrderBy(transaction => transaction.FirstOffset));
 
@@ -34,8 +34,8 @@ internal sealed class CleanedTransactions
     }
 
     /// <summary>
-    /// True if no data of the marker's transaction was met, so that the marker may go in time; otherwise
-    /// <paramref name="remaining"/> is what the index of aborted transactions has to keep, if it was aborted.
+    /// True if no data of the marker's transaction was seen, so that the marker can eventually be removed. Otherwise,
+    /// for an abort, <paramref name="remaining"/> is the entry that the transaction index must keep.
     /// </summary>
     public bool OnMarker(scoped in RecordBatch batch, out AbortedTransaction? remaining)
     {

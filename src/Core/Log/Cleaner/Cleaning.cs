@@ -6,11 +6,12 @@ using Millrace.Protocol.Records.Compression;
 namespace Millrace.Core.Log.Cleaner;
 
 /// <summary>
-/// One cleaning of one log: the last offset of each key in the dirty part goes into the map, then every segment up to
-/// there is written anew without what the map or the transactions make obsolete, and swapped in. Owned by the cleaner's
-/// task, which takes its steps, each of about a megabyte, one after the other, and may stop after any.
-/// 1. Offsets never change. 2. It drops nothing that it can't read: a damaged batch ends it. 3. Whatever is not swapped
-/// in when it ends leaves no trace.
+/// One compaction pass over one log. It maps each key in the dirty part to its last offset, then rewrites every segment
+/// up to there without the superseded or aborted records and swaps the result in. Owned by the cleaner's task, which
+/// runs it in steps of about a megabyte and may stop after any step.
+/// 1. Offsets never change.
+/// 2. Unreadable data is never dropped: a corrupt batch ends the cleaning.
+/// 3. Output that has not been swapped in when the cleaning ends is deleted.
 /// </summary>
 internal sealed class Cleaning : IDisposable
 {
@@ -22,12 +23,12 @@ internal sealed class Cleaning : IDisposable
     private readonly Lock _gate;
     private readonly Instant _now;
     private readonly IEnumerator<long> _steps;
-    private Segment[] _atWork = [];
+    private Segment[] _inProgress = [];
 
     /// <param name="target">The log and its dirty part.</param>
-    /// <param name="map">Nobody else's while this goes on.</param>
+    /// <param name="map">The offset map, for this cleaning's exclusive use.</param>
     /// <param name="gate">The partition's lock.</param>
-    /// <param name="now">When it begins.</param>
+    /// <param name="now">The start time of the cleaning.</param>
     public Cleaning(LogToClean target, OffsetMap map, Lock gate, Instant now)
     {
         _target = target;
@@ -40,12 +41,12 @@ internal sealed class Cleaning : IDisposable
     }
 
     /// <summary>
-    /// Makes durable that offsets may be missing below one, before the first goes: else a crash would leave a log that
-    /// looks damaged.
+    /// Durably records that offsets may be missing below the given one. Called before any record is removed, because
+    /// otherwise a crash would leave a log that looks corrupt.
     /// </summary>
     public Action<Offset> BeforeGaps { get; init; } = _ => { };
 
-    /// <summary>Up to where the log is clean.</summary>
+    /// <summary>The offset up to which the log is clean.</summary>
     public Offset End { get; private set; }
 
     public long BytesRead { get; private set; }
@@ -56,17 +57,19 @@ internal sealed class Cleaning : IDisposable
 
     public long RecordsKept { get; private set; }
 
-    /// <summary>The next step: the bytes that it has read and written; null at the end.</summary>
+    /// <summary>
+    /// Runs the next step and returns the bytes read and written; null when the cleaning is finished.
+    /// </summary>
     /// <exception cref="DamagedLogException">A batch can't be read.</exception>
-    /// <exception cref="CleaningAbandonedException">The log is no longer what it was.</exception>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="CleaningAbandonedException">The log changed or went offline.</exception>
+    /// <exception cref="IOException">A disk operation failed.</exception>
     public long? Step()
     {
         try
         {
             return _steps.MoveNext() ? _steps.Current : null;
         }
-        catch (IOException) when (_log.IsOffline || _atWork.Except(_log.Segments).Any())
+        catch (IOException) when (_log.IsOffline || _inProgress.Except(_log.Segments).Any())
         {
             throw new CleaningAbandonedException();
         }
@@ -111,7 +114,7 @@ internal sealed class Cleaning : IDisposable
             segment => segment.NextOffset > _target.FirstDirty && segment.BaseOffset < _target.FirstUncleanable)];
         var transactions = new CleanedTransactions(_log.AbortedTransactionsBelow(_target.FirstUncleanable)
             .Where(transaction => transaction.LastOffset >= dirty[0].BaseOffset.Value));
-        _atWork = dirty;
+        _inProgress = dirty;
         foreach (Segment segment in dirty)
         {
             reader.Open(segment, 0);
@@ -130,12 +133,12 @@ internal sealed class Cleaning : IDisposable
             yield return Count(reader.BytesRead - before, 0);
             Offset next = segments[Array.IndexOf(segments, segment) + 1].BaseOffset;
             if (next > Offset.Max(reader.NextOffset, _log.GapsBelow))
-                throw reader.Damaged("offsets are missing behind it");
+                throw reader.Damaged("offsets are missing after it");
             _map.AdvanceTo(segment.NextOffset.Value - 1);
         }
     }
 
-    /// <summary>False if the map is full.</summary>
+    /// <summary>Adds the current batch's keys to the map; false if the map is full.</summary>
     private bool TryMap(BatchReader reader, CleanedTransactions transactions)
     {
         RecordBatch batch = reader.Current;
@@ -171,7 +174,7 @@ internal sealed class Cleaning : IDisposable
 
     private IEnumerable<long> Clean(Segment[] group, BatchReader reader, BatchFilter filter)
     {
-        _atWork = group;
+        _inProgress = group;
         using var cleaned = new CleanedSegment(
             _log.Disk, _log.Directory, group[0].BaseOffset, _log.Settings.IndexIntervalBytes);
         foreach (Segment segment in group)
@@ -202,8 +205,8 @@ internal sealed class Cleaning : IDisposable
     }
 
     /// <summary>
-    /// Nothing stays of the last segment: its last batch does, without records, so that who has to finish the swap sees
-    /// from the new segment how far it goes.
+    /// Keeps the last batch, emptied, of a final segment that retains nothing. Recovery needs it to see which offsets
+    /// the new segment covers when it completes an interrupted swap.
     /// </summary>
     private static void KeepEnd(Segment segment, CleanedSegment cleaned)
     {

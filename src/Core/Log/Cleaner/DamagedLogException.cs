@@ -1,9 +1,9 @@
 namespace Millrace.Core.Log.Cleaner;
 
-/// <summary>What stands in the log can't be read; nothing of it may be dropped for that.</summary>
+/// <summary>Part of the log cannot be read. The cleaner must not drop that data.</summary>
 internal sealed class DamagedLogException(string message) : IOException(message);
 
 /// <summary>
-/// The log changed under the cleaner, or went offline or away: this cleaning is void, and nobody's fault.
+/// The log changed, went offline or was deleted during a cleaning. The cleaning is discarded; this is not an error.
 /// </summary>
 internal sealed class CleaningAbandonedException : Exception;

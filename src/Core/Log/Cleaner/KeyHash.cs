@@ -3,7 +3,7 @@ using System.Numerics;
 
 namespace Millrace.Core.Log.Cleaner;
 
-/// <summary>128 bits that stand for a key: SipHash-2-4 with a fixed key, so that every run does the same.</summary>
+/// <summary>A 128-bit hash of a record key: SipHash-2-4 with a fixed key, so that runs are deterministic.</summary>
 internal readonly record struct KeyHash(ulong First, ulong Second)
 {
     private const ulong FirstKey = 0x0706050403020100;

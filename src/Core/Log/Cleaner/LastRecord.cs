@@ -3,8 +3,8 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Cleaner;
 
 /// <summary>
-/// The batch that says where a producer stands: that with its last data, or if it has none in its epoch, the marker
-/// that gave it the epoch.
+/// Identifies the batch that holds a producer's state: its last data batch or, if it has none in its epoch, the marker
+/// that set the epoch.
 /// </summary>
 internal readonly record struct LastRecord(long LastDataOffset, short Epoch)
 {

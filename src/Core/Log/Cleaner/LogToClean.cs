@@ -9,11 +9,11 @@ namespace Millrace.Core.Log.Cleaner;
 /// <paramref name="FirstUncleanable"/> it can be cleaned (KIP-58, KIP-354).
 /// </summary>
 /// <param name="Log">The log.</param>
-/// <param name="FirstDirty">Its checkpoint, or its start where it has none that can be right.</param>
+/// <param name="FirstDirty">The cleaner checkpoint, or the log start offset if the checkpoint is out of range.</param>
 /// <param name="FirstUncleanable">The base of a segment, or <paramref name="FirstDirty"/>.</param>
-/// <param name="CleanBytes">In segments that begin below the first dirty offset.</param>
-/// <param name="CleanableBytes">In segments between the two offsets.</param>
-/// <param name="IsOverdue">A record waits for longer than max.compaction.lag.ms.</param>
+/// <param name="CleanBytes">The size of the segments that begin below the first dirty offset.</param>
+/// <param name="CleanableBytes">The size of the segments between the two offsets.</param>
+/// <param name="IsOverdue">A record has waited longer than max.compaction.lag.ms.</param>
 internal sealed record LogToClean(
     PartitionLog Log,
     Offset FirstDirty,
@@ -27,9 +27,9 @@ internal sealed record LogToClean(
     public bool IsDue => CleanableBytes > 0 && (IsOverdue || Ratio > Log.Settings.MinCleanableDirtyRatio);
 
     /// <param name="log">A log whose topic is compacted.</param>
-    /// <param name="checkpoint">Up to where it was cleaned; None if it never was.</param>
-    /// <param name="lastStableOffset">Nothing is cleaned that is not decided and visible.</param>
-    /// <param name="now">For the lags.</param>
+    /// <param name="checkpoint">The offset up to which the log was cleaned; None if it never was.</param>
+    /// <param name="lastStableOffset">The limit for cleaning: only decided, visible records are cleaned.</param>
+    /// <param name="now">The current time, for the compaction lags.</param>
     public static LogToClean Of(PartitionLog log, Offset checkpoint, Offset lastStableOffset, Instant now)
     {
         var segments = (Segment[])log.Segments;
@@ -70,7 +70,7 @@ internal sealed record LogToClean(
         return new LogToClean(log, firstDirty, firstUncleanable, clean, cleanable, isOverdue);
     }
 
-    /// <summary>The base of the segment that holds an offset, which is as far as whole segments go.</summary>
+    /// <summary>Rounds an offset down to the base offset of its segment.</summary>
     private static Offset Rounded(ReadOnlySpan<Segment> segments, Offset offset)
     {
         int at = Holding(segments, offset);

@@ -1,21 +1,22 @@
 namespace Millrace.Core.Log.Cleaner;
 
 /// <summary>
-/// The last offset of each key in the part of a log that is not clean yet: one array with open addressing. Owned by the
-/// cleaner, which uses it for one log after the other.
-/// 1. Keys are told apart by their hashes alone. 2. It never takes more than its bytes, and no more keys than the load
-/// factor lets it: behind the offset where it is full the log stays dirty. 3. Nothing is allocated for a key.
+/// The last offset of each key in the dirty part of a log, as an open-addressing hash table. Owned by the cleaner,
+/// which reuses it for each log.
+/// 1. Keys are distinguished by their hashes alone.
+/// 2. The map never exceeds its byte limit or load factor. Past the offset where it fills up, the log stays dirty.
+/// 3. Nothing is allocated per key.
 /// </summary>
 internal sealed class OffsetMap(long maxBytes, double loadFactor = 0.9)
 {
     public const int SlotSize = 24;
 
-    private const int LeastSlots = 16;
+    private const int MinSlots = 16;
 
-    private readonly int _mostSlots = (int)Math.Clamp(maxBytes / SlotSize, LeastSlots, Array.MaxLength);
+    private readonly int _maxSlots = (int)Math.Clamp(maxBytes / SlotSize, MinSlots, Array.MaxLength);
     private Slot[] _array = [];
     private int _slots;
-    private int _mostKeys;
+    private int _maxKeys;
 
     public int Count { get; private set; }
 
@@ -24,12 +25,12 @@ internal sealed class OffsetMap(long maxBytes, double loadFactor = 0.9)
 
     public long Bytes => (long)_array.Length * SlotSize;
 
-    /// <summary>Starts empty, with room for so many records as far as the bytes allow.</summary>
+    /// <summary>Clears the map and sizes it for a number of records, within the byte limit.</summary>
     public void Start(long records)
     {
         double wanted = Math.Min(records / (loadFactor * 0.8), int.MaxValue);
-        _slots = (int)Math.Clamp((long)wanted + 1, LeastSlots, _mostSlots);
-        _mostKeys = Math.Max((int)(_slots * loadFactor), 1);
+        _slots = (int)Math.Clamp((long)wanted + 1, MinSlots, _maxSlots);
+        _maxKeys = Math.Max((int)(_slots * loadFactor), 1);
         if (_array.Length < _slots)
             _array = new Slot[_slots];
         else
@@ -38,13 +39,13 @@ internal sealed class OffsetMap(long maxBytes, double loadFactor = 0.9)
         LatestOffset = -1;
     }
 
-    /// <summary>Gives the memory back until the next start.</summary>
+    /// <summary>Releases the memory until the next <see cref="Start"/>.</summary>
     public void Release() => _array = [];
 
-    /// <summary>False if the map is full.</summary>
+    /// <summary>Stores a key's latest offset; false if the map is full.</summary>
     public bool TryPut(ReadOnlySpan<byte> key, long offset)
     {
-        if (Count >= _mostKeys)
+        if (Count >= _maxKeys)
             return false;
         ref Slot slot = ref Find(KeyHash.Of(key), out KeyHash hash);
         if (slot.OffsetPlusOne == 0)
@@ -60,7 +61,7 @@ internal sealed class OffsetMap(long maxBytes, double loadFactor = 0.9)
     /// <summary>The last offset of the key; -1 if it is not in the map.</summary>
     public long OffsetOf(ReadOnlySpan<byte> key) => Find(KeyHash.Of(key), out _).OffsetPlusOne - 1;
 
-    /// <summary>All up to this offset has been put.</summary>
+    /// <summary>Records that all keys up to this offset have been added.</summary>
     public void AdvanceTo(long offset) => LatestOffset = Math.Max(LatestOffset, offset);
 
     private ref Slot Find(KeyHash wanted, out KeyHash hash)

@@ -3,9 +3,7 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Log.Cleaner;
 
-/// <summary>
-/// Puts neighbouring segments together that fit into one, so that cleaned segments don't become ever smaller.
-/// </summary>
+/// <summary>Groups adjacent segments that fit into one, so that cleaned segments do not become ever smaller.</summary>
 internal static class SegmentGroups
 {
     public static List<Segment[]> Of(ReadOnlySpan<Segment> segments, LogSettings settings, Offset firstUncleanable)

@@ -3,21 +3,23 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// The aborted transactions of one segment and their file (.txnindex), which is made with the first of them. The log
-/// adds under the partition's lock; readers take none.
-/// 1. Markers ascend. 2. The array is never changed, only replaced. 3. What the file has on stable storage is never
-/// written over: a crash leaves it there, and behind it at most what the log tells again.
+/// The aborted transactions of one segment and their .txnindex file, which is created with the first of them. The log
+/// adds under the partition's lock; readers take no lock.
+/// 1. Marker offsets ascend.
+/// 2. The array is never modified, only replaced.
+/// 3. Durable file content is never overwritten. A crash leaves it intact, followed at most by entries that recovery
+/// derives from the log again.
 /// </summary>
 internal sealed class AbortedTransactions(IDisk disk, string path)
 {
     private const int Unknown = -1;
 
     private AbortedTransaction[]? _transactions; // null until they are read
-    private int _inFile; // how many of them the file has, from the first on; Unknown where it is to be written anew
+    private int _inFile; // number of leading entries in the file; Unknown if it must be rewritten
 
-    /// <summary>In the order of their markers; null if the file is damaged.</summary>
+    /// <summary>The aborted transactions in marker order; null if the file is corrupt.</summary>
     /// <param name="baseOffset">The segment's base offset.</param>
-    /// <param name="nextOffset">Behind its last offset.</param>
+    /// <param name="nextOffset">The offset after the segment's last one.</param>
     public AbortedTransaction[]? All(Offset baseOffset, Offset nextOffset)
     {
         if (Volatile.Read(ref _transactions) is { } known)
@@ -37,10 +39,10 @@ internal sealed class AbortedTransactions(IDisk disk, string path)
         return read;
     }
 
-    /// <summary>For a segment that holds none yet.</summary>
+    /// <summary>Initializes a segment that has no aborted transactions yet.</summary>
     public void StartEmpty() => Volatile.Write(ref _transactions, []);
 
-    /// <summary>Adds one whose marker is the last so far; one that is known is passed over.</summary>
+    /// <summary>Appends a transaction with the latest marker so far; a known transaction is ignored.</summary>
     public void Add(AbortedTransaction transaction)
     {
         AbortedTransaction[] known = _transactions ?? [];
@@ -57,7 +59,7 @@ internal sealed class AbortedTransactions(IDisk disk, string path)
     }
 
     /// <summary>
-    /// Cuts off those with a marker from an offset on, durably: the log may go on with other records at its offset.
+    /// Durably removes the transactions whose marker is at or above an offset, since the log may reuse those offsets.
     /// </summary>
     public void TruncateTo(Offset offset)
     {
@@ -78,8 +80,8 @@ internal sealed class AbortedTransactions(IDisk disk, string path)
     }
 
     /// <summary>
-    /// Brings the file up to them, durably: a snapshot of the producers that is written next says that nobody need read
-    /// again what they were made from.
+    /// Durably writes the unsaved entries. The producer snapshot that is written next lets recovery skip the batches
+    /// that they came from.
     /// </summary>
     public void Save()
     {
@@ -103,10 +105,10 @@ internal sealed class AbortedTransactions(IDisk disk, string path)
         _inFile = known.Length;
     }
 
-    /// <summary>The file, for a flush; none if there is no file.</summary>
+    /// <summary>Opens the file for a flush; empty if the file does not exist.</summary>
     public IDiskFile[] OpenIfPresent() => disk.Exists(path) ? [disk.Open(path)] : [];
 
-    /// <summary>Forgets what the file has.</summary>
+    /// <summary>Releases the in-memory entries if all of them are in the file.</summary>
     public void Release()
     {
         if (_transactions is { } known && _inFile == known.Length)

@@ -2,13 +2,13 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log.Segments;
 
-/// <summary>The checksum of a batch that stands in a file.</summary>
+/// <summary>Verifies the checksum of a batch in a file.</summary>
 internal static class BatchChecksum
 {
     private const int CoveredFrom = 21;
     private const int ChunkSize = 16 * 1024;
 
-    /// <summary>Whether the CRC in the header is that of the bytes behind it.</summary>
+    /// <summary>Whether the CRC in the header matches the bytes that it covers.</summary>
     public static bool IsValid(IDiskFile file, long position, scoped in RecordBatch header)
     {
         Span<byte> chunk = stackalloc byte[ChunkSize];

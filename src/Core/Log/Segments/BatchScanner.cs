@@ -7,7 +7,7 @@ namespace Millrace.Core.Log.Segments;
 /// </summary>
 internal ref struct BatchScanner(IDiskFile file, long position, long end, Span<byte> window)
 {
-    /// <summary>A good size for the window, several small batches.</summary>
+    /// <summary>The recommended window size, which holds several small batches.</summary>
     public const int WindowSize = 2048;
 
     private readonly Span<byte> _window = window;
@@ -23,7 +23,7 @@ internal ref struct BatchScanner(IDiskFile file, long position, long end, Span<b
     /// <summary>The header of the current batch.</summary>
     public RecordBatch Header { get; private set; }
 
-    /// <summary>False at the end, and where no whole batch of format 2 follows.</summary>
+    /// <summary>Advances to the next batch; false at the end or if no complete batch of format 2 follows.</summary>
     public bool MoveNext()
     {
         if (end - Next < RecordBatch.HeaderSize)

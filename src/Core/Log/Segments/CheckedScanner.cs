@@ -3,8 +3,8 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// Walks the batches of a segment and gives only sound ones: right header, right checksum unless that was compared
-/// before, offsets that go on from the batch before. It stops at damage and says where.
+/// Iterates over a segment's valid batches: valid header, valid checksum (unless verified earlier), and offsets that
+/// continue from the previous batch. It stops at corruption and exposes its position.
 /// </summary>
 internal ref struct CheckedScanner
 {
@@ -15,8 +15,8 @@ internal ref struct CheckedScanner
     private BatchScanner _batches;
     private long _verifiedTo;
 
-    /// <param name="segment">What is read.</param>
-    /// <param name="position">Where a batch begins.</param>
+    /// <param name="segment">The segment to read.</param>
+    /// <param name="position">The file position of a batch.</param>
     /// <param name="expected">The offset that the first batch begins at; -1 if that is not known.</param>
     /// <param name="window">See <see cref="BatchScanner"/>.</param>
     public CheckedScanner(Segment segment, long position, long expected, Span<byte> window)
@@ -63,7 +63,7 @@ internal ref struct CheckedScanner
         return true;
     }
 
-    /// <summary>What was walked over is remembered as sound.</summary>
+    /// <summary>Marks the scanned range as verified.</summary>
     public readonly void Remember()
     {
         if (Next > _segment.VerifiedEnd(_from))
@@ -74,7 +74,7 @@ internal ref struct CheckedScanner
     {
         RecordBatch header = _batches.Header;
         if (Expected < 0 && header.BaseOffset < _segment.NextOffset.Value)
-            Expected = header.BaseOffset; // an index entry led here, which the log bears out
+            Expected = header.BaseOffset; // an index entry, confirmed against the log, led here
         if (header.LastOffsetDelta < 0
             || header.BaseOffset < Math.Max(Expected, _segment.BaseOffset.Value)
             || (Expected >= 0 && header.BaseOffset > Math.Max(Expected, _gapsBelow))

@@ -2,52 +2,50 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Log.Segments;
 
-/// <summary>Why a log cannot give some of its offsets.</summary>
+/// <summary>Why some offsets of a log cannot be read.</summary>
 internal enum DamageKind
 {
-    /// <summary>Their bytes are there and wrong.</summary>
+    /// <summary>The bytes are present but corrupt.</summary>
     Damaged,
 
-    /// <summary>Their bytes are not there.</summary>
+    /// <summary>The bytes are missing.</summary>
     Missing,
 
-    /// <summary>
-    /// They stood behind what could still be read at the end of the log, and new records take their place.
-    /// </summary>
+    /// <summary>The offsets followed the last readable batch and were truncated; new records reuse them.</summary>
     Cut,
 }
 
 /// <summary>
-/// Offsets from <paramref name="From"/> up to <paramref name="End"/>, exclusive, that a log cannot give.
+/// A range of unreadable offsets, from <paramref name="From"/> up to <paramref name="End"/>, exclusive.
 /// </summary>
-/// <param name="Kind">What became of them.</param>
-/// <param name="From">The first of them.</param>
-/// <param name="End">The next offset that can be read; for what was cut, the last known one and 1.</param>
+/// <param name="Kind">Why the offsets cannot be read.</param>
+/// <param name="From">The first unreadable offset.</param>
+/// <param name="End">The next readable offset; after a truncation, the last known offset plus 1.</param>
 /// <param name="File">The segment file.</param>
-/// <param name="Position">Where in the file the trouble begins.</param>
-/// <param name="EndPosition">Where sound batches go on.</param>
+/// <param name="Position">The file position where the damage begins.</param>
+/// <param name="EndPosition">The file position where valid batches resume.</param>
 internal sealed record DamagedRange(
     DamageKind Kind, Offset From, Offset End, string File, long Position, long EndPosition)
 {
-    /// <summary>For the operator: what is lost, where, and what to do.</summary>
+    /// <summary>The message for the operator: which offsets are lost, in which file, and what to do.</summary>
     public string Describe(TopicPartition partition)
     {
         string what = Kind switch
         {
             DamageKind.Damaged => "damaged",
             DamageKind.Missing => "missing",
-            _ => "cut",
+            _ => "truncated",
         };
         if (Kind != DamageKind.Cut && End <= From)
-            return $"{partition}: bytes that hold no record are passed over ({File}, {Position} to {EndPosition}).";
+            return $"{partition}: skipped bytes that hold no record ({File}, {Position} to {EndPosition}).";
         string place = $"({File} at position {Position})";
         string offsets = End > From
             ? $"offsets {From} to {End + -1} are {what} {place}"
             : $"an unfinished batch at offset {From} is {what} {place}";
         string remedy = Kind == DamageKind.Cut
-            ? "What was not yet on stable storage when the machine stopped is not known to be whole."
-            : $"A consumer goes on at offset {End}. To have them back, stop the server before you put a copy in the "
-                + "file's place: one that is older lacks the newest records (docs/durability.md, Restoring).";
+            ? "Data that was not yet on stable storage when the machine stopped may be incomplete."
+            : $"Consumers can resume at offset {End}. To restore them, stop the server, then replace the file with a "
+                + "backup; an older backup lacks the newest records (docs/durability.md, Restoring).";
         return $"{partition}: {offsets}. {remedy}";
     }
 }

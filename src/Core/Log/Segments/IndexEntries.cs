@@ -2,24 +2,24 @@ using System.Buffers;
 
 namespace Millrace.Core.Log.Segments;
 
-/// <summary>What a search wants to know of an entry.</summary>
+/// <summary>The predicate of a binary search over index entries.</summary>
 internal interface IEntrySearch<T>
 {
-    /// <summary>True for the first entries up to the one that is looked for, false for all behind.</summary>
+    /// <summary>True for every entry up to the one sought, false for all after it.</summary>
     bool Includes(in T entry);
 }
 
 /// <summary>
-/// The entries of a sparse index. One writer appends under the partition's lock; readers take none.
-/// 1. An entry never changes while it counts. 2. The array is replaced before it is full and lent to the next index at
-/// once, so that a log that is written without pause leaves no garbage: whoever has read looks whether the array is
-/// still this one's, and else reads again. 3. A reader takes the count before the array, so that the array holds at
-/// least as many entries.
+/// The entries of a sparse index. One writer appends under the partition's lock; readers take no lock.
+/// 1. An entry below the count never changes.
+/// 2. A full array is replaced and immediately returned to the pool, so that a continuously written log produces no
+/// garbage. A reader therefore checks afterwards that the array is still current, and retries if not.
+/// 3. A reader reads the count before the array, so that the array holds at least that many entries.
 /// </summary>
 internal sealed class IndexEntries<T>
     where T : struct
 {
-    private const int Least = 16;
+    private const int MinCapacity = 16;
 
     private T[] _array = [];
     private int _count;
@@ -51,7 +51,7 @@ internal sealed class IndexEntries<T>
         Volatile.Write(ref _count, count + 1);
     }
 
-    /// <summary>The last entry that a search includes, and its place; -1 if it includes none.</summary>
+    /// <summary>The index and value of the last entry that a search includes; -1 if it includes none.</summary>
     public int FindLast<TSearch>(in TSearch search, out T entry)
         where TSearch : struct, IEntrySearch<T>
     {
@@ -77,23 +77,23 @@ internal sealed class IndexEntries<T>
         return low - 1;
     }
 
-    /// <summary>Leaves the first entries. The caller owns the index alone.</summary>
+    /// <summary>Keeps only the first entries. The caller must have exclusive access.</summary>
     public void TruncateTo(int count) => Volatile.Write(ref _count, count);
 
     private void Grow(int count)
     {
         T[] full = _array;
-        T[] larger = ArrayPool<T>.Shared.Rent(Math.Max(Least, 2 * count));
+        T[] larger = ArrayPool<T>.Shared.Rent(Math.Max(MinCapacity, 2 * count));
         full.CopyTo(larger, 0);
         Volatile.Write(ref _array, larger);
-        Volatile.WriteBarrier(); // who sees what is written to the old one from now on sees the new one too
+        Volatile.WriteBarrier(); // a reader that sees later writes to the old array also sees the new array
         if (full.Length > 0)
             ArrayPool<T>.Shared.Return(full);
     }
 
     private bool IsReplaced(T[] array)
     {
-        Volatile.ReadBarrier(); // what was read of the array was read before this look
+        Volatile.ReadBarrier(); // order the reads of the array before this check
         return array != _array;
     }
 }

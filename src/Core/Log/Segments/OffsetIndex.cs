@@ -26,11 +26,13 @@ internal sealed class OffsetIndex
     public int PositionBefore(long position, long relativeOffset) =>
         _entries.FindLast(new NotAbove(relativeOffset - 1, position), out Entry entry) < 0 ? 0 : entry.Position;
 
-    /// <summary>Drops the entries of batches that end at or above an offset. The caller owns the index alone.</summary>
+    /// <summary>
+    /// Drops the entries of batches that end at or above an offset. The caller must have exclusive access.
+    /// </summary>
     public void TruncateTo(long relativeOffset) =>
         _entries.TruncateTo(_entries.FindLast(new NotAbove(relativeOffset - 1, int.MaxValue), out _) + 1);
 
-    /// <summary>Writes the entries from one on as the file has them, as many as there is room for.</summary>
+    /// <summary>Encodes entries in the file format, from an index on, until the destination is full.</summary>
     public void Encode(int from, Span<byte> destination)
     {
         for (; !destination.IsEmpty; destination = destination[EntrySize..])
@@ -41,9 +43,7 @@ internal sealed class OffsetIndex
         }
     }
 
-    /// <summary>
-    /// Reads a file, zero-filled behind the last entry or not; false if it cannot be of this segment.
-    /// </summary>
+    /// <summary>Decodes an index file, which may end in zeros; false if it is not valid for this segment.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> file, long segmentSize, out OffsetIndex index)
     {
         index = new OffsetIndex();
@@ -65,7 +65,7 @@ internal sealed class OffsetIndex
         return file.IsEmpty;
     }
 
-    /// <summary>A batch: its last offset, from the segment's base, and where it starts.</summary>
+    /// <summary>A batch's last offset, relative to the segment's base offset, and its file position.</summary>
     public readonly record struct Entry(int RelativeOffset, int Position);
 
     private readonly struct NotAbove(long relativeOffset, long position) : IEntrySearch<Entry>

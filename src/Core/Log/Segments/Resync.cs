@@ -5,8 +5,8 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// Finds where a segment goes on behind damage: the first place at which a whole batch with the right checksum and a
-/// possible offset begins.
+/// Finds where a segment resumes after corruption: the first position with a complete batch that has a valid checksum
+/// and a plausible offset.
 /// </summary>
 internal static class Resync
 {
@@ -15,30 +15,31 @@ internal static class Resync
     private const int LastOffsetDeltaAt = 23;
     private const int ChunkSize = 16 * 1024;
 
-    /// <summary>The damage from a position on, up to the next sound batch or the end of the segment.</summary>
+    /// <summary>The damaged range from a position up to the next valid batch or the end of the segment.</summary>
     /// <param name="segment">The segment.</param>
-    /// <param name="position">Where the damage was met.</param>
+    /// <param name="position">The position where the damage was found.</param>
     /// <param name="expected">The first offset that is not readable; -1 if that is not known.</param>
-    public static DamagedRange Behind(Segment segment, long position, long expected)
+    public static DamagedRange DamageAt(Segment segment, long position, long expected)
     {
         var from = new Offset(Math.Max(expected, segment.BaseOffset.Value));
-        return Behind(segment, position, segment.Size, from, segment.NextOffset, segment.NextOffset);
+        return DamageAt(segment, position, segment.Size, from, segment.NextOffset, segment.NextOffset);
     }
 
     /// <summary>
-    /// The same within other bounds than the segment's own: sound batches end below <paramref name="most"/>; where none
-    /// follows, the damage ends before <paramref name="end"/>.
+    /// The damaged range within explicit bounds. Valid batches end below <paramref name="limit"/>; if none follows, the
+    /// damage extends to <paramref name="end"/>.
     /// </summary>
-    public static DamagedRange Behind(
-        Segment segment, long position, long endPosition, Offset from, Offset most, Offset end)
+    public static DamagedRange DamageAt(
+        Segment segment, long position, long endPosition, Offset from, Offset limit, Offset end)
     {
-        (long at, long offset) = Find(segment.File, position + 1, endPosition, from.Value, most.Value);
+        (long at, long offset) = Find(segment.File, position + 1, endPosition, from.Value, limit.Value);
         return at < 0
             ? new DamagedRange(DamageKind.Damaged, from, end, segment.Path + ".log", position, endPosition)
             : new DamagedRange(DamageKind.Damaged, from, new Offset(offset), segment.Path + ".log", position, at);
     }
 
-    /// <summary>Behind the last sound batch that can be found from a position on; <paramref name="from"/> if none.
+    /// <summary>
+    /// The offset after the last valid batch found from a position on; <paramref name="from"/> if none is found.
     /// </summary>
     public static Offset LastOffset(IDiskFile file, long position, long endPosition, Offset from)
     {
@@ -60,7 +61,7 @@ internal static class Resync
     }
 
     private static (long Position, long BaseOffset) Find(
-        IDiskFile file, long position, long endPosition, long least, long end)
+        IDiskFile file, long position, long endPosition, long minOffset, long end)
     {
         Span<byte> chunk = stackalloc byte[ChunkSize];
         while (endPosition - position >= RecordBatch.HeaderSize)
@@ -72,7 +73,7 @@ internal static class Resync
             for (int i = 0; i < candidates; i++)
             {
                 ReadOnlySpan<byte> header = chunk.Slice(i, RecordBatch.HeaderSize);
-                if (header[MagicAt] == 2 && IsPossible(header, endPosition - position - i, least, end)
+                if (header[MagicAt] == 2 && IsPossible(header, endPosition - position - i, minOffset, end)
                     && BatchChecksum.IsValid(file, position + i, RecordBatch.FromHeader(header)))
                     return (position + i, BinaryPrimitives.ReadInt64BigEndian(header));
             }
@@ -83,13 +84,13 @@ internal static class Resync
         return (-1, -1);
     }
 
-    private static bool IsPossible(ReadOnlySpan<byte> header, long bytesLeft, long least, long end)
+    private static bool IsPossible(ReadOnlySpan<byte> header, long bytesLeft, long minOffset, long end)
     {
         int length = BinaryPrimitives.ReadInt32BigEndian(header[LengthAt..]);
         long baseOffset = BinaryPrimitives.ReadInt64BigEndian(header);
         int delta = BinaryPrimitives.ReadInt32BigEndian(header[LastOffsetDeltaAt..]);
         return length >= RecordBatch.HeaderSize - RecordBatch.Overhead
             && length <= bytesLeft - RecordBatch.Overhead
-            && baseOffset >= least && delta >= 0 && baseOffset < end - delta;
+            && baseOffset >= minOffset && delta >= 0 && baseOffset < end - delta;
     }
 }

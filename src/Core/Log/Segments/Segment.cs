@@ -5,12 +5,13 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// One segment of a partition's log: a file of batches with its indexes. Owned by the <see cref="PartitionLog"/>, which
-/// alone writes it, under the partition's lock; readers take none.
-/// 1. The first <c>Size</c> bytes never change, and are whole batches in the order of their offsets but for damage,
-/// which <see cref="CheckedScanner"/> finds. 2. <c>NextOffset</c> is published before <c>Size</c>: a reader that takes
-/// Size first knows where its bytes end. 3. An index file may lag, lack or lie: it is compared with the log when it is
-/// used, and made again from the log.
+/// One segment of a partition's log: a file of batches with its indexes. Only the owning <see cref="PartitionLog"/>
+/// writes it, under the partition's lock; readers take no lock.
+/// 1. The first <c>Size</c> bytes never change. They are whole batches in offset order, except for corruption, which
+/// <see cref="CheckedScanner"/> detects.
+/// 2. <c>NextOffset</c> is published before <c>Size</c>, so a reader that reads Size first has an upper bound for the
+/// offsets in those bytes.
+/// 3. An index file may be stale, missing or wrong. It is checked against the log on use, and rebuilt from the log.
 /// </summary>
 internal sealed class Segment : IRecordSource
 {
@@ -50,7 +51,7 @@ internal sealed class Segment : IRecordSource
 
     public Instant Created { get; }
 
-    /// <summary>Of its files, without their suffixes.</summary>
+    /// <summary>The path of the segment's files, without suffix.</summary>
     public string Path => _path;
 
     public IDiskFile File => _file;
@@ -59,17 +60,17 @@ internal sealed class Segment : IRecordSource
 
     public Offset NextOffset => new(Volatile.Read(ref _nextOffset));
 
-    /// <summary>Below it offsets may be missing without damage, because the cleaner was at work there.</summary>
+    /// <summary>The offset below which compaction may have left gaps.</summary>
     public Offset GapsBelow
     {
         get => new(Volatile.Read(ref _gapsBelow));
         set => Volatile.Write(ref _gapsBelow, value.Value);
     }
 
-    /// <summary>Hears of a file beside the log file that was damaged, and is made again from it.</summary>
+    /// <summary>Called with the path of an index file that was corrupt and is rebuilt from the log file.</summary>
     public Action<string> OnRepair { get; set; } = _ => { };
 
-    /// <summary>The aborted transactions whose markers stand here.</summary>
+    /// <summary>The aborted transactions whose markers are in this segment.</summary>
     public AbortedTransactions Aborted { get; }
 
     /// <summary>The greatest timestamp of the first batch; -1 while the segment is empty.</summary>
@@ -94,23 +95,26 @@ internal sealed class Segment : IRecordSource
         }
     }
 
-    /// <summary>Its files are out of the way.</summary>
+    /// <summary>The log file has been renamed to .deleted.</summary>
     public bool IsMarkedDeleted => _isMarkedDeleted;
 
-    /// <summary>The index files say all of the batches so far, to the greatest timestamp: as in a closed segment.
+    /// <summary>
+    /// The index files cover all batches so far, including the max timestamp, as in a closed segment.
     /// </summary>
     public bool IsIndexSaved { get; private set; }
 
-    /// <summary>A flush has more to reach than batches: files beside the log file, or its new length.</summary>
+    /// <summary>Whether more than batches need a flush: auxiliary files, or the log file's reduced length.</summary>
     public bool HasUnflushedFiles => _isShortened || Volatile.Read(ref _unflushed).Length > 0;
 
-    /// <summary>Its file may be longer than its batches, until <see cref="Trim"/>.</summary>
+    /// <summary>The file may extend past its batches until <see cref="Trim"/> is called.</summary>
     public bool HasZerosAhead => _zeros.AreWritten;
 
-    /// <summary>Starts with nothing known but an empty file.</summary>
+    /// <summary>Initializes the segment as empty.</summary>
     public void StartEmpty() => StartAt(0, BaseOffset, new SegmentIndexes { IsCertain = true });
 
-    /// <summary>Knows the batches before a position, of which these are the indexes; the rest is noted next.</summary>
+    /// <summary>
+    /// Initializes the segment from the indexes of the batches before a position. Later batches are added next.
+    /// </summary>
     public void StartAt(long position, Offset nextOffset, SegmentIndexes indexes)
     {
         _indexes = indexes;
@@ -125,7 +129,7 @@ internal sealed class Segment : IRecordSource
             FirstTimestamp = ReadFirstTimestamp();
     }
 
-    /// <summary>Takes the file as it is, for a sealed segment; indexes are read when they are first needed.</summary>
+    /// <summary>Accepts a sealed segment's file without scanning it. The indexes are loaded on first use.</summary>
     public void Trust(Offset nextOffset)
     {
         _nextOffset = nextOffset.Value;
@@ -134,23 +138,23 @@ internal sealed class Segment : IRecordSource
         _isSealed = true;
     }
 
-    /// <summary>All batches are counted: compares the indexes with what the files were found to hold.</summary>
+    /// <summary>After a scan, sets <see cref="IsIndexSaved"/> if the index files match the indexes.</summary>
     public void CompareIndexes((int Offsets, TimeIndex.Entry Latest) files) =>
         IsIndexSaved = files == (Indexes.Offsets.Count, new TimeIndex.Entry(_maxTimestamp, _offsetOfMaxTimestamp));
 
-    /// <param name="batch">With its offsets.</param>
-    /// <param name="settings">Of the log.</param>
-    /// <param name="pendingBytes">Of the log, not yet on stable storage.</param>
+    /// <param name="batch">The batch, with its offsets assigned.</param>
+    /// <param name="settings">The log's settings.</param>
+    /// <param name="pendingBytes">The log's bytes that are not yet on stable storage.</param>
     public void Append(scoped in RecordBatch batch, LogSettings settings, long pendingBytes)
     {
-        _isSealed = false; // where the disk was too full for the next segment, this one goes on
+        _isSealed = false; // If a roll failed on a full disk, this segment stays active.
         if (settings.WritesZerosAhead)
             _zeros.Write(_file, _size, batch.SizeInBytes, pendingBytes, settings.SegmentBytes);
         _file.Write(_size, batch.Bytes);
         Note(batch, settings.IndexIntervalBytes);
     }
 
-    /// <summary>Counts a batch that stands in the file behind those already counted.</summary>
+    /// <summary>Registers a batch that is in the file directly after the batches registered so far.</summary>
     public void Note(scoped in RecordBatch batch, int indexIntervalBytes)
     {
         int relativeOffset = (int)(batch.LastOffset - BaseOffset.Value);
@@ -169,10 +173,10 @@ internal sealed class Segment : IRecordSource
         Volatile.Write(ref _size, _size + batch.SizeInBytes);
     }
 
-    /// <summary>The checksums of the batches counted so far are compared when they are read.</summary>
+    /// <summary>Defers checksum verification of the batches registered so far until they are read.</summary>
     public void LeaveUnverified() => _certainFrom = _size;
 
-    /// <summary>Counts bytes that hold no sound batch and stay where they are.</summary>
+    /// <summary>Extends the segment over a damaged range, which stays in the file.</summary>
     public void Skip(DamagedRange damage)
     {
         _nextOffset = damage.End.Value;
@@ -189,7 +193,7 @@ internal sealed class Segment : IRecordSource
         IsIndexSaved = true;
     }
 
-    /// <summary>Brings the index files up to the indexes; <see cref="Flush"/> makes them durable.</summary>
+    /// <summary>Writes the unsaved index entries; <see cref="Flush"/> makes them durable.</summary>
     public void SaveIndexes()
     {
         FlushLater(Indexes.Save(_disk, _path));
@@ -197,12 +201,12 @@ internal sealed class Segment : IRecordSource
     }
 
     /// <summary>
-    /// After an unclean stop what the file of aborted transactions has may be in the page cache alone, and a checkpoint
-    /// relies on it.
+    /// Includes the transaction index in the next flush. After an unclean shutdown its content may be only in the page
+    /// cache, and a checkpoint relies on it.
     /// </summary>
     public void FlushAbortedLater() => FlushLater(Aborted.OpenIfPresent());
 
-    /// <summary>The next flush reaches these, too, and closes them.</summary>
+    /// <summary>Queues files for the next flush, which also closes them.</summary>
     public void FlushLater(IDiskFile[] files)
     {
         IDiskFile[] before;
@@ -230,7 +234,7 @@ internal sealed class Segment : IRecordSource
             throw new IOException($"{_path}.log ends before position {position + destination.Length}.");
     }
 
-    /// <summary>Whether so many bytes from an offset on, and the index that leads there, are in memory.</summary>
+    /// <summary>Whether the offset index and the given number of bytes from an offset on are in memory.</summary>
     public bool IsCached(Offset from, int bytes) =>
         Volatile.Read(ref _indexes) is { } indexes
         && _file.IsCached(indexes.Offsets.PositionBefore(Size, RelativeOffset(from) + 1L), bytes, Size);
@@ -241,10 +245,10 @@ internal sealed class Segment : IRecordSource
 
     public int RelativeOffset(Offset offset) => (int)Math.Clamp(offset - BaseOffset, 0, int.MaxValue);
 
-    /// <summary>All sound batches from the start.</summary>
+    /// <summary>Scans the valid batches from the start of the segment.</summary>
     public CheckedScanner Scan(Span<byte> window) => new(this, 0, BaseOffset.Value, window);
 
-    /// <summary>Sound batches from one at or before that which holds an offset.</summary>
+    /// <summary>Scans the valid batches, starting at or before the batch that holds an offset.</summary>
     public CheckedScanner ScanTo(Offset offset, Span<byte> window)
     {
         SegmentIndexes indexes = Indexes;
@@ -274,7 +278,7 @@ internal sealed class Segment : IRecordSource
         return BaseOffset + entry.RelativeOffset;
     }
 
-    /// <summary>Up to where the bytes from a position on are known to be sound.</summary>
+    /// <summary>The end of the verified range that contains a position.</summary>
     public long VerifiedEnd(long position)
     {
         if (position < _certainFrom)
@@ -284,7 +288,9 @@ internal sealed class Segment : IRecordSource
 
     public void AddVerified(long from, long to) => _verified.Add(from, Math.Min(to, _certainFrom));
 
-    /// <summary>Cuts the segment before the first batch that ends at or above an offset; the indexes follow.</summary>
+    /// <summary>
+    /// Truncates the segment before the first batch that ends at or above an offset, and rebuilds the indexes.
+    /// </summary>
     public void TruncateTo(Offset offset, int indexIntervalBytes)
     {
         Span<byte> window = stackalloc byte[BatchScanner.WindowSize];
@@ -311,7 +317,7 @@ internal sealed class Segment : IRecordSource
     }
 
     /// <summary>
-    /// Writes once more what was checked, so that a flush brings it to the disk whatever a failed one has dropped.
+    /// Rewrites the verified bytes, so that the next flush writes them even if a failed flush dropped their pages.
     /// </summary>
     public void WriteAgain()
     {
@@ -324,7 +330,7 @@ internal sealed class Segment : IRecordSource
         }
     }
 
-    /// <summary>What stands behind the last batch goes: zeros, and what a failed write has left.</summary>
+    /// <summary>Truncates everything after the last batch: zeros, and the remains of a failed write.</summary>
     public void Trim()
     {
         if (_file.Length > _size)
@@ -336,7 +342,7 @@ internal sealed class Segment : IRecordSource
         _zeros = default;
     }
 
-    /// <summary>A sealed segment that nobody has used since the last call keeps nothing in memory.</summary>
+    /// <summary>Releases the memory of a sealed segment that has not been used since the last call.</summary>
     public void ReleaseIdle()
     {
         if (!_isSealed || HasUnflushedFiles || Volatile.Read(ref _indexes) is null)
@@ -347,17 +353,17 @@ internal sealed class Segment : IRecordSource
             return;
         }
 
-        _certainFrom = Size; // what was read from the disk again is compared again
+        _certainFrom = Size; // data that is read from disk again is verified again
         _verified.Clear();
         Volatile.Write(ref _indexes, null);
         Aborted.Release();
     }
 
     /// <summary>
-    /// Gives the log file the suffix that Kafka gives to what is to be deleted, and deletes the files beside it. A
-    /// reader that holds the segment goes on.
+    /// Renames the log file with Kafka's .deleted suffix and deletes the auxiliary files. A reader that holds the
+    /// segment can continue.
     /// </summary>
-    /// <param name="keepsSnapshot">Another segment has the same base offset and needs the producers there.</param>
+    /// <param name="keepsSnapshot">Keep the producer snapshot, for another segment with the same base offset.</param>
     public void MarkDeleted(bool keepsSnapshot = false)
     {
         if (_isMarkedDeleted)
@@ -369,10 +375,10 @@ internal sealed class Segment : IRecordSource
     }
 
     /// <summary>
-    /// Deletes the files and closes them, for the space is free only then. A reader that holds the segment gets an
+    /// Deletes the files and closes them to free their disk space. A reader that holds the segment gets an
     /// <see cref="IOException"/>.
     /// </summary>
-    /// <param name="keepsSnapshot">The producers at the base offset stay.</param>
+    /// <param name="keepsSnapshot">Keep the producer snapshot at the base offset.</param>
     public void DeleteFiles(bool keepsSnapshot = false)
     {
         if (_isMarkedDeleted)
@@ -401,9 +407,9 @@ internal sealed class Segment : IRecordSource
             _disk.Delete(path);
     }
 
-    /// <summary>Whether an entry of an index file says what the log says.</summary>
+    /// <summary>Whether an offset index entry matches the log.</summary>
     /// <param name="entry">The entry.</param>
-    /// <param name="baseOffset">Of the batch that it names.</param>
+    /// <param name="baseOffset">The base offset of the batch that the entry points to.</param>
     public bool IsTrue(OffsetIndex.Entry entry, out Offset baseOffset)
     {
         var scanner = new BatchScanner(_file, entry.Position, _file.Length, stackalloc byte[RecordBatch.HeaderSize]);
@@ -425,7 +431,7 @@ internal sealed class Segment : IRecordSource
         return false;
     }
 
-    /// <summary>Makes the index files anew from the log, durably.</summary>
+    /// <summary>Rebuilds the index files from the log, durably.</summary>
     public void RestoreIndexes()
     {
         RebuildIndexes();
@@ -456,7 +462,8 @@ internal sealed class Segment : IRecordSource
 
     private SegmentIndexes RebuildIndexes() => RebuildIndexes(out _);
 
-    /// <param name="isWhole">The log file lacks nothing, so that what did not fit it was wrong itself.</param>
+    /// <param name="isWhole">True if the log file is intact, so that an index that did not match it was
+    /// corrupt.</param>
     private SegmentIndexes RebuildIndexes(out bool isWhole)
     {
         isWhole = true;
@@ -480,7 +487,7 @@ internal sealed class Segment : IRecordSource
             if (!scanner.IsDamaged)
                 break;
             isWhole = false;
-            DamagedRange damage = Resync.Behind(this, scanner.Next, scanner.Expected);
+            DamagedRange damage = Resync.DamageAt(this, scanner.Next, scanner.Expected);
             scanner = new CheckedScanner(this, damage.EndPosition, damage.End.Value, window);
         }
 

@@ -22,7 +22,8 @@ internal sealed class SegmentIndexes(OffsetIndex offsets, TimeIndex times)
 
     public TimeIndex Times { get; } = times;
 
-    /// <summary>Made from the batches by this process; what a file says is compared with the log when it is used.
+    /// <summary>
+    /// Built from the batches by this process. Indexes loaded from a file are checked against the log on use.
     /// </summary>
     public bool IsCertain { get; init; }
 
@@ -30,7 +31,7 @@ internal sealed class SegmentIndexes(OffsetIndex offsets, TimeIndex times)
         Offsets.Count >= indexBytes / OffsetIndex.EntrySize
         || Times.Count >= (indexBytes / TimeIndex.EntrySize) - 1;
 
-    /// <summary>Counts a batch; it gets an entry if enough bytes lie between it and the last that has one.</summary>
+    /// <summary>Registers a batch, and indexes it if enough bytes have passed since the last entry.</summary>
     public void Note(int position, int size, int lastRelativeOffset, TimeIndex.Entry greatest, int intervalBytes)
     {
         if (_bytesSinceEntry > intervalBytes)
@@ -43,7 +44,7 @@ internal sealed class SegmentIndexes(OffsetIndex offsets, TimeIndex times)
         _bytesSinceEntry += size;
     }
 
-    /// <summary>Reads the files; false if one is missing or cannot be of a segment of this size.</summary>
+    /// <summary>Loads the index files; false if one is missing or invalid for a segment of this size.</summary>
     public static bool TryLoad(IDisk disk, string path, long segmentSize, out SegmentIndexes indexes)
     {
         indexes = new SegmentIndexes();
@@ -55,7 +56,7 @@ internal sealed class SegmentIndexes(OffsetIndex offsets, TimeIndex times)
         return true;
     }
 
-    /// <summary>The suffixes of the files that <see cref="TryLoad"/> can't take.</summary>
+    /// <summary>The suffixes of the files that <see cref="TryLoad"/> rejects.</summary>
     public static IEnumerable<string> Unsound(IDisk disk, string path, long segmentSize)
     {
         if (!disk.Exists(path + ".index")
@@ -67,13 +68,13 @@ internal sealed class SegmentIndexes(OffsetIndex offsets, TimeIndex times)
     }
 
     /// <summary>
-    /// Brings the files up to the indexes. What is written is durable after a flush of the files, which the caller
-    /// gets and disposes.
+    /// Writes the unsaved entries and returns the open files. The caller flushes them, for durability, and disposes
+    /// them.
     /// </summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="path">Of the segment's files.</param>
-    /// <param name="suffix">Behind the names of the index files.</param>
-    /// <exception cref="IOException">The files hold at least what they held.</exception>
+    /// <param name="path">The path of the segment's files, without suffix.</param>
+    /// <param name="suffix">An extra suffix for the index file names.</param>
+    /// <exception cref="IOException">The files keep at least their previous entries.</exception>
     public IDiskFile[] Save(IDisk disk, string path, string suffix = "")
     {
         lock (_saving)

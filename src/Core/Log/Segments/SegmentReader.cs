@@ -4,15 +4,15 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// Finds things in one segment: a slice of whole batches, a record by its time. Takes no lock, and gives nothing that
-/// is damaged.
+/// Reads from one segment: a slice of whole batches, or a record by timestamp. Takes no lock and never returns corrupt
+/// data.
 /// </summary>
 internal static class SegmentReader
 {
     /// <summary>
-    /// Whole batches from the one that holds <paramref name="from"/> on, all below <paramref name="upperBound"/>.
-    /// False if the segment has no batch at or above it. Where <paramref name="from"/> itself is damaged, the slice is
-    /// empty and <paramref name="damage"/> says how far.
+    /// Reads whole batches from the one that holds <paramref name="from"/> up to <paramref name="upperBound"/>. False
+    /// if the segment has no batch at or above <paramref name="from"/>. If that offset itself is corrupt, the slice is
+    /// empty and <paramref name="damage"/> gives the damaged range.
     /// </summary>
     public static bool TryRead(
         Segment segment, Offset from, int maxBytes, Offset upperBound, bool atLeastOneBatch, out LogSlice slice,
@@ -82,7 +82,7 @@ internal static class SegmentReader
             scanner.Remember();
             if (!scanner.IsDamaged)
                 break;
-            DamagedRange damage = Resync.Behind(segment, scanner.Next, scanner.Expected);
+            DamagedRange damage = Resync.DamageAt(segment, scanner.Next, scanner.Expected);
             scanner = new CheckedScanner(segment, damage.EndPosition, damage.End.Value, window);
         }
 
@@ -90,7 +90,7 @@ internal static class SegmentReader
         return false;
     }
 
-    /// <summary>Goes to the batch that holds an offset or is the first above it.</summary>
+    /// <summary>Positions the scanner at the batch that holds an offset, or at the first batch above it.</summary>
     private static bool TryFind(
         Segment segment, Offset from, Span<byte> window, out CheckedScanner scanner, out DamagedRange? damage)
     {
@@ -107,7 +107,7 @@ internal static class SegmentReader
             scanner.Remember();
             if (!scanner.IsDamaged)
                 return false;
-            DamagedRange found = Resync.Behind(segment, scanner.Next, scanner.Expected);
+            DamagedRange found = Resync.DamageAt(segment, scanner.Next, scanner.Expected);
             if (from < found.End)
             {
                 damage = found;

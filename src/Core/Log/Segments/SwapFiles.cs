@@ -3,9 +3,9 @@ using System.Globalization;
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// The names under which files of a segment stand while the cleaner puts one segment in the place of several: .cleaned
-/// until all of it is on stable storage, then .swap, then its own. The .log file changes its name last, so that
-/// a .log.swap is never without its indexes, and whoever finds one can finish what was begun.
+/// The file suffixes used while the cleaner replaces several segments with one: .cleaned until all files are on stable
+/// storage, then .swap, then none. The .log file is renamed last, so that a .log.swap always has its indexes and
+/// recovery can complete the swap.
 /// </summary>
 internal static class SwapFiles
 {
@@ -15,10 +15,10 @@ internal static class SwapFiles
 
     private static readonly string[] Suffixes = [".index", ".timeindex", ".txnindex", ".log"];
 
-    /// <summary>Changes what stands behind the names of a segment's files.</summary>
+    /// <summary>Changes the extra suffix of a segment's files.</summary>
     public static void Rename(IDisk disk, string path, string from, string to)
     {
-        // With one file back under .cleaned the swap is void.
+        // Renaming any one file back to .cleaned cancels the swap.
         foreach (string suffix in to == Cleaned ? Suffixes.Reverse() : Suffixes)
         {
             if (disk.Exists(path + suffix + from))
@@ -26,19 +26,19 @@ internal static class SwapFiles
         }
     }
 
-    /// <summary>Deletes the files of a segment that have something behind their names.</summary>
-    public static void Delete(IDisk disk, string path, string behind)
+    /// <summary>Deletes the files of a segment that have the given extra suffix.</summary>
+    public static void Delete(IDisk disk, string path, string extraSuffix)
     {
         foreach (string suffix in Suffixes.Append(".snapshot"))
         {
-            if (disk.Exists(path + suffix + behind))
-                disk.Delete(path + suffix + behind);
+            if (disk.Exists(path + suffix + extraSuffix))
+                disk.Delete(path + suffix + extraSuffix);
         }
     }
 
     /// <summary>
-    /// Before a log is opened: what the cleaner had not finished goes, what it had begun to put in place is put there.
-    /// May be interrupted and begun again.
+    /// Before a log is opened, deletes unfinished cleaner output and completes interrupted swaps. Safe to interrupt and
+    /// repeat.
     /// </summary>
     public static void Finish(IDisk disk, string directory)
     {
@@ -60,8 +60,8 @@ internal static class SwapFiles
     }
 
     /// <summary>
-    /// The segments from the start of the swap to its end. At the start itself the indexes are the replaced segment's
-    /// only while its .log is there, which therefore goes last; the producers at that offset stay.
+    /// Deletes the segments that a swap replaces. At the swap's base offset the indexes belong to the replaced segment
+    /// only while its .log exists, so that file is deleted last. The producer snapshot at that offset is kept.
     /// </summary>
     private static void DeleteReplaced(IDisk disk, string directory, string[] names, string swap)
     {
@@ -84,7 +84,7 @@ internal static class SwapFiles
         }
     }
 
-    private static bool Has(string name, string behind) => name.EndsWith(behind, StringComparison.Ordinal);
+    private static bool Has(string name, string extraSuffix) => name.EndsWith(extraSuffix, StringComparison.Ordinal);
 
     private static bool IsLog(string name) => name.Contains(".log", StringComparison.Ordinal);
 

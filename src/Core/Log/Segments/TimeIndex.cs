@@ -31,11 +31,11 @@ internal sealed class TimeIndex
     public bool TryFind(long timestamp, out Entry entry) =>
         _entries.FindLast(new NotLater(timestamp), out entry) >= 0;
 
-    /// <summary>Drops the entries at or above an offset. The caller owns the index alone.</summary>
+    /// <summary>Drops the entries at or above an offset. The caller must have exclusive access.</summary>
     public void TruncateTo(long relativeOffset) =>
         _entries.TruncateTo(_entries.FindLast(new Below(relativeOffset), out _) + 1);
 
-    /// <summary>Writes the entries from one on as the file has them, as many as there is room for.</summary>
+    /// <summary>Encodes entries in the file format, from an index on, until the destination is full.</summary>
     public void Encode(int from, Span<byte> destination)
     {
         for (; !destination.IsEmpty; destination = destination[EntrySize..])
@@ -46,7 +46,7 @@ internal sealed class TimeIndex
         }
     }
 
-    /// <summary>Reads a file, zero-filled behind the last entry or not; false if it is damaged.</summary>
+    /// <summary>Decodes a time index file, which may end in zeros; false if it is corrupt.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> file, out TimeIndex index)
     {
         index = new TimeIndex();

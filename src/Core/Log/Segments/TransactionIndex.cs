@@ -6,11 +6,11 @@ namespace Millrace.Core.Log.Segments;
 /// A transaction that ended with an abort: its records are those of the producer from <paramref name="FirstOffset"/> to
 /// the marker at <paramref name="LastOffset"/>.
 /// </summary>
-/// <param name="ProducerId">Whose transaction it was.</param>
-/// <param name="FirstOffset">Of its first record in the partition.</param>
-/// <param name="LastOffset">Of its marker.</param>
-/// <param name="LastStableOffset">Of the partition once the marker was written: a reader that has come to an entry
-/// whose stable offset is at or above the end of what it reads needs no later one.</param>
+/// <param name="ProducerId">The transaction's producer.</param>
+/// <param name="FirstOffset">The offset of its first record in the partition.</param>
+/// <param name="LastOffset">The offset of its abort marker.</param>
+/// <param name="LastStableOffset">The partition's last stable offset after the marker. A reader can stop at the first
+/// entry where this is at or above the end of its range.</param>
 internal readonly record struct AbortedTransaction(
     long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
 
@@ -38,7 +38,7 @@ internal static class TransactionIndex
         return file;
     }
 
-    /// <summary>False if the file is damaged; markers must lie between the two offsets, the second excluded.</summary>
+    /// <summary>Decodes the file; false if it is corrupt or a marker is outside [baseOffset, nextOffset).</summary>
     public static bool TryDecode(
         ReadOnlySpan<byte> file, long baseOffset, long nextOffset, out List<AbortedTransaction> transactions)
     {

@@ -1,18 +1,19 @@
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// Which bytes of a segment file have had their checksums compared since the file was opened. Any thread.
-/// 1. A range is added only after all its batches were sound. 2. At most <see cref="MostRanges"/> are remembered; a
-/// forgotten one is compared again.
+/// The byte ranges of a segment file whose checksums have been verified since it was opened. Thread-safe.
+/// 1. A range is added only after all its batches proved valid.
+/// 2. At most <see cref="MaxRanges"/> ranges are kept; an evicted range is verified again.
 /// </summary>
 internal sealed class VerifiedRanges
 {
-    private const int MostRanges = 16;
+    private const int MaxRanges = 16;
 
     private readonly Lock _lock = new();
     private readonly List<(long From, long To)> _ranges = [];
 
-    /// <summary>Up to where the bytes from a position on are known to be sound; the position itself if they are not.
+    /// <summary>
+    /// The end of the verified range that contains a position; the position itself if it is unverified.
     /// </summary>
     public long EndFrom(long position)
     {
@@ -43,7 +44,7 @@ internal sealed class VerifiedRanges
                 _ranges.RemoveAt(i);
             }
 
-            if (_ranges.Count == MostRanges)
+            if (_ranges.Count == MaxRanges)
                 _ranges.RemoveAt(0);
             _ranges.Add((from, to));
         }

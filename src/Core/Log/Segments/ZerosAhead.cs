@@ -1,38 +1,36 @@
 namespace Millrace.Core.Log.Segments;
 
 /// <summary>
-/// Zeros that are written behind the last batch of a busy log file, for the next batches to be written over. The
-/// kernel then keeps the file in few large pages in the place of many small ones, and a flush finds its blocks and its
-/// length on the disk already (decision 0004). Kafka's files end so with <c>preallocate</c>.
+/// Zeros written after the last batch of a busy log file, for the next batches to overwrite. The kernel then caches the
+/// file in a few large pages instead of many small ones, and a flush finds the blocks and the file length already on
+/// disk (decision 0004). Kafka's files also end in zeros with <c>preallocate</c>. Owned by its <see cref="Segment"/>.
+/// 1. Only zeros are ever overwritten.
+/// 2. The zeros end at a multiple of <see cref="MinStep"/>, which distinguishes them from a torn batch.
+/// 3. A log with few writes since it was last idle has no zeros.
+/// 4. A flush writes the zeros too, so a step above the minimum is at most a quarter of the bytes awaiting a flush.
 /// </summary>
-/// <remarks>
-/// <para>Owned by its <see cref="Segment"/>. 1. Nothing but zeros is ever written over. 2. They end at a multiple of
-/// <see cref="LeastStep"/>, which tells them from what a crash leaves of a batch. 3. A log that was hardly written
-/// since it was last at rest has none. 4. A flush writes them to the disk too: beyond the least, a step is at most a
-/// quarter of what waits for one.</para>
-/// </remarks>
 internal struct ZerosAhead
 {
-    private const int LeastStep = 16 * 1024;
-    private const int MostStep = 256 * 1024;
-    private const int BusyBytes = 4 * LeastStep;
+    private const int MinStep = 16 * 1024;
+    private const int MaxStep = 256 * 1024;
+    private const int BusyBytes = 4 * MinStep;
 
     private long _appended;
     private long _end;
 
-    /// <summary>Some were written, or tried to.</summary>
+    /// <summary>Whether zeros were written, or a write of zeros was attempted.</summary>
     public readonly bool AreWritten => _end > 0;
 
     /// <summary>
-    /// From where on a file of a length holds nothing but zeros that may have been written ahead; the length if there
-    /// are none. The last batch may end behind it, in zeros of its own.
+    /// The position where a file's trailing zeros begin, if they may have been written ahead; otherwise the file
+    /// length. The last batch may extend past this position if it ends in zeros itself.
     /// </summary>
     public static long From(IDiskFile file, long length)
     {
-        if (length % LeastStep != 0)
+        if (length % MinStep != 0)
             return length;
-        Span<byte> step = stackalloc byte[LeastStep];
-        for (long at = length - LeastStep; at >= Math.Max(length - (2 * MostStep), 0); at -= LeastStep)
+        Span<byte> step = stackalloc byte[MinStep];
+        for (long at = length - MinStep; at >= Math.Max(length - (2 * MaxStep), 0); at -= MinStep)
         {
             if (step[..file.Read(at, step)].LastIndexOfAnyExcept((byte)0) is var last and >= 0)
                 return at + last + 1;
@@ -41,22 +39,22 @@ internal struct ZerosAhead
         return length;
     }
 
-    /// <summary>Before a batch is written at the end of the batches.</summary>
+    /// <summary>Writes zeros ahead if needed. Called before a batch is appended.</summary>
     /// <param name="file">The log file.</param>
-    /// <param name="position">Where the batch goes.</param>
-    /// <param name="bytes">Its size.</param>
-    /// <param name="pendingBytes">Of the log, not yet on stable storage.</param>
-    /// <param name="segmentBytes">Where the file ends at the latest.</param>
-    /// <exception cref="IOException">The disk has failed; a full one is met by the batch itself.</exception>
+    /// <param name="position">The position of the batch.</param>
+    /// <param name="bytes">The size of the batch.</param>
+    /// <param name="pendingBytes">The log's bytes that are not yet on stable storage.</param>
+    /// <param name="segmentBytes">The maximum size of the file.</param>
+    /// <exception cref="IOException">The disk failed. A full disk is left for the batch's write to report.</exception>
     public void Write(IDiskFile file, long position, int bytes, long pendingBytes, int segmentBytes)
     {
         _appended += bytes;
         if (position + bytes <= _end || _appended < BusyBytes)
             return;
-        int step = 1 << int.Log2((int)Math.Clamp(pendingBytes / 4, LeastStep, MostStep));
+        int step = 1 << int.Log2((int)Math.Clamp(pendingBytes / 4, MinStep, MaxStep));
         long end = (position + bytes + step - 1) / step * step;
 
-        // A large batch gets large pages by itself; and a segment that fills up is to have nothing to cut off.
+        // A large batch gets large pages anyway, and a segment that fills up should need no truncation.
         if (2L * bytes > step || end + bytes > segmentBytes)
             return;
         long from = Math.Max(Math.Max(_end, position), end - step);
@@ -73,6 +71,6 @@ internal struct ZerosAhead
 
     private static class Zeros
     {
-        public static readonly byte[] Bytes = new byte[MostStep];
+        public static readonly byte[] Bytes = new byte[MaxStep];
     }
 }

@@ -4,19 +4,19 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log.Verification;
 
-/// <summary>What stands at a place in a log file.</summary>
+/// <summary>The kind of data found at a position in a log file.</summary>
 internal enum BatchState
 {
     /// <summary>A whole batch of format 2 whose checksum is right.</summary>
     Good,
 
-    /// <summary>A batch by its length and by what follows; its content is not to be trusted.</summary>
+    /// <summary>A batch, judging by its length and what follows it, whose checksum is wrong.</summary>
     BadCrc,
 
-    /// <summary>The same, of another format.</summary>
+    /// <summary>A batch, judging by its length and what follows it, of a format other than 2.</summary>
     BadMagic,
 
-    /// <summary>Bytes that are no batch, up to the next one or the end.</summary>
+    /// <summary>Bytes that are not a batch, up to the next batch or the end of the file.</summary>
     Garbage,
 
     /// <summary>A good batch whose base offset, which the checksum does not cover, can't be right.</summary>
@@ -24,12 +24,12 @@ internal enum BatchState
 }
 
 /// <summary>
-/// Walks a log file from end to end, over damage too: behind it the walk goes on at the next place where a batch with a
-/// right checksum begins. Owned by one reader. The work is bounded by the file's length, whatever its bytes claim.
+/// Scans a whole log file. After corruption it resumes at the next batch with a valid checksum. Owned by one reader.
+/// The work is bounded by the file's length, whatever its bytes claim.
 /// </summary>
 internal sealed class BatchWalk : IDisposable
 {
-    /// <summary>A larger batch has its checksum looked at, not its records.</summary>
+    /// <summary>For a batch larger than this only the checksum is verified, not the records.</summary>
     public const int LargestInMemory = 128 * 1024 * 1024;
 
     private const int SmallestLength = RecordBatch.HeaderSize - RecordBatch.Overhead;
@@ -38,12 +38,12 @@ internal sealed class BatchWalk : IDisposable
     private const int AttributesAt = 21;
     private const int LastOffsetDeltaAt = 23;
     private const int CountAt = 57;
-    private const int MostZerosOfBatch = 8; // at its end, as a rule
+    private const int MaxZerosOfBatch = 8; // the zeros that a batch normally ends in, at most
     private const int CrcChunk = 256 * 1024;
 
     private readonly ReadAhead _window;
     private readonly long _baseOffset;
-    private readonly long _zerosFrom; // what a broker writes there during the walk is not looked at
+    private readonly long _zerosFrom; // data that a running broker writes past here is ignored
     private long _searchBudget;
 
     public BatchWalk(IDiskFile file, long end, long baseOffset)
@@ -58,22 +58,22 @@ internal sealed class BatchWalk : IDisposable
 
     public long Position { get; private set; }
 
-    /// <summary>Where the next one starts.</summary>
+    /// <summary>The position of the next batch.</summary>
     public long Next { get; private set; }
 
     /// <summary>Where the file ends.</summary>
     public long End => _window.End;
 
-    /// <summary>The lowest offset that a batch behind damage can begin with; the owner keeps it.</summary>
+    /// <summary>The lowest base offset that a batch after corruption can have; maintained by the owner.</summary>
     public long LowestOffset { get; set; }
 
-    /// <summary>The garbage ends the file and begins like a batch that was not written to its end.</summary>
+    /// <summary>The garbage extends to the end of the file and begins like a partly written batch.</summary>
     public bool IsTorn { get; private set; }
 
     /// <summary>Whether <see cref="Batch"/> is the whole batch and not its header alone.</summary>
     public bool IsInMemory => Next - Position <= LargestInMemory;
 
-    /// <summary>The current batch, if there is one; good until the next move.</summary>
+    /// <summary>The current batch, if there is one; valid until the next move.</summary>
     public RecordBatch Batch
     {
         get
@@ -101,7 +101,7 @@ internal sealed class BatchWalk : IDisposable
         return Found(BatchState.Garbage, next < 0 ? End : next);
     }
 
-    /// <summary>The base offset of the batch behind the current one; -1 where none of format 2 follows.</summary>
+    /// <summary>The base offset of the next batch; -1 if no batch of format 2 follows.</summary>
     public long PeekBaseOffset()
     {
         _ = SizeAt(Next, out bool isFormat2);
@@ -110,8 +110,10 @@ internal sealed class BatchWalk : IDisposable
 
     public void Dispose() => _window.Dispose();
 
-    /// <summary>Of the batches. Far into zeros that were written ahead goes only one that is torn.</summary>
-    private bool IsEnd(long position) => position - _zerosFrom is >= 0 and <= MostZerosOfBatch;
+    /// <summary>
+    /// Whether a position is the end of the batches. Only a torn batch extends far into the zeros written ahead.
+    /// </summary>
+    private bool IsEnd(long position) => position - _zerosFrom is >= 0 and <= MaxZerosOfBatch;
 
     private bool Found(BatchState state, long next)
     {
@@ -120,7 +122,9 @@ internal sealed class BatchWalk : IDisposable
         return true;
     }
 
-    /// <summary>By the length field; 0 if no batch of that length can stand there.</summary>
+    /// <summary>
+    /// The batch size according to the length field; 0 if a batch of that length cannot be at this position.
+    /// </summary>
     private long SizeAt(long position, out bool isFormat2)
     {
         isFormat2 = false;

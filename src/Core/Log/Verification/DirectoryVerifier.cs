@@ -7,9 +7,9 @@ namespace Millrace.Core.Log.Verification;
 /// does not grow with the logs.
 /// </summary>
 /// <param name="disk">The data directory.</param>
-/// <param name="isInUse">A process holds it.</param>
-/// <param name="report">Is told of every finding as it comes.</param>
-/// <param name="progress">Is shown what has been read so far, often.</param>
+/// <param name="isInUse">A process has the directory open.</param>
+/// <param name="report">Receives each finding as it is made.</param>
+/// <param name="progress">Receives frequent progress updates.</param>
 internal sealed class DirectoryVerifier(
     IDisk disk, bool isInUse, Action<Finding> report, Action<VerificationSummary> progress)
 {
@@ -40,11 +40,11 @@ internal sealed class DirectoryVerifier(
             }
             else
             {
-                NameOther(name);
+                ReportOther(name);
             }
         }
 
-        NameUnknownPartitions(folders);
+        ReportUnknownPartitions(folders);
         Findings.EndPartition();
     }
 
@@ -59,9 +59,9 @@ internal sealed class DirectoryVerifier(
     {
         if (isInUse)
         {
-            Findings.Of("").Note("in-use", "A process has the directory open: it is read as it is at this moment, and "
-                + "what is being written may be half there, at the end of the logs.",
-                "For a verdict on the tails stop it first.");
+            Findings.Of("").Note("in-use", "A process has the directory open: files may change during the check, and "
+                + "the logs may end in partly written batches.",
+                "Stop the process first to verify the ends of the logs.");
         }
     }
 
@@ -120,12 +120,12 @@ internal sealed class DirectoryVerifier(
             if (!int.TryParse(line[1], out int partition) || !long.TryParse(line[2], out long offset) || offset < 0)
             {
                 findings.Error(
-                    name, $"'{string.Join(' ', line)}' is no topic, partition and offset.",
+                    name, $"'{string.Join(' ', line)}' is not a valid topic, partition and offset.",
                     "Correct the line while the broker is stopped.");
             }
             else if (!offsets.TryAdd(new TopicPartition(line[0], partition), offset))
             {
-                findings.Error(name, $"{line[0]}-{partition} stands twice in the file.",
+                findings.Error(name, $"{line[0]}-{partition} appears twice in the file.",
                     "Keep one of the lines; delete the other while the broker is stopped.");
             }
         }
@@ -146,23 +146,23 @@ internal sealed class DirectoryVerifier(
         }
     }
 
-    private void NameOther(string name)
+    private void ReportOther(string name)
     {
         FileFindings findings = Findings.Of(name);
         if (name.EndsWith("-delete", StringComparison.Ordinal))
-            findings.Note("leftover", "The folder of a deleted partition; it goes when its delay has passed.");
+            findings.Note("leftover", "The folder of a deleted partition; it is removed after a delay.");
         else if (name.EndsWith("-stray", StringComparison.Ordinal))
             findings.Note("leftover", "The folder of a partition that the cluster did not know.", "Delete it by hand.");
         else if (name.EndsWith("-future", StringComparison.Ordinal))
             findings.Note("leftover", "A partition that was being moved here from another data directory.");
         else if (name.EndsWith(".tmp", StringComparison.Ordinal))
-            findings.Note("leftover", "A file that was not written to its end; nobody reads it.");
+            findings.Note("leftover", "An incomplete temporary file; it is never read.");
         else if (!_checkpoints.ContainsKey(name)
             && name is not (MetaProperties or CleanShutdown or ".lock" or "bootstrap.checkpoint" or "lost+found"))
-            findings.Note("unknown-file", "Neither the folder of a partition nor a file of a data directory.");
+            findings.Note("unknown-file", "Not a partition folder or a known data directory file.");
     }
 
-    private void NameUnknownPartitions(HashSet<TopicPartition> folders)
+    private void ReportUnknownPartitions(HashSet<TopicPartition> folders)
     {
         foreach ((string name, Dictionary<TopicPartition, long> offsets) in _checkpoints)
         {
@@ -177,7 +177,7 @@ internal sealed class DirectoryVerifier(
     }
 }
 
-/// <summary>What a verification has looked at. Counted up while it runs, on its thread.</summary>
+/// <summary>The totals of a verification, updated on its thread while it runs.</summary>
 internal sealed class VerificationSummary
 {
     public long Partitions { get; set; }
@@ -188,9 +188,9 @@ internal sealed class VerificationSummary
 
     public long Records { get; set; }
 
-    /// <summary>Of log files.</summary>
+    /// <summary>The bytes of log files read.</summary>
     public long Bytes { get; set; }
 
-    /// <summary>Of the partition that is being verified.</summary>
+    /// <summary>The folder of the partition that is being verified.</summary>
     public string Folder { get; set; } = "";
 }

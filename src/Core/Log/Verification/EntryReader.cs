@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// The entries of an index file one after the other. Zeros behind the last one are space that was taken ahead.
-/// Owned by one reader, which disposes it with the file.
+/// Reads the entries of an index file sequentially. Zeros after the last entry are preallocated space. Owned by one
+/// reader; disposing it also disposes the file.
 /// </summary>
 internal sealed class EntryReader : IDisposable
 {
@@ -28,10 +28,12 @@ internal sealed class EntryReader : IDisposable
 
     public bool HasCurrent { get; private set; }
 
-    /// <summary>Bytes at the end that are no whole entry, or no zeros where zeros began; 0 if all is well.</summary>
+    /// <summary>
+    /// The number of trailing bytes that are neither a whole entry nor all zeros; 0 for a valid file.
+    /// </summary>
     public long Rest { get; private set; }
 
-    /// <summary>The zeros at the end.</summary>
+    /// <summary>The number of trailing zero bytes.</summary>
     public long ZeroBytes { get; private set; }
 
     public bool MoveNext()
@@ -54,7 +56,7 @@ internal sealed class EntryReader : IDisposable
         _file.Dispose();
     }
 
-    /// <summary>The entry behind the current one; empty where there is none.</summary>
+    /// <summary>The next entry, without advancing; empty at the end.</summary>
     public ReadOnlySpan<byte> Peek()
     {
         ReadOnlySpan<byte> entry = _window.At(Position + _size, _size);

@@ -4,7 +4,7 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Compares the leader epochs of a partition's batches, which it is shown in order, with each other and with
+/// Checks the leader epochs of a partition's batches, given in order, against each other and against
 /// leader-epoch-checkpoint.
 /// </summary>
 internal sealed class EpochCheck
@@ -18,7 +18,7 @@ internal sealed class EpochCheck
     private bool _isMissing;
     private int _at = -1;
     private int _epoch = -1;
-    private int _told = -1;
+    private int _reportedEpoch = -1;
 
     public EpochCheck(IDisk disk, PartitionFacts facts, Findings findings)
     {
@@ -27,7 +27,7 @@ internal sealed class EpochCheck
         _file = findings.Of(path);
         if (!disk.Exists(path))
         {
-            _isMissing = !facts.IsInUse; // A broker writes it at a checkpoint, that of the metadata log when it stops.
+            _isMissing = !facts.IsInUse; // A broker writes the file at a checkpoint; for the metadata log, at shutdown.
             return;
         }
 
@@ -40,8 +40,8 @@ internal sealed class EpochCheck
         int epoch = batch.PartitionLeaderEpoch;
         if (_isMissing && epoch >= 0 && (_facts.WasClosed || _facts.RecoveryPoint > batch.BaseOffset))
         {
-            // Before the first checkpoint of the log it need not be there.
-            _file.Warning("leader-epoch-checkpoint", "The file is missing.", "It is made again at the next start.");
+            // The file need not exist before the log's first checkpoint.
+            _file.Warning("leader-epoch-checkpoint", "The file is missing.", "It is rebuilt at the next start.");
             _isMissing = false;
         }
 
@@ -55,11 +55,11 @@ internal sealed class EpochCheck
 
         if (epoch < _epoch)
         {
-            log.Error("leader-epoch", $"The leader epoch falls from {_epoch} to {epoch}.",
-                "One of the two batches has a wrong epoch: replicas may cut the log at the wrong offset.", place);
+            log.Error("leader-epoch", $"The leader epoch decreases from {_epoch} to {epoch}.",
+                "One of the two batches has a wrong epoch: replicas may truncate the log at the wrong offset.", place);
         }
 
-        if (_isReadable && epoch != _told)
+        if (_isReadable && epoch != _reportedEpoch)
             Compare(epoch, batch.BaseOffset, place, isActive, log);
         _epoch = Math.Max(_epoch, epoch);
     }
@@ -81,20 +81,21 @@ internal sealed class EpochCheck
         if (_at < 0 || _entries[_at].Epoch == epoch)
             return; // the file may begin where the log's start once was
         if (_facts.IsInUse && epoch > _entries[^1].Epoch)
-            return; // a broker has begun it and not written it yet
-        _told = epoch;
+            return; // a running broker has started this epoch but not yet written the file
+        _reportedEpoch = epoch;
         if (_entries.Exists(entry => entry.Epoch == epoch))
         {
-            log.Error("leader-epoch", $"The batch has leader epoch {epoch}; by {FileName} offset {offset} is of epoch "
-                + $"{_entries[_at].Epoch}.", "One of the two is wrong: replicas may cut the log at the wrong offset.",
-                place);
+            log.Error("leader-epoch",
+                $"The batch has leader epoch {epoch}, but {FileName} has epoch {_entries[_at].Epoch} "
+                + $"for offset {offset}.",
+                "One of the two is wrong: replicas may truncate the log at the wrong offset.", place);
         }
         else
         {
             log.Add(_facts.Derived(isActive), "leader-epoch",
-                $"{FileName} has no entry for leader epoch {epoch}, which the batch at offset {offset} has; by the "
-                + $"file it is of epoch {_entries[_at].Epoch}.",
-                $"If the batch is right, delete {FileName}: it is made again from the log.", place);
+                $"{FileName} has no entry for leader epoch {epoch}, which the batch at offset {offset} has; the "
+                + $"file assigns it epoch {_entries[_at].Epoch}.",
+                $"If the batch is right, delete {FileName}: it is rebuilt from the log.", place);
         }
     }
 
@@ -102,16 +103,16 @@ internal sealed class EpochCheck
     {
         if (!int.TryParse(line[0], out int epoch) || !long.TryParse(line[1], out long start) || epoch < 0 || start < 0)
         {
-            _file.Error("leader-epoch-checkpoint", $"'{string.Join(' ', line)}' is no epoch with its start offset.",
-                "Delete the file while the broker is stopped: it is made again from the log.");
+            _file.Error("leader-epoch-checkpoint", $"'{string.Join(' ', line)}' is not an epoch and a start offset.",
+                "Delete the file while the broker is stopped: it is rebuilt from the log.");
             return false;
         }
 
         if (_entries is [.., var last] && (epoch <= last.Epoch || start <= last.Start))
         {
             _file.Error("leader-epoch-checkpoint",
-                $"Epoch {epoch} at offset {start} stands behind epoch {last.Epoch} at {last.Start}.",
-                "Delete the file while the broker is stopped: it is made again from the log.");
+                $"Epoch {epoch} at offset {start} is out of order after epoch {last.Epoch} at {last.Start}.",
+                "Delete the file while the broker is stopped: it is rebuilt from the log.");
             return false;
         }
 

@@ -1,39 +1,39 @@
 namespace Millrace.Core.Log.Verification;
 
-/// <summary>How bad a finding is: only an error says that something is lost, wrong or will mislead a reader.</summary>
+/// <summary>The severity of a finding. Only an error means that data is lost, wrong or will mislead a reader.</summary>
 internal enum Severity
 {
-    /// <summary>Worth knowing, and as it should be.</summary>
+    /// <summary>Informational; nothing is wrong.</summary>
     Note,
 
-    /// <summary>Out of the ordinary; the next start puts it right, or it can't be judged for certain.</summary>
+    /// <summary>Unusual, but either fixed at the next start or not certain to be a problem.</summary>
     Warning,
 
     Error,
 }
 
-/// <summary>One thing that a verification has found.</summary>
+/// <summary>One result of a verification.</summary>
 internal sealed record Finding
 {
     public required Severity Severity { get; init; }
 
-    /// <summary>Which check it comes from: a stable name such as <c>batch-crc</c>.</summary>
+    /// <summary>The stable name of the check, such as <c>batch-crc</c>.</summary>
     public required string Check { get; init; }
 
-    /// <summary>Relative to the data directory.</summary>
+    /// <summary>The file's path, relative to the data directory.</summary>
     public required string File { get; init; }
 
-    /// <summary>Where in the file; -1 where it is no single place.</summary>
+    /// <summary>The position in the file; -1 if the finding has no single position.</summary>
     public long Position { get; init; } = -1;
 
-    /// <summary>The first offset it is about; -1 where it is about none.</summary>
+    /// <summary>The first affected offset; -1 if no offset is affected.</summary>
     public long FirstOffset { get; init; } = -1;
 
-    /// <summary>The last offset it is about; -1 where it is not known, as in a damaged tail.</summary>
+    /// <summary>The last affected offset; -1 if it is unknown, as in a damaged tail.</summary>
     public long LastOffset { get; init; } = -1;
 
     public required string Problem { get; init; }
 
-    /// <summary>What to do about it; empty where nothing need be done.</summary>
+    /// <summary>The recommended action; empty if no action is needed.</summary>
     public string Advice { get; init; } = "";
 }

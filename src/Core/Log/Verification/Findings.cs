@@ -1,12 +1,12 @@
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Takes the findings of one verification, on one thread: counts them all and passes on the first of each check in each
-/// file, so that a garbled file does not drown the rest.
+/// Collects the findings of one verification, on one thread. It counts all of them but reports only the first few per
+/// check and file, so that one garbled file does not drown out the rest.
 /// </summary>
 internal sealed class Findings(Action<Finding> report)
 {
-    /// <summary>So many findings of one check in one file are told one by one.</summary>
+    /// <summary>The number of findings per check and file that are reported individually.</summary>
     public const int MostOfOneKind = 10;
 
     private readonly Dictionary<(string File, string Check), (Finding First, int Count)> _kinds = [];
@@ -39,7 +39,7 @@ internal sealed class Findings(Action<Finding> report)
             report(finding);
     }
 
-    /// <summary>A partition is done: says how many findings were held back and forgets its files.</summary>
+    /// <summary>Ends a partition: reports how many findings were suppressed and resets the per-file counts.</summary>
     public void EndPartition()
     {
         foreach ((Finding first, int count) in _kinds.Values.Where(kind => kind.Count > MostOfOneKind))
@@ -91,7 +91,7 @@ internal readonly struct FileFindings(Findings findings, string file)
         Add(Severity.Note, check, problem, advice, place);
 }
 
-/// <summary>Where a finding lies in a file and in the log; the default is nowhere.</summary>
+/// <summary>The file position and offset range of a finding; the default value has neither.</summary>
 internal readonly struct Place
 {
     private readonly long _position;

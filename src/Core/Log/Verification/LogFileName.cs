@@ -3,7 +3,7 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Log.Verification;
 
-/// <summary>What a file in a partition's folder is, by its name.</summary>
+/// <summary>The type of a file in a partition's folder, according to its name.</summary>
 internal enum LogFileKind
 {
     Log,
@@ -15,16 +15,16 @@ internal enum LogFileKind
     /// <summary>A snapshot of the metadata: OFFSET-EPOCH.checkpoint.</summary>
     MetadataSnapshot,
 
-    /// <summary>A file of the partition as a whole.</summary>
+    /// <summary>A file that belongs to the partition as a whole, not to a segment.</summary>
     Whole,
 
-    /// <summary>Given up, or not finished: .deleted, .cleaned, .swap, .tmp, .part.</summary>
+    /// <summary>An obsolete or unfinished file: .deleted, .cleaned, .swap, .tmp, .part.</summary>
     Leftover,
 
     Unknown,
 }
 
-/// <summary>The name of a file in a partition's folder, taken apart.</summary>
+/// <summary>The parsed name of a file in a partition's folder.</summary>
 internal readonly record struct LogFileName(string Name, LogFileKind Kind, long Offset, int Epoch)
 {
     private const int Digits = 20;
@@ -65,7 +65,7 @@ internal readonly record struct LogFileName(string Name, LogFileKind Kind, long 
             : new LogFileName(name, LogFileKind.Unknown, -1, -1);
     }
 
-    /// <summary>TOPIC-PARTITION, as a folder is named that is in use.</summary>
+    /// <summary>Parses TOPIC-PARTITION, the folder name of a live partition.</summary>
     public static bool TryParseFolder(string name, out TopicPartition partition)
     {
         int dash = name.LastIndexOf('-');

@@ -3,12 +3,12 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// A snapshot of the metadata: batches like a log's, whose offsets count from 0, between a header and a footer record.
+/// Checks a metadata snapshot: log batches with offsets from 0, between a header and a footer record.
 /// </summary>
 internal static class MetadataSnapshotCheck
 {
     private const string Advice =
-        "Delete it if a newer snapshot, or the whole log, is there; else restore it from a copy.";
+        "Delete it if a newer snapshot or the complete log exists; otherwise restore it from a backup.";
 
     public static bool Check(IDisk disk, PartitionFacts facts, FileFindings findings)
     {
@@ -20,7 +20,7 @@ internal static class MetadataSnapshotCheck
         }
         catch (IOException failure)
         {
-            Unreadable.Tell(failure, facts.IsInUse, findings);
+            Unreadable.Report(failure, facts.IsInUse, findings);
             return false;
         }
     }
@@ -37,7 +37,7 @@ internal static class MetadataSnapshotCheck
             {
                 findings.Error("metadata-snapshot", walk.State == BatchState.BadCrc
                     ? "The checksum of a batch is wrong."
-                    : $"No batch stands in {walk.Next - walk.Position} bytes.", Advice, Place.At(walk.Position, next));
+                    : $"{walk.Next - walk.Position} bytes are not a batch.", Advice, Place.At(walk.Position, next));
                 isGood = false;
                 continue;
             }
@@ -61,14 +61,14 @@ internal static class MetadataSnapshotCheck
         {
             findings.Error("metadata-snapshot", first != ControlRecord.SnapshotHeader
                 ? "The file does not begin with a snapshot's header."
-                : "The file does not end with a snapshot's footer: it was not written to its end.", Advice);
+                : "The file does not end with a snapshot's footer: it is incomplete.", Advice);
             isGood = false;
         }
 
         return isGood;
     }
 
-    /// <summary>Of the batch's first record.</summary>
+    /// <summary>The control type of the batch's first record; -1 if it cannot be read.</summary>
     private static int ControlType(scoped in RecordBatch batch)
     {
         if (batch.Compression != CompressionType.None)

@@ -4,12 +4,12 @@ using Millrace.Core.Log.Segments;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Compares a segment's .index with its batches, which it is shown in order. An entry names the last offset of the
-/// batch that starts at its position, or of a later one that was appended with it.
+/// Checks a segment's .index against its batches, given in order. An entry holds the last offset of the batch that
+/// starts at its position, or of a later batch that was appended with it.
 /// </summary>
 internal sealed class OffsetIndexCheck : IDisposable
 {
-    private const string Advice = "Delete the file while the broker is stopped; the next start makes it again.";
+    private const string Advice = "Delete the file while the broker is stopped; the next start rebuilds it.";
 
     private readonly EntryReader _entries;
     private readonly FileFindings _findings;
@@ -17,7 +17,7 @@ internal sealed class OffsetIndexCheck : IDisposable
     private readonly Severity _severity;
     private long _offset = -1;
     private long _position = -1;
-    private bool _isOpen; // the entry's position was met, its offset not yet
+    private bool _isOpen; // the entry's position was reached, but not yet its offset
 
     public OffsetIndexCheck(IDiskFile file, SegmentFacts segment, FileFindings findings)
     {
@@ -51,7 +51,7 @@ internal sealed class OffsetIndexCheck : IDisposable
         Settle(lastOffset);
     }
 
-    /// <summary>A damaged range of the log: its entries can't be judged.</summary>
+    /// <summary>Skips the entries in a damaged range of the log, which cannot be checked.</summary>
     public void Skip(long end)
     {
         while (_entries.HasCurrent && _position < end)
@@ -108,15 +108,15 @@ internal sealed class OffsetIndexCheck : IDisposable
         while (_entries.MoveNext())
         {
             (_offset, _position) = Read(_entries.Current);
-            if (_offset > offset && _position > position && !IsOdd(offset, position))
+            if (_offset > offset && _position > position && !IsOutlier(offset, position))
                 return;
             Report("index-order", $"The entry for offset {_offset} at position {_position} does not ascend from "
                 + $"offset {offset}, position {position}.");
         }
     }
 
-    /// <summary>The entries before and behind ascend, and this one does not stand between them.</summary>
-    private bool IsOdd(long offset, long position)
+    /// <summary>Whether the previous and next entries ascend but the current one is not between them.</summary>
+    private bool IsOutlier(long offset, long position)
     {
         ReadOnlySpan<byte> entry = _entries.Peek();
         if (entry.IsEmpty)

@@ -1,6 +1,6 @@
 namespace Millrace.Core.Log.Verification;
 
-/// <summary>The checks that go through a partition from its first segment to its last.</summary>
+/// <summary>The checks whose state spans all segments of a partition.</summary>
 internal sealed class PartitionChecks
 {
     private readonly PartitionFacts _facts;
@@ -30,7 +30,7 @@ internal sealed class PartitionChecks
 
     public SnapshotCheck Snapshots { get; }
 
-    /// <summary>Offsets are missing between two good batches: cleaning may take them away, and nothing else.</summary>
+    /// <summary>Handles offsets missing between two valid batches, which only compaction can explain.</summary>
     public void Gap(long first, long last, long position, bool isInside, FileFindings findings)
     {
         Producers.Gap(last);
@@ -50,25 +50,25 @@ internal sealed class PartitionChecks
         findings.Error(isInside ? "batch-gap" : "segment-gap", $"Offsets {first} to {last} are missing"
             + (isDirty ? ", where the log has not been cleaned yet." : " in a topic that is not compacted."),
             isInside
-                ? "Restore them from a copy; if the topic was compacted earlier, nothing is wrong."
-                : "A segment may be missing: restore it from a copy.",
+                ? "Restore them from a backup, unless the topic was compacted earlier."
+                : "A segment may be missing: restore it from a backup.",
             Place.At(position, first, last));
     }
 }
 
-/// <summary>Where the verification of one partition's log stands between two segments.</summary>
+/// <summary>The state of one partition's verification that is carried from segment to segment.</summary>
 internal sealed class LogState
 {
     /// <summary>The offset that the next batch should begin with; -1 before the first segment.</summary>
     public long NextOffset { get; set; } = -1;
 
-    /// <summary>The log ends in damage: where it really ended is not known.</summary>
+    /// <summary>The log ends in corrupt data, so its true end offset is unknown.</summary>
     public bool HasDamagedTail { get; set; }
 
     /// <summary>The log is damaged somewhere.</summary>
     public bool IsDamaged { get; set; }
 
-    /// <summary>Offsets that cleaning took away, in so many gaps.</summary>
+    /// <summary>The number of offsets that compaction removed, across all <see cref="Gaps"/>.</summary>
     public long MissingOffsets { get; set; }
 
     public long Gaps { get; set; }

@@ -5,7 +5,7 @@ namespace Millrace.Core.Log.Verification;
 /// <summary>Whether a topic's log may lack offsets because it is compacted.</summary>
 internal enum Cleaning
 {
-    /// <summary>Its settings are not at hand.</summary>
+    /// <summary>The topic's settings are not available.</summary>
     Unknown,
 
     /// <summary>Offsets follow each other without a gap.</summary>
@@ -14,51 +14,53 @@ internal enum Cleaning
     Compacts,
 }
 
-/// <summary>What the data directory says about a partition outside its folder.</summary>
+/// <summary>The information about a partition that the data directory holds outside the partition's folder.</summary>
 internal sealed record PartitionFacts
 {
     public required string Folder { get; init; }
 
     public Cleaning Cleaning { get; init; }
 
-    /// <summary>From the metadata log; zero where that is not at hand.</summary>
+    /// <summary>The topic ID from the metadata log; zero if it is not available.</summary>
     public Uuid TopicId { get; init; }
 
-    /// <summary>The metadata log was read and knows no such topic.</summary>
+    /// <summary>The metadata log was read and does not contain this topic.</summary>
     public bool IsStray { get; init; }
 
     /// <summary>A process holds the directory: files change while they are read.</summary>
     public bool IsInUse { get; init; }
 
-    /// <summary>The last process closed its logs, so that nothing is left for a recovery.</summary>
+    /// <summary>The last shutdown was clean, so no recovery is pending.</summary>
     public bool WasClosed { get; init; }
 
-    /// <summary>Up to where the log is on stable storage; -1 where that is not known.</summary>
+    /// <summary>The offset below which the log is on stable storage; -1 if unknown.</summary>
     public long RecoveryPoint { get; init; } = -1;
 
-    /// <summary>-1 where no checkpoint names it; likewise the others.</summary>
+    /// <summary>
+    /// The checkpointed log start offset. Like the other checkpointed offsets, -1 if it has no entry.
+    /// </summary>
     public long LogStartOffset { get; init; } = -1;
 
     public long HighWatermark { get; init; } = -1;
 
     public long CleanerOffset { get; init; } = -1;
 
-    /// <summary>Below it cleaning may have taken offsets away; -1 where no file says so.</summary>
+    /// <summary>The offset below which compaction may have left gaps; -1 if no file records it.</summary>
     public long GapsBelow { get; init; } = -1;
 
     public bool IsMetadataLog => Folder == "__cluster_metadata-0";
 
     /// <summary>
-    /// How bad it is that what is derived from the log does not match it: the active segment's is made again after an
-    /// unclean stop.
+    /// The severity of a mismatch between the log and a file derived from it. It is only a warning for the active
+    /// segment after an unclean shutdown, because recovery rebuilds those files.
     /// </summary>
     public Severity Derived(bool isActive) => isActive && !WasClosed ? Severity.Warning : Severity.Error;
 }
 
-/// <summary>What is known of a segment before its files are read.</summary>
-/// <param name="Partition">Whose segment it is.</param>
-/// <param name="BaseOffset">From the file's name.</param>
-/// <param name="NextBaseOffset">Of the next segment; -1 for the last.</param>
+/// <summary>The information about a segment that is known before its files are read.</summary>
+/// <param name="Partition">The segment's partition.</param>
+/// <param name="BaseOffset">The base offset, from the file name.</param>
+/// <param name="NextBaseOffset">The base offset of the next segment; -1 for the last.</param>
 internal sealed record SegmentFacts(PartitionFacts Partition, long BaseOffset, long NextBaseOffset)
 {
     public bool IsActive => NextBaseOffset < 0;
@@ -66,7 +68,7 @@ internal sealed record SegmentFacts(PartitionFacts Partition, long BaseOffset, l
     /// <summary>A process may be appending at this moment.</summary>
     public bool IsGrowing => IsActive && Partition.IsInUse;
 
-    /// <summary>Of a mismatch between the log and what is derived from it.</summary>
+    /// <summary>The severity of a mismatch between the log and a file derived from it.</summary>
     public Severity Derived => Partition.Derived(IsActive);
 
     public string Path(string suffix) => $"{Partition.Folder}/{BaseOffset:D20}{suffix}";

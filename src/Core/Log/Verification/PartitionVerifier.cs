@@ -9,7 +9,7 @@ internal sealed class PartitionVerifier(
     private const string MetadataFile = "partition.metadata";
     private const string StrayAdvice = "The next start renames the folder to NAME.TOPICID-stray.";
 
-    /// <summary>Verifies all of it, or only the segment with this base offset.</summary>
+    /// <summary>Verifies the whole partition, or only the segment with the given base offset.</summary>
     public void Run(VerificationSummary summary, long onlySegment = -1)
     {
         summary.Partitions++;
@@ -21,15 +21,15 @@ internal sealed class PartitionVerifier(
         }
         catch (IOException failure)
         {
-            Unreadable.Tell(failure, facts.IsInUse, findings.Of(facts.Folder));
+            Unreadable.Report(failure, facts.IsInUse, findings.Of(facts.Folder));
             return;
         }
 
-        NameLeftovers(files);
+        ReportLeftovers(files);
         CheckMetadata(files);
         var checks = new PartitionChecks(disk, facts, Offsets(files, LogFileKind.ProducerSnapshot), findings, progress);
         long[] bases = [.. Offsets(files, LogFileKind.Log)];
-        NameOrphans(files, bases);
+        ReportOrphans(files, bases);
         RunSegments(checks, files, bases, summary, onlySegment);
         if (onlySegment < 0)
             CheckEnds(checks, bases);
@@ -63,12 +63,14 @@ internal sealed class PartitionVerifier(
                 (checks.State.MissingOffsets == 1 ? "1 offset is" : $"{checks.State.MissingOffsets} offsets are")
                 + $" missing in {checks.State.Gaps} {(checks.State.Gaps == 1 ? "gap" : "gaps")}, "
                 + (facts.Cleaning == Cleaning.Compacts ? "as in a compacted topic."
-                    : "which is right if the topic is or was compacted: its settings are not at hand."),
+                    : "which is expected if the topic is or was compacted; its settings are not available."),
                 place: Place.Offsets(checks.State.FirstGap, checks.State.LastGap));
         }
     }
 
-    /// <summary>At offset 0 there is no producer yet; later a snapshot names them.</summary>
+    /// <summary>
+    /// Sets the initial producer state: empty at offset 0, otherwise from the snapshot at that offset.
+    /// </summary>
     private void BeginProducers(PartitionChecks checks, long offset)
     {
         try
@@ -80,17 +82,17 @@ internal sealed class PartitionVerifier(
         }
         catch (IOException)
         {
-            // The check of the snapshot itself tells of it.
+            // SnapshotCheck reports the error.
         }
     }
 
-    private void NameLeftovers(LogFileName[] files)
+    private void ReportLeftovers(LogFileName[] files)
     {
         foreach (LogFileName file in files)
         {
             FileFindings found = findings.Of($"{facts.Folder}/{file.Name}");
             if (file.Kind == LogFileKind.Unknown)
-                found.Note("unknown-file", "The file is none of a log.");
+                found.Note("unknown-file", "The file is not part of a log.");
             else if (file.Kind == LogFileKind.Leftover)
                 found.Note("leftover", Meaning(file.Name));
         }
@@ -98,13 +100,13 @@ internal sealed class PartitionVerifier(
 
     private static string Meaning(string name) => name[name.LastIndexOf('.')..] switch
     {
-        ".deleted" => "The file was deleted or replaced; it goes when its delay has passed, or at the next start.",
+        ".deleted" => "The file was deleted or replaced; it is removed after a delay or at the next start.",
         ".swap" => "A cleaned segment that was about to replace others; the next start finishes that.",
         ".cleaned" => "A segment that was being cleaned; the next start removes it.",
-        _ => "A file that was not written to its end; the next start removes it.",
+        _ => "An incomplete file; the next start removes it.",
     };
 
-    private void NameOrphans(LogFileName[] files, long[] bases)
+    private void ReportOrphans(LogFileName[] files, long[] bases)
     {
         var known = bases.ToHashSet();
         foreach (LogFileName file in files.Where(file => file.Kind
@@ -113,7 +115,7 @@ internal sealed class PartitionVerifier(
             if (!known.Contains(file.Offset))
             {
                 findings.Of($"{facts.Folder}/{file.Name}").Warning("orphan", "There is no log file for this index.",
-                    "The log file may have been lost: see whether offsets are missing. If not, delete the index "
+                    "The log file may have been lost: check whether offsets are missing. If not, delete the index "
                     + "while the broker is stopped.");
             }
         }
@@ -125,7 +127,7 @@ internal sealed class PartitionVerifier(
         if (!Array.Exists(files, file => file.Name == MetadataFile))
         {
             if (!facts.TopicId.IsZero)
-                found.Warning(MetadataFile, "The file is missing.", "It is made again at the next start.");
+                found.Warning(MetadataFile, "The file is missing.", "It is recreated at the next start.");
             return;
         }
 
@@ -136,54 +138,53 @@ internal sealed class PartitionVerifier(
             || !Uuid.TryParse(line.AsSpan("topic_id: ".Length).Trim(), out Uuid id) || id.IsZero)
         {
             found.Error(MetadataFile, "The file does not hold a version and the topic's id.",
-                facts.TopicId.IsZero ? "Delete it while the broker is stopped: it is made again."
-                    : $"By the metadata log the id is {facts.TopicId}.");
+                facts.TopicId.IsZero ? "Delete it while the broker is stopped: it is recreated."
+                    : $"According to the metadata log the id is {facts.TopicId}.");
         }
         else if (!facts.TopicId.IsZero && id != facts.TopicId)
         {
-            found.Error(MetadataFile, $"The folder is of the topic with id {id}; by the metadata log that name now "
-                + $"belongs to {facts.TopicId}.", "It is of a deleted topic of the same name: move it away.");
+            found.Error(MetadataFile, $"The folder has topic id {id}, but in the metadata log that name now "
+                + $"belongs to {facts.TopicId}.", "It belongs to a deleted topic of the same name: move it away.");
         }
     }
 
-    /// <summary>What the checkpoints of the data directory say of the partition, against where its log begins and ends.
-    /// </summary>
+    /// <summary>Checks the partition's checkpointed offsets against the start and end of its log.</summary>
     private void CheckEnds(PartitionChecks checks, long[] bases)
     {
         if (bases.Length == 0)
         {
             findings.Of(facts.Folder).Add(facts.RecoveryPoint > 0 ? Severity.Error : Severity.Warning, "no-log",
-                "The folder holds no log file.", facts.RecoveryPoint > 0 ? "Restore it from a copy."
+                "The folder holds no log file.", facts.RecoveryPoint > 0 ? "Restore it from a backup."
                     : facts.IsStray ? StrayAdvice
-                    : "The next start makes an empty one.");
+                    : "The next start creates an empty one.");
             return;
         }
 
         if (facts.IsStray)
         {
-            findings.Of(facts.Folder).Warning("stray", "The metadata log knows no such topic.",
-                $"It is of a deleted topic, or of another cluster. {StrayAdvice}");
+            findings.Of(facts.Folder).Warning("stray", "The metadata log does not contain this topic.",
+                $"It belongs to a deleted topic or to another cluster. {StrayAdvice}");
         }
 
         long end = checks.State.NextOffset;
         Severity severity = facts.WasClosed ? Severity.Error : Severity.Warning;
-        NotBehind("recovery-point-offset-checkpoint", facts.RecoveryPoint, end,
+        CheckNotPastEnd("recovery-point-offset-checkpoint", facts.RecoveryPoint, end,
             facts.IsInUse ? Severity.Warning : Severity.Error,
-            "What was on stable storage is missing: restore it from a copy.");
-        NotBehind(OffsetCheckpoint.LogStart, facts.LogStartOffset, end, severity,
+            "Data that was on stable storage is missing: restore it from a backup.");
+        CheckNotPastEnd(OffsetCheckpoint.LogStart, facts.LogStartOffset, end, severity,
             "The whole log counts as deleted; correct the line while the broker is stopped.");
-        NotBehind(OffsetCheckpoint.HighWatermark, facts.HighWatermark, end, severity,
+        CheckNotPastEnd(OffsetCheckpoint.HighWatermark, facts.HighWatermark, end, severity,
             "The high watermark is lowered to the log's end at the next start.");
-        NotBehind(OffsetCheckpoint.Cleaner, facts.CleanerOffset, end, severity,
-            "Cleaning begins anew; correct or delete the line while the broker is stopped.");
+        CheckNotPastEnd(OffsetCheckpoint.Cleaner, facts.CleanerOffset, end, severity,
+            "Compaction restarts from the log start; correct or delete the line while the broker is stopped.");
         if (facts.LogStartOffset >= 0 && facts.LogStartOffset < bases[0])
         {
             findings.Of(OffsetCheckpoint.LogStart).Note(OffsetCheckpoint.LogStart, $"{facts.Folder} starts at "
-                + $"{facts.LogStartOffset} by the file; its first segment begins at {bases[0]}, which counts.");
+                + $"{facts.LogStartOffset} in the file, but its first segment begins at {bases[0]}, which applies.");
         }
     }
 
-    private void NotBehind(string file, long offset, long end, Severity severity, string advice)
+    private void CheckNotPastEnd(string file, long offset, long end, Severity severity, string advice)
     {
         if (offset > end)
         {
@@ -204,15 +205,15 @@ internal sealed class PartitionVerifier(
             newest = Math.Max(newest, file.Offset);
             if (file.Offset > end && end >= 0 && !facts.IsInUse)
             {
-                found.Warning("metadata-snapshot", $"The snapshot is of offset {file.Offset}, and the log ends at "
-                    + $"{end}.", "The log goes on at the snapshot's offset.");
+                found.Warning("metadata-snapshot", $"The snapshot is at offset {file.Offset}, and the log ends at "
+                    + $"{end}.", "The log resumes at the snapshot's offset.");
             }
         }
 
         if (bases is [> 0 and var start, ..] && newest < start)
         {
             findings.Of(facts.Folder).Error("metadata-snapshot", $"The log begins at offset {start}, and no snapshot "
-                + "holds what was before.", "Restore the folder from a copy.",
+                + "covers the earlier offsets.", "Restore the folder from a backup.",
                 Place.Offsets(0, start - 1));
         }
     }

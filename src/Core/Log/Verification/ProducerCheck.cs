@@ -4,9 +4,9 @@ using Millrace.Protocol.Records.Compression;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Follows the producers of a partition through its log: epochs that never fall, sequences without gap or repetition,
-/// transactions that begin and end. Shown every good batch in order, and told of what is missing.
-/// 1. Where something is missing, nothing is said about what cannot be known.
+/// Checks the producers of a partition along its log: epochs never decrease, sequences have no gaps or duplicates, and
+/// transactions begin and end. Receives every valid batch in order, and every gap or damaged range.
+/// 1. Where data is missing, nothing is reported that would depend on it.
 /// </summary>
 internal sealed class ProducerCheck(PartitionFacts facts)
 {
@@ -34,7 +34,7 @@ internal sealed class ProducerCheck(PartitionFacts facts)
             Store(producer);
     }
 
-    /// <summary>Batches up to an offset can't be read: what the producers did there is not known.</summary>
+    /// <summary>Resets the producer state, because the batches up to an offset cannot be read.</summary>
     public void Damage(long lastOffset)
     {
         IsComplete = false;
@@ -63,8 +63,8 @@ internal sealed class ProducerCheck(PartitionFacts facts)
         if (known is not null && batch.ProducerEpoch < known.Epoch)
         {
             findings.Add(Certain, "producer-epoch",
-                $"The epoch of producer {batch.ProducerId} falls from {known.Epoch} to {batch.ProducerEpoch}.",
-                "A fenced producer may have written: look at what it wrote.", place);
+                $"The epoch of producer {batch.ProducerId} decreases from {known.Epoch} to {batch.ProducerEpoch}.",
+                "A fenced producer may have written: inspect its records.", place);
         }
 
         if (batch.IsControl)
@@ -96,18 +96,18 @@ internal sealed class ProducerCheck(PartitionFacts facts)
         bool hasNothing = !isNewEpoch && known.LastOffset < 0;
         if (batch.BaseSequence == expected || hasNothing || known.LastOffset < _missingUpTo)
             return;
-        string what = $"Producer {batch.ProducerId}, epoch {batch.ProducerEpoch}, goes on at sequence "
-            + $"{batch.BaseSequence}; after {(isNewEpoch ? "a new epoch" : known.LastSequence)} comes {expected}.";
+        string what = $"Producer {batch.ProducerId}, epoch {batch.ProducerEpoch}, continues at sequence "
+            + $"{batch.BaseSequence}; expected {expected} after {(isNewEpoch ? "a new epoch" : known.LastSequence)}.";
         int behind = (int)(((long)expected - batch.BaseSequence) & int.MaxValue);
         if (!isNewEpoch && behind < HalfOfSequences)
         {
             findings.Add(Certain, "producer-repeated", what,
-                $"Records may stand twice in the log: compare with those up to offset {known.LastOffset}.", place);
+                $"Records may be duplicated in the log: compare with those up to offset {known.LastOffset}.", place);
         }
         else
         {
             findings.Add(Certain, "producer-sequence", what,
-                "Records of the producer may be missing before these; or it was forgotten meanwhile "
+                "Records of the producer may be missing before these, or its state expired "
                 + "(producer.id.expiration.ms).", place);
         }
     }
@@ -166,7 +166,7 @@ internal sealed class ProducerCheck(PartitionFacts facts)
         if (!_isFull)
         {
             findings.Note("producers", $"The log has more than {ProducerStates.MaxProducers} producers; only the first "
-                + "ones are followed.");
+                + "ones are checked.");
         }
 
         _isFull = true;
@@ -175,11 +175,11 @@ internal sealed class ProducerCheck(PartitionFacts facts)
 }
 
 /// <summary>A transaction marker in the log.</summary>
-/// <param name="ProducerId">Whose transaction ends.</param>
-/// <param name="IsAbort">Or else a commit.</param>
-/// <param name="FirstOffset">Of the transaction's first batch; -1 where none was seen.</param>
-/// <param name="MarkerOffset">Where the marker stands.</param>
-/// <param name="LastStableOffset">Once the marker was written; -1 where that is not certain.</param>
-/// <param name="IsCertain">All of the log up to here was seen, and nothing was cleaned.</param>
+/// <param name="ProducerId">The producer whose transaction ends.</param>
+/// <param name="IsAbort">True for an abort, false for a commit.</param>
+/// <param name="FirstOffset">The offset of the transaction's first batch; -1 if none was seen.</param>
+/// <param name="MarkerOffset">The offset of the marker.</param>
+/// <param name="LastStableOffset">The last stable offset after the marker; -1 if it is not certain.</param>
+/// <param name="IsCertain">The whole log up to here was seen, and none of it was compacted.</param>
 internal readonly record struct TransactionEnd(
     long ProducerId, bool IsAbort, long FirstOffset, long MarkerOffset, long LastStableOffset, bool IsCertain);

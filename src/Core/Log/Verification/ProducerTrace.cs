@@ -2,7 +2,7 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log.Verification;
 
-/// <summary>What the log, or a snapshot, says of a producer at an offset.</summary>
+/// <summary>A producer's state at an offset, according to the log or a snapshot.</summary>
 internal sealed record ProducerTrace
 {
     public required long ProducerId { get; init; }
@@ -13,14 +13,14 @@ internal sealed record ProducerTrace
 
     public int LastSequence { get; init; } = RecordBatch.NoSequence;
 
-    /// <summary>Of the last batch that was no marker; -1 if none was.</summary>
+    /// <summary>The last offset of the producer's last data batch; -1 if it has no data batch.</summary>
     public long LastOffset { get; init; } = -1;
 
     public int OffsetDelta { get; init; }
 
     public long LastTimestamp { get; init; } = RecordBatch.NoTimestamp;
 
-    /// <summary>-1 while no transaction is open.</summary>
+    /// <summary>The first offset of the open transaction; -1 if none is open.</summary>
     public long TransactionFirstOffset { get; init; } = -1;
 
     public int FirstSequence => (int)(((long)LastSequence - OffsetDelta) & int.MaxValue);

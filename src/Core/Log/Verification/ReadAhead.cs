@@ -3,22 +3,24 @@ using System.Buffers;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// A file read in order through one buffer, which grows only for a piece that is larger. Owned by one reader; a span is
-/// good until the next call.
+/// Reads a file sequentially through one buffer, which grows only for a larger read. Owned by one reader; a returned
+/// span is valid until the next call.
 /// </summary>
 internal sealed class ReadAhead(IDiskFile file, long end, int chunk = ReadAhead.LargeChunk) : IDisposable
 {
-    /// <summary>For files of batches.</summary>
+    /// <summary>The buffer size for files of batches.</summary>
     public const int LargeChunk = 512 * 1024;
 
-    /// <summary>For files of small entries.</summary>
+    /// <summary>The buffer size for files of small entries.</summary>
     public const int SmallChunk = 32 * 1024;
 
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(chunk);
     private long _start;
     private int _length;
 
-    /// <summary>Where reading ends: the length of the file when it was opened, or less if it was cut since.</summary>
+    /// <summary>
+    /// The end position: the file's length when it was opened, or less if it has been truncated since.
+    /// </summary>
     public long End { get; private set; } = end;
 
     /// <summary>The bytes from a position on; fewer than asked for only at the end.</summary>
@@ -31,10 +33,10 @@ internal sealed class ReadAhead(IDiskFile file, long end, int chunk = ReadAhead.
         return _buffer.AsSpan(at, Math.Min(length, Math.Max(_length - at, 0)));
     }
 
-    /// <summary>All that is at hand from a position on, but not fewer than so many bytes if there are any.</summary>
-    public ReadOnlySpan<byte> From(long position, int least)
+    /// <summary>All buffered bytes from a position on: at least the given number, unless the file ends first.</summary>
+    public ReadOnlySpan<byte> From(long position, int minLength)
     {
-        _ = At(position, least);
+        _ = At(position, minLength);
         int at = (int)Math.Clamp(position - _start, 0, _length);
         return _buffer.AsSpan(at, _length - at);
     }

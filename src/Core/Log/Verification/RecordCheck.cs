@@ -4,10 +4,10 @@ using Millrace.Protocol.Records.Compression;
 
 namespace Millrace.Core.Log.Verification;
 
-/// <summary>Checks what stands in a batch whose checksum is right: header fields, compression, every record.</summary>
+/// <summary>Checks the content of a batch with a valid checksum: header fields, compression and every record.</summary>
 internal static class RecordCheck
 {
-    /// <summary>The most that the records of a batch may take without compression.</summary>
+    /// <summary>The maximum decompressed size of a batch's records.</summary>
     public const int LargestDecompressed = 256 * 1024 * 1024;
 
     private const short UnusedAttributes = unchecked((short)0xFF80);
@@ -20,7 +20,7 @@ internal static class RecordCheck
             CheckRecords(batch, place, facts, findings);
         if (!isWhole)
         {
-            findings.Note("batch-size", $"The batch of {batch.SizeInBytes} bytes is too large to look at its records.",
+            findings.Note("batch-size", $"The batch of {batch.SizeInBytes} bytes is too large to check its records.",
                 place: place);
         }
     }
@@ -31,7 +31,7 @@ internal static class RecordCheck
         if (batch.LastOffsetDelta < 0 || batch.Count < 0 || batch.Count > batch.LastOffsetDelta + 1L)
         {
             findings.Error("batch-count",
-                $"{batch.Count} records do not go with a last offset delta of {batch.LastOffsetDelta}.",
+                $"The record count {batch.Count} does not match the last offset delta of {batch.LastOffsetDelta}.",
                 "The writer is at fault: read the batch's records from another replica.", place);
             return false;
         }
@@ -39,8 +39,8 @@ internal static class RecordCheck
         if (batch.Count <= batch.LastOffsetDelta && facts.Cleaning == Cleaning.Never)
         {
             findings.Error("batch-count",
-                $"{batch.Count} records stand for {batch.LastOffsetDelta + 1L} offsets; the topic is not compacted.",
-                "Nothing if the topic was compacted earlier; otherwise records are missing.", place);
+                $"{batch.Count} records cover {batch.LastOffsetDelta + 1L} offsets; the topic is not compacted.",
+                "No action is needed if the topic was compacted earlier; otherwise records are missing.", place);
         }
 
         if ((batch.Attributes & UnusedAttributes) != 0)
@@ -78,7 +78,7 @@ internal static class RecordCheck
         if (batch.Count == 0)
         {
             if (batch.RecordBytes.Length > 0)
-                findings.Error("records", "Bytes stand behind the header of an empty batch.", "", place);
+                findings.Error("records", "An empty batch has bytes after its header.", "", place);
             return;
         }
 
@@ -130,8 +130,8 @@ internal static class RecordCheck
         if (batch.TimestampType == TimestampType.CreateTime && maxTimestamp != batch.MaxTimestamp)
         {
             findings.Error("max-timestamp",
-                $"The header's greatest timestamp is {batch.MaxTimestamp}, that of the records {maxTimestamp}.",
-                "Searches by time may miss records of the batch; retention goes by the header.", place);
+                $"The header's max timestamp is {batch.MaxTimestamp}, but the records' is {maxTimestamp}.",
+                "Lookups by timestamp may miss records of the batch; retention uses the header.", place);
         }
     }
 
@@ -148,7 +148,7 @@ internal static class RecordCheck
         else if (isMarker && !ControlRecord.TryReadCoordinatorEpoch(record.Value, out _))
             problem = "is a transaction marker without coordinator epoch";
         else if (!isMarker && (batch.IsTransactional || !facts.IsMetadataLog))
-            problem = $"is of type {type}, which belongs in the metadata log alone";
+            problem = $"is of type {type}, which is valid only in the metadata log";
         if (problem is not null)
             findings.Error("control-record", $"The control record at offset {record.Offset} {problem}.", "", place);
     }
@@ -163,7 +163,7 @@ internal static class ControlRecord
     public const int SnapshotHeader = 3;
     public const int SnapshotFooter = 4;
 
-    /// <summary>-1 where the key is none.</summary>
+    /// <summary>The control type in a record key; -1 if the key is invalid.</summary>
     public static int TypeOf(ReadOnlySpan<byte> key) =>
         key.Length >= 4 && BinaryPrimitives.ReadInt16BigEndian(key) >= 0
             ? Math.Max(BinaryPrimitives.ReadInt16BigEndian(key[2..]), (short)-1)

@@ -3,13 +3,13 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Verifies one segment: walks its log file once, from end to end, and shows every batch to the checks of the segment's
-/// index files and to those of the partition, which its owner keeps from segment to segment.
+/// Verifies one segment: scans its log file once and passes every batch to the segment's index checks and to the
+/// partition's checks, which the owner carries from segment to segment.
 /// </summary>
 internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segment, IReadOnlySet<string> names)
 {
     private const string MetadataAdvice =
-        "The start refuses it, for decisions would be missing: restore the folder from a copy.";
+        "The broker will not start, because metadata would be missing: restore the folder from a backup.";
 
     private readonly FileFindings _findings = checks.Findings.Of(segment.Path(".log"));
     private readonly LogState _state = checks.State;
@@ -43,7 +43,7 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
         }
         catch (IOException failure)
         {
-            Unreadable.Tell(failure, segment.Partition.IsInUse, _findings);
+            Unreadable.Report(failure, segment.Partition.IsInUse, _findings);
             _state.IsDamaged = true;
             _state.NextOffset = Math.Max(_state.NextOffset, segment.NextBaseOffset);
             checks.Producers.Damage(segment.NextBaseOffset);
@@ -74,7 +74,7 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
             if (mustExist && segment.Derived == Severity.Error)
             {
                 findings.Warning(
-                    suffix[1..] + "-missing", "The file is missing.", "It is made again when it is needed.");
+                    suffix[1..] + "-missing", "The file is missing.", "It is rebuilt when it is needed.");
             }
 
             return null;
@@ -86,7 +86,7 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
         }
         catch (IOException failure)
         {
-            Unreadable.Tell(failure, segment.Partition.IsInUse, findings);
+            Unreadable.Report(failure, segment.Partition.IsInUse, findings);
             return null;
         }
     }
@@ -98,8 +98,8 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
         if (expected > segment.BaseOffset)
         {
             _findings.Error("segment-order",
-                $"The segment is named by offset {segment.BaseOffset}; the one before ends at {expected}.",
-                "Offsets stand twice in the log: one of the two segments does not belong here.",
+                $"The segment has base offset {segment.BaseOffset}, but the previous one ends at {expected}.",
+                "Offsets are duplicated in the log: one of the two segments does not belong here.",
                 Place.At(0, segment.BaseOffset, expected - 1));
         }
 
@@ -139,8 +139,8 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
     }
 
     /// <summary>
-    /// Whether the batch's offsets can stand where it stands. One that leaves a gap which the batch behind it closes
-    /// again has a wrong base offset.
+    /// Whether the batch's offsets are plausible at its position. If it leaves a gap that the next batch falls back
+    /// into, its base offset is wrong.
     /// </summary>
     private bool IsInPlace(BatchWalk walk)
     {
@@ -159,7 +159,7 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
             ? before with { End = walk.Next, Pieces = before.Pieces + 1, IsTorn = false }
             : new Damage(walk.Position, walk.Next, _state.NextOffset, state, 1, walk.IsTorn);
 
-    /// <summary>Damage with something good behind it.</summary>
+    /// <summary>Reports the pending damaged range, once its last offset is known.</summary>
     private void Settle(long lastOffset)
     {
         if (_damage is not { } damage)
@@ -168,8 +168,8 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
             ? MetadataAdvice
             : lastOffset < damage.FirstOffset
             ? "No offset is missing: the bytes are skipped."
-            : "Restore the file from a copy while the broker is stopped. Without one a read of these offsets fails, "
-                + $"and a consumer goes on at offset {lastOffset + 1}.");
+            : "Restore the file from a backup while the broker is stopped. Otherwise reads of these offsets fail, "
+                + $"and consumers can resume at offset {lastOffset + 1}.");
         Forget(damage, lastOffset);
     }
 
@@ -208,20 +208,20 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
         if (facts.IsInUse && !wasFlushed)
         {
             _findings.Note("tail",
-                $"The last {damage.End - damage.Position} bytes are no whole batch: an append may be at work.",
-                "Look again when the broker is stopped.", Place.At(damage.Position, damage.FirstOffset));
+                $"The last {damage.End - damage.Position} bytes are an incomplete batch: an append may be in progress.",
+                "Verify again when the broker is stopped.", Place.At(damage.Position, damage.FirstOffset));
         }
         else if (facts.WasClosed || wasFlushed)
         {
             Report(damage, Severity.Error, -1, wasFlushed && facts.IsMetadataLog
                 ? MetadataAdvice
                 : wasFlushed
-                ? $"All up to offset {facts.RecoveryPoint} was on stable storage: restore it from a copy."
-                : "The log was closed in order: look for what changed the file since.");
+                ? $"Data up to offset {facts.RecoveryPoint} was on stable storage: restore it from a backup."
+                : "The log was closed cleanly: find out what has modified the file since.");
         }
         else
         {
-            Report(damage, Severity.Warning, -1, "The next start cuts them off: they were not yet on stable storage.");
+            Report(damage, Severity.Warning, -1, "The next start truncates it: it was not yet on stable storage.");
         }
 
         Forget(damage, -1);
@@ -234,10 +234,10 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
         (string check, string problem) = damage.State switch
         {
             BatchState.BadCrc => ("batch-crc", "The checksum of the batch is wrong"),
-            BatchState.Misplaced => ("batch-offset", "The base offset of the batch can't stand here"),
-            BatchState.BadMagic => ("batch-magic", "The batch is not of format 2"),
-            _ when damage.IsTorn => ("batch-torn", "The batch is not whole"),
-            _ => ("batch-header", "No batch stands here"),
+            BatchState.Misplaced => ("batch-offset", "The base offset of the batch is out of sequence"),
+            BatchState.BadMagic => ("batch-magic", "The batch has a magic byte other than 2"),
+            _ when damage.IsTorn => ("batch-torn", "The batch is incomplete"),
+            _ => ("batch-header", "No valid batch header"),
         };
         string more = damage.Pieces > 1 ? $" and {damage.Pieces - 1} more" : "";
         string lost = lastOffset >= damage.FirstOffset ? $", offsets {damage.FirstOffset} to {lastOffset}"

@@ -1,13 +1,13 @@
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Compares a partition's producer snapshots with what the log says at their offsets. Told the offset of every batch
-/// before the producers move on to it.
+/// Checks a partition's producer snapshots against the log at their offsets. Receives each batch's offset before the
+/// producer state is updated with that batch.
 /// </summary>
 internal sealed class SnapshotCheck
 {
     private const string Advice =
-        "Delete the file while the broker is stopped: the producers are read from the log and an older snapshot.";
+        "Delete the file while the broker is stopped: producer state is rebuilt from the log and an older snapshot.";
 
     private readonly IDisk _disk;
     private readonly PartitionFacts _facts;
@@ -22,11 +22,11 @@ internal sealed class SnapshotCheck
         _offsets = new Queue<long>(offsets.Order());
     }
 
-    /// <summary>The producers as of the log's start, where a good snapshot holds them.</summary>
+    /// <summary>The producers in the snapshot at an offset; null if it is missing or corrupt.</summary>
     public ProducerTrace[]? ReadAt(long offset) =>
         _offsets.Contains(offset) ? SnapshotFile.Read(_disk, PathOf(offset), out _) : null;
 
-    /// <summary>The log goes on at an offset: what lies before it has been seen.</summary>
+    /// <summary>Checks the snapshots up to an offset, once all batches before it have been seen.</summary>
     public void Advance(long nextOffset)
     {
         while (_offsets.TryPeek(out long offset) && offset <= nextOffset)
@@ -42,7 +42,7 @@ internal sealed class SnapshotCheck
             if (Read(offset, findings) is null || !isWhole || _facts.IsInUse)
                 continue;
             findings.Add(_facts.Derived(isActive: true), "snapshot-offset",
-                $"The snapshot is of offset {offset}, and the log ends at {endOffset}.", Advice);
+                $"The snapshot is at offset {offset}, and the log ends at {endOffset}.", Advice);
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class SnapshotCheck
         }
         catch (IOException failure)
         {
-            Unreadable.Tell(failure, _facts.IsInUse, findings);
+            Unreadable.Report(failure, _facts.IsInUse, findings);
             return null;
         }
     }
@@ -85,43 +85,43 @@ internal sealed class SnapshotCheck
             producer => producer.TransactionFirstOffset >= 0 && !named.Contains(producer.ProducerId)))
         {
             findings.Error("snapshot-producer",
-                $"Producer {open.ProducerId} is not in it, and has had a transaction open since offset "
+                $"Producer {open.ProducerId} is not in the snapshot, but has had a transaction open since offset "
                 + $"{open.TransactionFirstOffset}.", Advice, Place.Offsets(open.TransactionFirstOffset, offset));
         }
     }
 
-    private string? Difference(ProducerTrace said, long offset)
+    private string? Difference(ProducerTrace stored, long offset)
     {
-        if (said.LastOffset >= offset)
-            return $"has its last batch at offset {said.LastOffset}, behind the snapshot's own offset";
-        if (!_producers.Producers.TryGetValue(said.ProducerId, out ProducerTrace? seen))
+        if (stored.LastOffset >= offset)
+            return $"has its last batch at offset {stored.LastOffset}, past the snapshot's own offset";
+        if (!_producers.Producers.TryGetValue(stored.ProducerId, out ProducerTrace? seen))
             return _producers is { IsComplete: true, IsSparse: false } ? "is not in the log" : null;
-        if (said.Epoch != seen.Epoch)
-            return $"has epoch {said.Epoch} in it and {seen.Epoch} in the log";
-        if (_producers.IsSparse && said.LastOffset >= seen.LastOffset)
+        if (stored.Epoch != seen.Epoch)
+            return $"has epoch {stored.Epoch} in the snapshot and {seen.Epoch} in the log";
+        if (_producers.IsSparse && stored.LastOffset >= seen.LastOffset)
             return null;
-        if (said.LastOffset != seen.LastOffset || said.LastSequence != seen.LastSequence)
-            return $"ends at offset {said.LastOffset}, sequence {said.LastSequence} in it, and at {seen.LastOffset}, "
-                + $"{seen.LastSequence} in the log";
-        if (said.LastOffset >= 0 && said.OffsetDelta != seen.OffsetDelta)
-            return $"has a last batch of {said.OffsetDelta + 1L} offsets in it, of {seen.OffsetDelta + 1L} in the log";
-        if (said.TransactionFirstOffset != seen.TransactionFirstOffset && _producers.IsComplete)
-            return $"has a transaction open from {said.TransactionFirstOffset} in it, and from "
+        if (stored.LastOffset != seen.LastOffset || stored.LastSequence != seen.LastSequence)
+            return $"ends at offset {stored.LastOffset}, sequence {stored.LastSequence} in the snapshot, and at "
+                + $"{seen.LastOffset}, {seen.LastSequence} in the log";
+        if (stored.LastOffset >= 0 && stored.OffsetDelta != seen.OffsetDelta)
+            return $"has {stored.OffsetDelta + 1L} offsets in its last batch, but {seen.OffsetDelta + 1L} in the log";
+        if (stored.TransactionFirstOffset != seen.TransactionFirstOffset && _producers.IsComplete)
+            return $"has a transaction open from {stored.TransactionFirstOffset} in the snapshot, and from "
                 + $"{seen.TransactionFirstOffset} in the log";
-        return said.LastTimestamp < seen.LastTimestamp
-            ? $"was last heard at {said.LastTimestamp} in it and at {seen.LastTimestamp} in the log"
+        return stored.LastTimestamp < seen.LastTimestamp
+            ? $"has last timestamp {stored.LastTimestamp} in the snapshot and {seen.LastTimestamp} in the log"
             : null;
     }
 }
 
-/// <summary>A file that could not be read.</summary>
+/// <summary>Reports a file that could not be read.</summary>
 internal static class Unreadable
 {
-    public static void Tell(IOException failure, bool isInUse, FileFindings findings)
+    public static void Report(IOException failure, bool isInUse, FileFindings findings)
     {
         if (isInUse && failure is FileNotFoundException or DirectoryNotFoundException)
             findings.Note("gone", "The file was deleted while the directory was read.");
         else
-            findings.Error("unreadable", failure.Message, "Look at the disk and at the file's permissions.");
+            findings.Error("unreadable", failure.Message, "Check the disk and the file's permissions.");
     }
 }

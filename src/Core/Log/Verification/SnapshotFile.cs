@@ -3,31 +3,31 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Core.Log.Verification;
 
-/// <summary>The file of a partition's producers, read field by field.</summary>
+/// <summary>Parses a producer snapshot file field by field.</summary>
 internal static class SnapshotFile
 {
     private const int HeaderSize = 10;
     private const int CrcAt = 2;
     private const int CountAt = 6;
     private const int EntrySize = 46;
-    private const int Largest = 64 * 1024 * 1024;
+    private const int MaxFileBytes = 64 * 1024 * 1024;
 
-    /// <summary>The producers; null, and what is wrong, where the file is damaged.</summary>
+    /// <summary>The snapshot's producers; null, with the problem described, if the file is corrupt.</summary>
     public static ProducerTrace[]? Read(IDisk disk, string path, out string problem)
     {
         problem = "";
         byte[] content;
         using (IDiskFile file = disk.Open(path))
         {
-            if (file.Length is < HeaderSize or > Largest)
+            if (file.Length is < HeaderSize or > MaxFileBytes)
             {
-                problem = $"{file.Length} bytes are no snapshot of producers.";
+                problem = $"{file.Length} bytes is not a valid size for a producer snapshot.";
                 return null;
             }
 
             content = new byte[file.Length];
             if (file.Read(0, content) < content.Length)
-                problem = "The file was cut while it was read.";
+                problem = "The file was truncated while it was read.";
         }
 
         short version = BinaryPrimitives.ReadInt16BigEndian(content);

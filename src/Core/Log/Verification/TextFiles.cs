@@ -6,7 +6,7 @@ namespace Millrace.Core.Log.Verification;
 /// <summary>Kafka's small text files: a version, a count of lines, the lines.</summary>
 internal static class TextFiles
 {
-    private const int Largest = 64 * 1024 * 1024;
+    private const int MaxFileBytes = 64 * 1024 * 1024;
 
     /// <summary>The lines, each split at the spaces; false, and a finding says why, if the file is damaged.</summary>
     public static bool TryRead(
@@ -20,7 +20,7 @@ internal static class TextFiles
         if (all.Length < 2 || all[0].Trim() != "0")
             problem = "The file does not begin with its version, 0, and the count of lines.";
         else if (!int.TryParse(all[1], NumberStyles.None, CultureInfo.InvariantCulture, out int count))
-            problem = $"'{all[1]}' is no count of lines.";
+            problem = $"'{all[1]}' is not a line count.";
         else if (all.Skip(2).Count(line => line.Length > 0) is var found && found != count)
             problem = $"The file says that it has {count} lines, and has {found}.";
         if (problem is null)
@@ -31,7 +31,7 @@ internal static class TextFiles
         }
 
         if (problem is not null)
-            findings.Error(CheckOf(path), problem, "Delete the file while the broker is stopped: it is made again.");
+            findings.Error(CheckOf(path), problem, "Delete the file while the broker is stopped: it is recreated.");
         return problem is null;
     }
 
@@ -42,9 +42,9 @@ internal static class TextFiles
         try
         {
             using IDiskFile file = disk.Open(path);
-            if (file.Length > Largest)
+            if (file.Length > MaxFileBytes)
             {
-                findings.Error(CheckOf(path), $"{file.Length} bytes are too many for such a file.");
+                findings.Error(CheckOf(path), $"The file is too large: {file.Length} bytes.");
                 return false;
             }
 
@@ -54,7 +54,7 @@ internal static class TextFiles
         }
         catch (IOException failure)
         {
-            Unreadable.Tell(failure, isInUse, findings);
+            Unreadable.Report(failure, isInUse, findings);
             return false;
         }
     }

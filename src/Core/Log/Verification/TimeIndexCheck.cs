@@ -5,13 +5,13 @@ using Millrace.Protocol.Records;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Compares a segment's .timeindex with its batches, which it is shown in order. An entry (t, o) says that t is the
-/// greatest timestamp of the batch that holds o, and that nothing up to there is later; the last entry of a segment
-/// that was closed holds its greatest timestamp.
+/// Checks a segment's .timeindex against its batches, given in order. An entry (t, o) says that t is the max timestamp
+/// of the batch that holds o, and that no earlier record is later. The last entry of a closed segment holds the
+/// segment's max timestamp.
 /// </summary>
 internal sealed class TimeIndexCheck : IDisposable
 {
-    private const string Advice = "Delete the file while the broker is stopped; the next start makes it again.";
+    private const string Advice = "Delete the file while the broker is stopped; the next start rebuilds it.";
 
     private readonly EntryReader _entries;
     private readonly FileFindings _findings;
@@ -32,7 +32,7 @@ internal sealed class TimeIndexCheck : IDisposable
 
     public void Batch(scoped in RecordBatch batch)
     {
-        if (batch.Count > 0) // one that cleaning has emptied has no record of that time
+        if (batch.Count > 0) // a batch emptied by compaction has no record with its max timestamp
             _greatest = Math.Max(_greatest, batch.MaxTimestamp);
         while (_entries.HasCurrent && _offset <= batch.LastOffset)
         {
@@ -49,14 +49,14 @@ internal sealed class TimeIndexCheck : IDisposable
             else if (_greatest > _timestamp)
             {
                 Report("timeindex-timestamp", $"The entry says that nothing up to offset {_offset} is later than "
-                    + $"{_timestamp}; a record before has {_greatest}.");
+                    + $"{_timestamp}; an earlier record has {_greatest}.");
             }
 
             MoveNext();
         }
     }
 
-    /// <summary>The log is damaged here: what was in it may be what an entry is about.</summary>
+    /// <summary>Notes damage in the log, after which an entry may refer to a batch that cannot be read.</summary>
     public void Damage() => _isCertain = false;
 
     public void End()
@@ -72,7 +72,7 @@ internal sealed class TimeIndexCheck : IDisposable
         if (isClosed && _isCertain && _lastIndexed < _greatest)
         {
             _findings.Add(_severity, "timeindex-last",
-                $"The last entry is of {_lastIndexed}; the greatest timestamp of the segment is {_greatest}.", Advice);
+                $"The last entry has timestamp {_lastIndexed}; the segment's max timestamp is {_greatest}.", Advice);
         }
 
         OffsetIndexCheck.EndOfFile(_entries, _findings, _severity, Advice, "timeindex-size");
@@ -86,7 +86,7 @@ internal sealed class TimeIndexCheck : IDisposable
         while (_entries.MoveNext())
         {
             (_timestamp, _offset) = Read(_entries.Current);
-            if (_timestamp > timestamp && _offset > offset && !IsOdd(timestamp, offset))
+            if (_timestamp > timestamp && _offset > offset && !IsOutlier(timestamp, offset))
             {
                 _lastIndexed = _timestamp;
                 return;
@@ -97,8 +97,8 @@ internal sealed class TimeIndexCheck : IDisposable
         }
     }
 
-    /// <summary>The entries before and behind ascend, and this one does not stand between them.</summary>
-    private bool IsOdd(long timestamp, long offset)
+    /// <summary>Whether the previous and next entries ascend but the current one is not between them.</summary>
+    private bool IsOutlier(long timestamp, long offset)
     {
         ReadOnlySpan<byte> entry = _entries.Peek();
         if (entry.IsEmpty)

@@ -7,8 +7,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// What the metadata log of a data directory says of its topics: ids and cleanup policies. Read once, as far as it can
-/// be read; its damage is told where the log itself is verified.
+/// The topic IDs and cleanup policies in a data directory's metadata log. Read once, as far as possible; corruption is
+/// reported when the metadata log itself is verified.
 /// </summary>
 internal sealed class TopicFacts
 {

@@ -3,14 +3,13 @@ using Millrace.Core.Log.Segments;
 namespace Millrace.Core.Log.Verification;
 
 /// <summary>
-/// Compares a segment's .txnindex, which may be missing, with the abort markers of the segment, which it is shown in
-/// order.
+/// Checks a segment's .txnindex, which may be missing, against the segment's abort markers, given in order.
 /// </summary>
 internal sealed class TransactionIndexCheck : IDisposable
 {
-    private const string Advice = "Until it is right, read_committed may show records of aborted transactions: stop "
-        + "the broker, delete the file, recovery-point-offset-checkpoint and .kafka_cleanshutdown, and start it: the "
-        + "log is read again.";
+    private const string Advice = "Until this is fixed, read_committed consumers may see aborted records. Stop "
+        + "the broker, delete this file, recovery-point-offset-checkpoint and .kafka_cleanshutdown, and start it "
+        + "again to rebuild the file from the log.";
 
     private readonly EntryReader? _entries;
     private readonly FileFindings _findings;
@@ -66,7 +65,7 @@ internal sealed class TransactionIndexCheck : IDisposable
         if (_entries is { Rest: > 0 })
         {
             _findings.Add(_segment.Derived, "txnindex-size",
-                $"The last {_entries.Rest} bytes are no whole entry.", Advice, Place.At(_entries.Position));
+                $"The last {_entries.Rest} bytes are not a complete entry.", Advice, Place.At(_entries.Position));
         }
     }
 
@@ -81,7 +80,7 @@ internal sealed class TransactionIndexCheck : IDisposable
             && (end.IsCertain ? _entry.FirstOffset != end.FirstOffset : _entry.FirstOffset > end.FirstOffset))
             problem = $"begins the transaction at offset {_entry.FirstOffset}, the log at {end.FirstOffset}";
         else if (end.LastStableOffset >= 0 && _entry.LastStableOffset != end.LastStableOffset)
-            problem = $"names the last stable offset {_entry.LastStableOffset}, by the log it was "
+            problem = $"names the last stable offset {_entry.LastStableOffset}, but the log has "
                 + $"{end.LastStableOffset}";
         else if (_entry.FirstOffset < 0 || _entry.FirstOffset > _entry.LastOffset)
             problem = $"names offsets {_entry.FirstOffset} to {_entry.LastOffset}";
@@ -92,7 +91,7 @@ internal sealed class TransactionIndexCheck : IDisposable
     private void ReportSuperfluous()
     {
         if (_isCertain)
-            Report("txnindex-entry", $"The entry names offset {_entry.LastOffset}, where no abort marker stands.");
+            Report("txnindex-entry", $"The entry names offset {_entry.LastOffset}, which is not an abort marker.");
     }
 
     private void Report(string check, string problem) => _findings.Add(
@@ -110,8 +109,8 @@ internal sealed class TransactionIndexCheck : IDisposable
             if (version == 0 && _entry.LastOffset > last)
                 return;
             Report("txnindex-entry", version != 0
-                ? $"The entry is of version {version}."
-                : $"The entry for offset {_entry.LastOffset} stands behind the one for {last}.");
+                ? $"The entry has version {version}."
+                : $"The entry for offset {_entry.LastOffset} is out of order after the one for {last}.");
         }
     }
 }

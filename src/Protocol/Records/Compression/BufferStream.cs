@@ -23,7 +23,7 @@ internal sealed class BufferStream(PooledBuffer target) : Stream
 
     public override void Flush()
     {
-        // Every write has already arrived.
+        // Writes are not buffered.
     }
 
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();

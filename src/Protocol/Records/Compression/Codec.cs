@@ -11,13 +11,13 @@ public enum DecompressResult
     /// <summary>The content is longer than the limit.</summary>
     TooLarge,
 
-    /// <summary>A codec number that nobody defined.</summary>
+    /// <summary>The codec number is undefined.</summary>
     UnknownCodec,
 }
 
 /// <summary>
-/// Record sections compressed and decompressed with Kafka's codecs. The libraries' exceptions end here, and output
-/// never grows beyond the caller's limit, whatever the input claims.
+/// Compresses and decompresses record sections with Kafka's codecs. Decompression catches the libraries' exceptions,
+/// and its output never exceeds the caller's limit, whatever the input claims.
 /// </summary>
 public static class Codec
 {
@@ -36,7 +36,8 @@ public static class Codec
         return result;
     }
 
-    /// <summary>The same into an empty buffer, up to its limit. Unless the result is Ok the buffer is disposed.
+    /// <summary>
+    /// Decompresses into an empty buffer, up to its limit. The buffer is disposed unless the result is Ok.
     /// </summary>
     public static DecompressResult TryDecompress(CompressionType type, ReadOnlySpan<byte> source, PooledBuffer target)
     {

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Millrace.Protocol.Records.Compression;
 
 /// <summary>
-/// Ordinary gzip streams, of one member or more. They are read with the zlib that comes with .NET, but not through
-/// GZipStream: that leaves garbage for each batch, and takes a stream that is cut short, which Java refuses.
+/// Standard gzip streams of one or more members. They are read with .NET's bundled zlib directly, because GZipStream
+/// allocates for each batch and accepts truncated streams, which Java rejects.
 /// </summary>
 internal static unsafe partial class GzipCodec
 {
@@ -42,26 +42,26 @@ internal static unsafe partial class GzipCodec
     {
         ZStream stream = default;
         if (InflateInit(&stream, WindowBitsOfGzip) != Ok)
-            throw new InsufficientMemoryException("zlib has no room for a decoder.");
+            throw new InsufficientMemoryException("Cannot allocate a zlib decoder.");
         try
         {
             Span<byte> beyondLimit = stackalloc byte[1];
             int code;
             do
             {
-                Span<byte> room = target.IsFull ? beyondLimit : target.GetSpan();
-                fixed (byte* input = source, output = room)
+                Span<byte> destination = target.IsFull ? beyondLimit : target.GetSpan();
+                fixed (byte* input = source, output = destination)
                 {
                     stream.NextIn = input;
                     stream.NextOut = output;
-                    (stream.AvailIn, stream.AvailOut) = (source.Length, room.Length);
+                    (stream.AvailIn, stream.AvailOut) = (source.Length, destination.Length);
                     code = Inflate(&stream, flush: 0);
                 }
 
                 if (target.IsFull && stream.AvailOut == 0)
                     return DecompressResult.TooLarge;
                 source = source[^stream.AvailIn..];
-                target.Advance(room.Length - stream.AvailOut);
+                target.Advance(destination.Length - stream.AvailOut);
             }
             while (code == Ok);
             return code == StreamEnd ? DecompressResult.Ok : DecompressResult.Corrupt;
@@ -81,7 +81,7 @@ internal static unsafe partial class GzipCodec
     [LibraryImport(Zlib, EntryPoint = "CompressionNative_InflateEnd")]
     private static partial int InflateEnd(ZStream* stream);
 
-    /// <summary>That library's <c>PAL_ZStream</c>.</summary>
+    /// <summary>The native library's <c>PAL_ZStream</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct ZStream
     {

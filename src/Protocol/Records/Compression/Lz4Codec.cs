@@ -6,9 +6,9 @@ using K4os.Hash.xxHash;
 namespace Millrace.Protocol.Records.Compression;
 
 /// <summary>
-/// LZ4 frames, written as Java does: independent blocks of 64 KiB without checksums. One frame is read; like Kafka's
-/// reader this one does not look at what follows. The frame is taken apart here (lz4_Frame_format.md), for the
-/// library's reader leaves garbage for each.
+/// LZ4 frames, written as Java does: independent blocks of 64 KiB without checksums. Like Kafka's reader, this one
+/// reads one frame and ignores what follows. The frame is parsed here (lz4_Frame_format.md) because the library's
+/// reader allocates for each frame.
 /// </summary>
 internal static class Lz4Codec
 {
@@ -21,7 +21,7 @@ internal static class Lz4Codec
     private const int BlockChecksumFlag = 0x10;
     private const int IndependentBlocksFlag = 0x20;
 
-    /// <exception cref="ArgumentOutOfRangeException">The frame is not whole.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The frame is truncated.</exception>
     public static DecompressResult Decompress(ReadOnlySpan<byte> source, PooledBuffer target)
     {
         if (TakeNumber(ref source) != Magic
@@ -57,24 +57,24 @@ internal static class Lz4Codec
                 : level is >= 3 and <= 9 or > 12 ? LZ4Level.L09_HC : LZ4Level.L00_FAST,
         });
 
-    private static bool TryDecode(ReadOnlySpan<byte> block, int most, bool isChained, PooledBuffer target)
+    private static bool TryDecode(ReadOnlySpan<byte> block, int maxLength, bool isChained, PooledBuffer target)
     {
         int length = DecodedLength(block);
-        if (length <= 0 || length > most)
+        if (length <= 0 || length > maxLength)
             return false;
-        Span<byte> room = target.GetSpan(length)[..length];
-        bool isDecoded = LZ4Codec.Decode(block, room, isChained ? target.Span : []) == length;
+        Span<byte> destination = target.GetSpan(length)[..length];
+        bool isDecoded = LZ4Codec.Decode(block, destination, isChained ? target.Span : []) == length;
         target.Advance(length);
         return isDecoded;
     }
 
     /// <summary>
-    /// By the block's sequences (lz4_Block_format.md); -1 for a match at distance 0, for which the library leaves what
-    /// the buffer held before: the records of another client.
+    /// The decoded length of a block, from its sequences (lz4_Block_format.md). Returns -1 for a match at distance 0,
+    /// for which the library would leave the buffer's previous content: another client's records.
     /// </summary>
     private static int DecodedLength(ReadOnlySpan<byte> block)
     {
-        const int LeastMatch = 4;
+        const int MinMatch = 4;
         int length = 0;
         while (true)
         {
@@ -85,11 +85,11 @@ internal static class Lz4Codec
                 return length;
             if (Take(ref block, sizeof(ushort)) is [0, 0])
                 return -1;
-            length += LeastMatch + TakeLength(ref block, token & 0xF);
+            length += MinMatch + TakeLength(ref block, token & 0xF);
         }
     }
 
-    /// <summary>Four bits; where all are set bytes are added, up to the first that is not full.</summary>
+    /// <summary>Reads a length of four bits. If all are set, bytes are added up to the first one below 255.</summary>
     private static int TakeLength(ref ReadOnlySpan<byte> block, int bits)
     {
         if (bits < 0xF)

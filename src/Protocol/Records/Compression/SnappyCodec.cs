@@ -4,8 +4,8 @@ using Snappier;
 namespace Millrace.Protocol.Records.Compression;
 
 /// <summary>
-/// Snappy in its two shapes: one raw block (librdkafka), or snappy-java's frame of a 16-byte header and blocks with a
-/// length each (Java). Both are read, the frame is written, since the oldest readers know it alone.
+/// Snappy in its two formats: one raw block (librdkafka), or snappy-java's frame of a 16-byte header and
+/// length-prefixed blocks (Java). Both are read. The frame is written, because the oldest readers support only that.
 /// </summary>
 internal static class SnappyCodec
 {
@@ -43,9 +43,9 @@ internal static class SnappyCodec
         while (!source.IsEmpty)
         {
             ReadOnlySpan<byte> block = source[..Math.Min(BlockSize, source.Length)];
-            Span<byte> room = target.GetSpan(sizeof(int) + Snappy.GetMaxCompressedLength(block.Length));
-            int length = Snappy.Compress(block, room[sizeof(int)..]);
-            BinaryPrimitives.WriteInt32BigEndian(room, length);
+            Span<byte> destination = target.GetSpan(sizeof(int) + Snappy.GetMaxCompressedLength(block.Length));
+            int length = Snappy.Compress(block, destination[sizeof(int)..]);
+            BinaryPrimitives.WriteInt32BigEndian(destination, length);
             target.Advance(sizeof(int) + length);
             source = source[block.Length..];
         }

@@ -9,7 +9,7 @@ namespace Millrace.Protocol.Records.Compression;
 internal static class ZstdCodec
 {
     private const int KafkaDefaultLevel = 3;
-    private const int LeastRoom = 64 * 1024;
+    private const int MinBufferSize = 64 * 1024;
 
     [ThreadStatic]
     private static Decompressor? s_decompressor;
@@ -17,15 +17,15 @@ internal static class ZstdCodec
     public static DecompressResult Decompress(ReadOnlySpan<byte> source, PooledBuffer target)
     {
         if (source.IsEmpty)
-            return DecompressResult.Ok; // an empty stream, for zstd alone
+            return DecompressResult.Ok; // only zstd accepts an empty stream
         Decompressor decompressor = s_decompressor ??= new Decompressor();
-        Span<byte> room = target.GetSpan(Math.Min(LeastRoom, target.Limit));
+        Span<byte> destination = target.GetSpan(Math.Min(MinBufferSize, target.Limit));
         int written;
-        while (!decompressor.TryUnwrap(source, room, out written))
+        while (!decompressor.TryUnwrap(source, destination, out written))
         {
-            if (room.Length >= target.Limit)
+            if (destination.Length >= target.Limit)
                 return DecompressResult.TooLarge;
-            room = target.GetSpan((int)Math.Min(target.Limit, 2L * room.Length));
+            destination = target.GetSpan((int)Math.Min(target.Limit, 2L * destination.Length));
         }
 
         target.Advance(written);
@@ -35,7 +35,7 @@ internal static class ZstdCodec
     public static void Compress(int level, ReadOnlySpan<byte> source, PooledBuffer target)
     {
         using var compressor = new Compressor(level == Codec.DefaultLevel ? KafkaDefaultLevel : level);
-        Span<byte> room = target.GetSpan(Compressor.GetCompressBound(source.Length));
-        target.Advance(compressor.Wrap(source, room));
+        Span<byte> destination = target.GetSpan(Compressor.GetCompressBound(source.Length));
+        target.Advance(compressor.Wrap(source, destination));
     }
 }

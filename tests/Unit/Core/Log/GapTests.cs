@@ -123,7 +123,7 @@ public sealed class GapTests
         {
             GapsBelow = gapsBelow is { } below ? new Offset(below) : null,
             Report = notice => _told.AddRange(
-                notice.Text.Contains("made again", StringComparison.Ordinal) ? [] : [notice.Text]),
+                notice.Text.Contains("rebuilt damaged", StringComparison.Ordinal) ? [] : [notice.Text]),
         });
 
     private List<Finding> Verify(long gapsBelow)

@@ -27,7 +27,7 @@ public sealed class KafkaDirectoryTests
             var partition = new TopicPartition(topic, index);
             List<string> reports = [];
             PartitionLog log = directory.Open(partition, reports.Add);
-            differences.AddRange(reports.Where(report => directory.IsClean || !report.Contains(" cut ")));
+            differences.AddRange(reports.Where(report => directory.IsClean || !report.Contains(" truncated ")));
             foreach (bool committed in (bool[])[false, true])
             {
                 if (kafka.Records(topic, index, committed) is not { } expected)

@@ -334,7 +334,8 @@ public sealed class RecoveryTests
         fixture.Disk.SetContent(FirstSegment, content);
         var again = new LogFixture(disk: fixture.Disk, clean: false);
         again.AssertHolds(3);
-        Assert.StartsWith("orders-0: offsets 3 to 11 are cut", Assert.Single(again.Reports), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "orders-0: offsets 3 to 11 are truncated", Assert.Single(again.Reports), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -346,7 +347,8 @@ public sealed class RecoveryTests
         content[^2] ^= 0x40;
         fixture.Disk.SetContent(FirstSegment, content);
         var again = new LogFixture(disk: fixture.Disk, clean: false);
-        Assert.StartsWith("orders-0: offsets 3 to 5 are cut", Assert.Single(again.Reports), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "orders-0: offsets 3 to 5 are truncated", Assert.Single(again.Reports), StringComparison.Ordinal);
     }
 
     [Fact]

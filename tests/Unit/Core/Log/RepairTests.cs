@@ -40,7 +40,7 @@ public sealed class RepairTests
         _ = again.Log.OffsetForTimestamp(LogFixture.Now.Milliseconds + 1);
 
         string line = Assert.Single(again.Reports);
-        Assert.StartsWith("orders-0: made again from the log", line, StringComparison.Ordinal);
+        Assert.StartsWith("orders-0: rebuilt damaged or missing files from the log", line, StringComparison.Ordinal);
         Assert.Contains(path, line, StringComparison.Ordinal);
         Assert.Equal(60, again.Log.EndOffsetForEpoch(LeaderEpoch.Zero).EndOffset.Value);
         Assert.True(again.Log.Close(clean: true));

@@ -239,7 +239,7 @@ public sealed class VerificationTests
             return [.. content, .. behind];
         });
         Finding finding = Assert.Single(directory.Verify(), finding => finding.Check == "batch-crc");
-        Assert.StartsWith("The start refuses it", finding.Advice, StringComparison.Ordinal);
+        Assert.StartsWith("The broker will not start", finding.Advice, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -250,7 +250,7 @@ public sealed class VerificationTests
         directory.Disk.CreateDirectory("orders-1");
         List<Finding> findings = directory.Verify();
         Assert.Equal(
-            ["The next start makes an empty one.", "The next start renames the folder to NAME.TOPICID-stray."],
+            ["The next start creates an empty one.", "The next start renames the folder to NAME.TOPICID-stray."],
             findings.Where(finding => finding.Check == "no-log").Select(finding => finding.Advice));
     }
 
