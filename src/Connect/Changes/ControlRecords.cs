@@ -5,7 +5,7 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Changes;
 
-/// <summary>Heartbeats and transaction boundaries: the records that are not of a row.</summary>
+/// <summary>Builds the records that describe no row: heartbeats and transaction boundaries.</summary>
 internal sealed class ControlRecords(ConverterSettings settings)
 {
     private const string Namespace = "io.debezium.connector.common.";

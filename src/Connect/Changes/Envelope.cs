@@ -8,15 +8,17 @@ namespace Millrace.Connect.Changes;
 internal sealed class Envelope(SourceBlock source)
 {
     private readonly JsonOutput _now = new();
-    private long _readMs = -1; // rows of a snapshot have the time of their millisecond
+    private long _readMs = -1; // snapshot rows share one timestamp per millisecond
 
     public static Schema SchemaOf(string topic, Schema row) => Schema.Struct($"{topic}.Envelope", 2,
         new Field("before", row), new Field("after", row), Required("source", SourceBlock.SourceSchema),
         new Field("transaction", SourceBlock.TransactionSchema), Required("op", Schema.String),
         Optional("ts_ms", Schema.Int64), Optional("ts_us", Schema.Int64), Optional("ts_ns", Schema.Int64));
 
-    /// <summary>Writes one event. <paramref name="operation"/> differs from the change's own where a key change is
-    /// told as delete and create.</summary>
+    /// <summary>
+    /// Writes one event. <paramref name="operation"/> differs from the change's own when a key change is published as a
+    /// delete and a create.
+    /// </summary>
     public void Write(TableSchema table, RowChange change, Operation operation, in SourcePosition position,
         JsonOutput output)
     {
@@ -49,7 +51,7 @@ internal sealed class Envelope(SourceBlock source)
         output.Raw(table.ValuePrefix.Length > 0 ? "}}"u8 : "}"u8);
     }
 
-    /// <summary>The time in three units, which begin with the same digits.</summary>
+    /// <summary>Writes ts_ms, ts_us and ts_ns, formatting their shared digits once.</summary>
     private static void WriteNow(JsonOutput output)
     {
         Span<byte> digits = stackalloc byte[20];

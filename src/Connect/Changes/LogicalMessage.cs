@@ -1,6 +1,6 @@
 namespace Millrace.Connect.Changes;
 
-/// <summary>What pg_logical_emit_message wrote. The content is valid until the next message of the stream.</summary>
-/// <param name="IsTransactional">Part of its transaction; otherwise it was sent at once, even if that rolled back.
-/// </param>
+/// <summary>A message from pg_logical_emit_message. The content is valid until the next stream message.</summary>
+/// <param name="IsTransactional">Whether the message is part of its transaction. Otherwise it is sent immediately, even
+/// if the transaction rolls back.</param>
 internal sealed record LogicalMessage(bool IsTransactional, string Prefix, ReadOnlyMemory<byte> Content);

@@ -10,8 +10,8 @@ internal enum ValueKind : byte
 }
 
 /// <summary>
-/// The values of one row as text, slices of a buffer that belongs to whoever filled it: valid until the next change
-/// is read. Reused.
+/// The values of one row as text. They are slices of the reader's buffer, valid until the next change is read.
+/// Instances are reused.
 /// </summary>
 internal sealed class Row
 {

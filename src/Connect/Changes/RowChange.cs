@@ -9,7 +9,7 @@ internal enum Operation : byte
     Truncate = (byte)'t',
 }
 
-/// <summary>What the old row of an update or delete holds.</summary>
+/// <summary>The columns that the old row of an update or delete contains.</summary>
 internal enum BeforeKind : byte
 {
     None,
@@ -28,7 +28,7 @@ internal sealed class RowChange
 {
     public Operation Operation { get; set; }
 
-    /// <summary>The server's identity (OID) of the table.</summary>
+    /// <summary>The table's OID.</summary>
     public uint RelationId { get; set; }
 
     public BeforeKind BeforeKind { get; set; }

@@ -5,8 +5,8 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Changes;
 
 /// <summary>
-/// The parts of an event that tell where it comes from, source and transaction. Owned by one task; holds what is the
-/// same in every event of the connector.
+/// Writes an event's source and transaction blocks, caching the parts that are constant for the connector. Owned by one
+/// task.
 /// </summary>
 internal sealed class SourceBlock
 {
@@ -54,8 +54,10 @@ internal sealed class SourceBlock
         _replaceNull = replaceNull;
     }
 
-    /// <summary>Writes the member source; messages have neither schema nor table. What follows each other mostly
-    /// differs in its own position alone, and rows of a snapshot not even in that: what is the same is kept.</summary>
+    /// <summary>
+    /// Writes the source block; logical messages have no schema or table. Consecutive events usually differ only in
+    /// their LSN, and snapshot rows not at all, so the unchanged parts are cached.
+    /// </summary>
     public void Write(string schema, string table, in SourcePosition position, JsonOutput output)
     {
         var origin = (schema, table, position.CommitMicros, position.LastCommitLsn, position.TransactionId,

@@ -1,7 +1,6 @@
 namespace Millrace.Connect.Changes;
 
-/// <summary>Where a change comes from, for the source block of its envelope. Times are microseconds since 1970.
-/// </summary>
+/// <summary>The origin of a change, for its source block. Times are microseconds since the Unix epoch.</summary>
 internal struct SourcePosition
 {
     public long CommitMicros { get; set; }
@@ -9,11 +8,12 @@ internal struct SourcePosition
     /// <summary>The change's own position, which other changes may share.</summary>
     public ulong Lsn { get; set; }
 
-    /// <summary>Where the transaction committed; with <see cref="CommitIndex"/> the identity of a change, in order.
+    /// <summary>
+    /// The transaction's commit LSN. With <see cref="CommitIndex"/> it identifies and orders changes.
     /// </summary>
     public ulong CommitLsn { get; set; }
 
-    /// <summary>The change's place in its transaction, from 1.</summary>
+    /// <summary>The change's 1-based index in its transaction.</summary>
     public long CommitIndex { get; set; }
 
     /// <summary>End of the previous transaction; 0 before the first.</summary>
@@ -21,10 +21,10 @@ internal struct SourcePosition
 
     public uint TransactionId { get; set; }
 
-    /// <summary>The slot's catalog_xmin; 0 where it is not asked for.</summary>
+    /// <summary>The slot's catalog_xmin; 0 unless xmin.fetch.interval.ms is set.</summary>
     public uint Xmin { get; set; }
 
-    /// <summary>The marker of rows that are read beside the stream.</summary>
+    /// <summary>The source.snapshot marker of an incremental snapshot's rows.</summary>
     public const string Incremental = "incremental";
 
     /// <summary>The marker of a snapshot row; null for a streamed change.</summary>
@@ -34,7 +34,7 @@ internal struct SourcePosition
 
     public ulong OriginLsn { get; set; }
 
-    /// <summary>Order in the transaction over all tables and in its own; 0 without transaction metadata.</summary>
+    /// <summary>The event's order in its transaction, across all tables; 0 without transaction metadata.</summary>
     public long TotalOrder { get; set; }
 
     public long CollectionOrder { get; set; }

@@ -39,10 +39,10 @@ internal sealed record TableColumn
     /// <summary>The column's default in JSON.</summary>
     public byte[]? Default { get; init; }
 
-    /// <summary>What was committed before this position may be older than the default.</summary>
+    /// <summary>Changes committed before this LSN may predate the default.</summary>
     public ulong DefaultSince { get; init; }
 
-    /// <summary>Stands in place of every value of a masked column.</summary>
+    /// <summary>The JSON that replaces every value of a masked column.</summary>
     public byte[]? Constant { get; private init; }
 
     /// <summary>The member name with its colon.</summary>

@@ -1,4 +1,4 @@
 namespace Millrace.Connect.Changes;
 
-/// <summary>What a table is called: in the database, as a topic, and as the first part of its schemas' names.</summary>
+/// <summary>A table's names: in the database, as a topic, and as the prefix of its Connect schema names.</summary>
 internal sealed record TableNames(string Schema, string Table, string Topic, string Record);

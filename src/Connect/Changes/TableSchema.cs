@@ -7,12 +7,12 @@ using Millrace.Connect.Postgres.Types;
 namespace Millrace.Connect.Changes;
 
 /// <summary>
-/// One version of a table's shape: how its rows and keys are written and the schemas that go with them. Immutable;
-/// built when the server describes the table and replaced when it describes it anew.
+/// One version of a table's schema: how its rows and keys are written, and their Connect schemas. Immutable; built from
+/// a Relation message and replaced by the next one.
 /// </summary>
 internal sealed class TableSchema
 {
-    private const int MostVariants = 64;
+    private const int MaxVariants = 64;
     private readonly ConverterSettings _settings;
     private readonly TableColumn[] _columns;
     private readonly TableColumn[] _keys;
@@ -21,11 +21,11 @@ internal sealed class TableSchema
     private readonly TableColumn[] _constrained;
     private readonly ConcurrentDictionary<string, TableSchema> _variants = new(StringComparer.Ordinal);
 
-    /// <param name="names">What the table is called.</param>
+    /// <param name="names">The table's names.</param>
     /// <param name="columns">The columns of record values.</param>
     /// <param name="keys">The columns of the record key.</param>
-    /// <param name="settings">How the converters write.</param>
-    /// <param name="keyConstant">A constant field that follows them in each key.</param>
+    /// <param name="settings">The converter settings.</param>
+    /// <param name="keyConstant">A constant field appended to each key.</param>
     public TableSchema(TableNames names, IReadOnlyList<TableColumn> columns, IReadOnlyList<TableColumn> keys,
         ConverterSettings settings, TableColumn? keyConstant = null)
     {
@@ -62,26 +62,33 @@ internal sealed class TableSchema
     /// <summary>Columns of the record key; none means a null key.</summary>
     public IReadOnlyList<TableColumn> Keys => _keys;
 
-    /// <summary>Columns by which the server tells rows apart, whatever the record key is; all where there is no key.
+    /// <summary>
+    /// The columns by which the server identifies rows, regardless of the record key; all columns if the table has no
+    /// key.
     /// </summary>
     public IReadOnlyList<TableColumn> Identity { get; init; } = [];
 
     /// <summary>Every column of the server's rows, captured or not.</summary>
     public IReadOnlyList<TableColumn> Row { get; init; } = [];
 
-    /// <summary>What the server sends of an old row, in the row's order; none where it sends all or nothing.</summary>
+    /// <summary>The columns that the server sends of an old row, in row order; empty if it sends all or none.</summary>
     public IReadOnlyList<TableColumn> OldKey { get; init; } = [];
 
-    /// <summary>For a partitioned table: whether all partitions send whole old rows. A change's own mark does not say,
-    /// because the server takes the mark from the root and the values from the partition.</summary>
+    /// <summary>
+    /// For a partitioned table: whether all partitions send whole old rows. A change's own flag is unreliable, because
+    /// the server takes the flag from the root and the values from the partition.
+    /// </summary>
     public bool? HasWholeOldRows { get; init; }
 
     public byte[] KeyPrefix { get; }
 
     public byte[] ValuePrefix { get; }
 
-    /// <summary>The shape in which a change is told. NOT NULL and defaults are the catalog's, which may be ahead: where
-    /// a NULL would contradict the one or become the other before its time, the column has neither.</summary>
+    /// <summary>
+    /// Returns the schema with which to publish a change. NOT NULL and defaults come from the catalog, which may be
+    /// ahead of the stream. If a NULL would violate NOT NULL or be replaced by a later default, the column gets
+    /// neither.
+    /// </summary>
     public TableSchema For(RowChange change, ulong commitLsn)
     {
         var hasAfter = change.Operation is not (Operation.Delete or Operation.Truncate);
@@ -117,8 +124,7 @@ internal sealed class TableSchema
     public void WriteRow(Row row, BeforeKind before, Row? old, JsonOutput output) =>
         WriteStruct(_columns, row, before, old, _settings.ReplaceNullInValue, output);
 
-    /// <summary>Whether the server has sent every key column of the old row. NULL may stand for one that it has not.
-    /// </summary>
+    /// <summary>Whether the server sent every key column of the old row. An unsent column may appear as NULL.</summary>
     public bool HasOldKey(RowChange change)
     {
         var isWhole = HasWholeOldRows ?? change.BeforeKind == BeforeKind.Full;
@@ -147,8 +153,10 @@ internal sealed class TableSchema
     public bool ChangesKey(RowChange change) =>
         change.Operation == Operation.Update && HasOldKey(change) && Differ(_keys, change.Before, change.After);
 
-    /// <summary>What the schema does not name yet of an enum's labels or a composite type's attributes, because ALTER
-    /// TYPE is not told by the stream.</summary>
+    /// <summary>
+    /// Returns an enum label or composite attribute count in the row that the schema lacks, or null. The stream does
+    /// not report ALTER TYPE.
+    /// </summary>
     public string? UnknownLabel(Row row)
     {
         foreach (var column in _open)
@@ -169,7 +177,7 @@ internal sealed class TableSchema
 
     private TableSchema WithOptional(List<int> columns)
     {
-        if (_variants.Count > MostVariants)
+        if (_variants.Count > MaxVariants)
             _variants.Clear();
         return _variants.GetOrAdd(string.Join(',', columns),
             _ => new TableSchema(Names, [.. _columns.Select(Optional)], [.. _keys.Select(Optional)], _settings,

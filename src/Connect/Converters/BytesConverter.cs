@@ -2,8 +2,10 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Converters;
 
-/// <summary>Debezium's ByteArrayConverter and BinaryDataConverter: bytes as they are, anything else as the converter
-/// behind them has it.</summary>
+/// <summary>
+/// Debezium's ByteArrayConverter and BinaryDataConverter: passes bytes through and delegates all other types to another
+/// converter.
+/// </summary>
 internal sealed class BytesConverter(IRecordConverter others) : IRecordConverter
 {
     public byte[]? Write(Schema? schema, Value value) => schema is not { Type: "bytes" } ? others.Write(schema, value)

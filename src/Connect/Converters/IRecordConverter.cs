@@ -2,9 +2,9 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Converters;
 
-/// <summary>The last step of a key or value.</summary>
+/// <summary>Serializes a key, value or header.</summary>
 internal interface IRecordConverter
 {
-    /// <summary>Null for a key or value that is none.</summary>
+    /// <summary>Returns the serialized bytes; null if the record is to have a null key or value.</summary>
     byte[]? Write(Schema? schema, Value value);
 }

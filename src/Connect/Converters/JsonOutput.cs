@@ -22,7 +22,7 @@ internal sealed class JsonOutput
 
     public int Length => _length;
 
-    /// <summary>The last value that was written as null though it was none; null if there is no such.</summary>
+    /// <summary>Describes the last non-null value that was written as null; null if there was none.</summary>
     public string? Loss { get; private set; }
 
     /// <summary>The first byte since <see cref="Clear"/> that was not UTF-8, and was written as U+FFFD.</summary>
@@ -37,7 +37,7 @@ internal sealed class JsonOutput
 
     public byte[] ToArray() => Written.ToArray();
 
-    /// <summary>What was written from a length on; good until <see cref="Clear"/>.</summary>
+    /// <summary>The bytes written from an offset on; valid until <see cref="Clear"/>.</summary>
     public ArraySegment<byte> Since(int length) => new(_buffer, length, _length - length);
 
     public void Raw(byte value)
@@ -46,7 +46,7 @@ internal sealed class JsonOutput
         _buffer[_length++] = value;
     }
 
-    /// <summary>Inlined, so that constants are written as such.</summary>
+    /// <summary>Writes bytes that are already JSON. Inlined, so that copies of constants are optimized.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Raw(ReadOnlySpan<byte> bytes)
     {
@@ -64,8 +64,8 @@ internal sealed class JsonOutput
 
     public void Null() => Raw("null"u8);
 
-    /// <summary>In the place of a value that its schema has no room for.</summary>
-    /// <param name="loss">Which value, and what would keep it.</param>
+    /// <summary>Writes null in place of a value that its schema cannot represent.</summary>
+    /// <param name="loss">Describes the lost value and the setting that would keep it.</param>
     public void Null(string loss)
     {
         Loss = loss;

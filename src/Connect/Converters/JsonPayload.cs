@@ -4,8 +4,8 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Converters;
 
 /// <summary>
-/// Opens a payload that was written in the order of its schema's fields. Values are slices of the bytes given; only
-/// structs are taken apart, arrays and maps stay text.
+/// Parses a payload written in its schema's field order. Values are slices of the input; only structs are parsed, and
+/// arrays and maps stay as JSON text.
 /// </summary>
 internal static class JsonPayload
 {

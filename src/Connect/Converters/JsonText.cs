@@ -4,10 +4,10 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Converters;
 
-/// <summary>Free JSON text of a column or message as Connect data: a schema is made of what is there.</summary>
+/// <summary>Converts arbitrary JSON from a column or message to Connect data, inferring the schema.</summary>
 internal static class JsonText
 {
-    /// <summary>An array of texts.</summary>
+    /// <summary>Builds a JSON array of strings.</summary>
     public static Value Array(IEnumerable<string> items)
     {
         var output = new JsonOutput();
@@ -22,7 +22,7 @@ internal static class JsonText
         return new Value(null, output.ToArray());
     }
 
-    /// <summary>The texts of an array, or the parts of a list with commas.</summary>
+    /// <summary>Returns the items of a JSON array or of a comma-separated list.</summary>
     public static string[] Strings(Value value)
     {
         var text = value.Text ?? "";
@@ -32,9 +32,11 @@ internal static class JsonText
         return [.. document.RootElement.EnumerateArray().Select(item => item.ToString())];
     }
 
-    /// <summary>The schema and value of a JSON object or array; null for anything else. Null members are left out,
-    /// because nothing tells their type.</summary>
-    /// <param name="text">The text, as it stands in the row.</param>
+    /// <summary>
+    /// Returns the schema and value of a JSON object or array; null for anything else. Null members are omitted,
+    /// because their type cannot be inferred.
+    /// </summary>
+    /// <param name="text">The JSON text from the row.</param>
     /// <param name="name">The name of the struct's schema; null for none.</param>
     public static (Schema Schema, Value Value)? Expand(string text, string? name)
     {

@@ -22,7 +22,7 @@ internal static class NumericDecimals
         output.Raw(json[copied..]);
     }
 
-    /// <summary>The schema with its default values in that form.</summary>
+    /// <summary>Returns the schema with its decimal default values as numbers.</summary>
     public static Schema WithDefaults(Schema schema)
     {
         var output = new JsonOutput();

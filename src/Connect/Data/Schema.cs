@@ -57,7 +57,7 @@ internal sealed record Schema(string Type)
 
     public Schema AsOptional() => this with { Optional = true };
 
-    /// <summary>The place of a struct's field; -1 if there is none of that name.</summary>
+    /// <summary>Returns the index of a struct's field; -1 if there is no such field.</summary>
     public int IndexOf(string field)
     {
         for (var i = 0; i < (Fields?.Count ?? 0); i++)

@@ -22,7 +22,7 @@ internal sealed class Struct(Schema schema, IReadOnlyList<Value> values)
         return value.IsNull && Schema.Fields![index].Schema.Default is { } json ? Value.OfJson(json) : value;
     }
 
-    /// <summary>The same values with one in another place or at the end.</summary>
+    /// <summary>Returns a copy with the new schema and one field replaced or appended.</summary>
     public Struct With(Schema schema, string field, Value value)
     {
         var values = new Value[schema.Fields!.Count];

@@ -6,8 +6,8 @@ using Millrace.Connect.Converters;
 namespace Millrace.Connect.Data;
 
 /// <summary>
-/// A value that transforms can look into: the fields of a struct, or anything else as the JSON text in which the
-/// converter writes it. The default is null.
+/// A value that transforms can inspect: a struct's fields, or any other type as the JSON text that the converter
+/// writes. The default value is null.
 /// </summary>
 internal readonly record struct Value(Struct? Struct, ReadOnlyMemory<byte> Json)
 {

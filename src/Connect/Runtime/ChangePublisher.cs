@@ -9,8 +9,8 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Row changes to records: one event per change, a tombstone after a delete, a delete and a create for a changed key.
-/// Owned by one task.
+/// Converts row changes to records: one event per change, a tombstone after a delete, and a delete plus a create for a
+/// changed key. Owned by one task.
 /// </summary>
 internal sealed class ChangePublisher
 {
@@ -23,7 +23,7 @@ internal sealed class ChangePublisher
     private readonly RecordPipeline _pipeline;
     private readonly RecordHeader[] _context = [];
     private readonly JsonOutput _output = new();
-    private readonly HashSet<(string Topic, string Loss)> _toldLosses = [];
+    private readonly HashSet<(string Topic, string Loss)> _loggedLosses = [];
     private readonly bool _tombstones;
     private readonly HashSet<char> _skipped;
     private readonly bool _skipsUnchanged;
@@ -34,10 +34,10 @@ internal sealed class ChangePublisher
     private readonly Action<Notice> _log;
 
     /// <param name="config">The connector's properties.</param>
-    /// <param name="runId">The same for all records of one run of the connector.</param>
-    /// <param name="writer">Gets the records.</param>
+    /// <param name="runId">Identifies this run of the connector in every record's headers.</param>
+    /// <param name="writer">Receives the records.</param>
     /// <param name="progress">Counts the changes.</param>
-    /// <param name="log">Gets what the transforms say, and what is left out.</param>
+    /// <param name="log">Receives warnings from the transforms and about skipped changes.</param>
     public ChangePublisher(ConnectorConfig config, string runId, IRecordWriter writer, ConnectorProgress progress,
         Action<Notice> log)
     {
@@ -80,7 +80,10 @@ internal sealed class ChangePublisher
 
     public void Count(int changes) => _progress.Captured(changes);
 
-    /// <summary>For who counts many at once: other threads share the count, and that costs a row much.</summary>
+    /// <summary>
+    /// Publishes a change without counting it, for callers that count in bulk. The counter is shared between threads,
+    /// so updating it for each row is expensive.
+    /// </summary>
     public ValueTask PublishUncountedAsync(
         TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
     {
@@ -93,7 +96,7 @@ internal sealed class ChangePublisher
             var isKeyKnown = change.Operation == Operation.Delete ? table.HasOldKey(change) : table.HasNewKey(change);
             var key = change.Operation switch
             {
-                _ when !isKeyKnown => default, // A part of the key would be the key of other rows too.
+                _ when !isKeyKnown => default, // A partial key would collide with other rows' keys.
                 Operation.Truncate => default,
                 Operation.Delete => KeyOf(table, change.Before, change.BeforeKind, null),
                 _ => KeyOf(table, change.After, BeforeKind.None, change.Before),
@@ -107,19 +110,21 @@ internal sealed class ChangePublisher
         {
             var which = $"a change of {table.Schema}.{table.Table} at {new Lsn(position.Lsn)}";
             if (_failure == "fail")
-                throw new ConnectorException($"{which} has a value that does not fit its type in events: {e.Message}",
-                    "choose text for it (interval.handling.mode=string, time.precision.mode=isostring), or leave such "
-                    + "changes out with event.processing.failure.handling.mode=warn", e);
+                throw new ConnectorException($"{which} has a value that does not fit its event type: {e.Message}",
+                    "use a text format (interval.handling.mode=string, time.precision.mode=isostring), or skip such "
+                    + "changes with event.processing.failure.handling.mode=warn", e);
             if (_failure == "warn")
-                _log($"{which.As("which")} is left out: {e.Message.As("e_message")}");
+                _log($"skipped {which.As("which")}: {e.Message.As("e_message")}");
             return ValueTask.CompletedTask;
         }
     }
 
     public bool Skips(Operation operation) => _skipped.Contains((char)operation);
 
-    /// <summary>How many events a change becomes; 0 if it is left out. skipped.operations applies to events, so a
-    /// changed key counts as a delete and a create, not as an update.</summary>
+    /// <summary>
+    /// Returns the number of events that a change produces; 0 if it is skipped. skipped.operations applies to events,
+    /// so a changed key counts as a delete and a create, not as an update.
+    /// </summary>
     public int EventsOf(TableSchema table, RowChange change)
     {
         if (table.ChangesKey(change))
@@ -159,8 +164,10 @@ internal sealed class ChangePublisher
         await SendAsync(topic, key, default, _context, cancellation);
     }
 
-    /// <summary>Both events are made before one is sent: a value that does not fit is thrown at once, and leaves no
-    /// half of the change.</summary>
+    /// <summary>
+    /// Publishes a key change as a delete and a create. Both events are built before either is sent, so a value that
+    /// fails to convert never leaves half of the change published.
+    /// </summary>
     private ValueTask PublishKeyChangeAsync(
         TableSchema table, RowChange change, SourcePosition position, CancellationToken cancellation)
     {
@@ -194,8 +201,8 @@ internal sealed class ChangePublisher
         _envelope.Write(table, change, operation, position, _output);
         if (_output.UnmappedByte is { } unmapped)
             _unmapped.Report(table, change, position.Lsn, unmapped);
-        if (_output.Loss is { } loss && _toldLosses.Add((table.Topic, loss)))
-            _log($"events of {table.Schema.As("table_schema")}.{table.Table.As("table_table")} have null in the place "
+        if (_output.Loss is { } loss && _loggedLosses.Add((table.Topic, loss)))
+            _log($"events of {table.Schema.As("table_schema")}.{table.Table.As("table_table")} have null instead "
                 + $"of {loss.As("loss")}");
         return new Payload(table.ValueSchema, _output.Since(start));
     }

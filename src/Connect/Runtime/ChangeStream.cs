@@ -4,20 +4,22 @@ using Millrace.Connect.Postgres.Io;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// The reading loop of the stream. Transactions are published as they come, or from disk if the server sent them while
-/// they were in progress. Owned by one task. A keepalive between two transactions counts as an empty one, so that the
-/// slot of an idle table does not hold back the server's log.
+/// The read loop of the replication stream. Transactions are published as they arrive, or from a disk spool if the
+/// server streamed them while in progress. A keepalive between transactions counts as an empty transaction, so that the
+/// slot does not retain WAL while the captured tables are idle. Owned by one task.
 /// </summary>
 internal sealed class ChangeStream(ReplicationStream stream, TransactionPublisher transactions,
     ChangePublisher publisher, StreamedTransactions inProgress, StreamSettings settings)
 {
-    private const int LongestWaitMs = 60_000;
+    private const int MaxWaitMs = 60_000;
     private readonly PgOutputDecoder _decoder = new();
     private long _lastKeepalive = Environment.TickCount64;
     private long _lastHeartbeat = Environment.TickCount64;
 
-    /// <summary>Reads until <paramref name="stop"/>, which ends it between two transactions; or at once, with an
-    /// exception, at <paramref name="cancellation"/>.</summary>
+    /// <summary>
+    /// Reads the stream until <paramref name="stop"/> ends it between two transactions, or until
+    /// <paramref name="cancellation"/> aborts it with an exception.
+    /// </summary>
     public async Task RunAsync(CancellationToken stop, CancellationToken cancellation)
     {
         transactions.ConvertFrom(stream.ServerEncoding);
@@ -41,7 +43,7 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
         }
     }
 
-    /// <summary>What stands around the messages of transactions in progress.</summary>
+    /// <summary>Handles the start, stop, abort and commit messages of in-progress transactions.</summary>
     private async ValueTask FrameAsync(ReplicationFrame frame, CancellationToken cancellation)
     {
         switch (_decoder.Decode(frame.Payload))
@@ -62,8 +64,10 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
         }
     }
 
-    /// <summary>Waits for bytes until <paramref name="stop"/>; meanwhile does what is due between two transactions, and
-    /// ends that in order.</summary>
+    /// <summary>
+    /// Waits for more data until <paramref name="stop"/>. Between transactions it also sends due heartbeats and stores
+    /// the row state; <paramref name="stop"/> does not interrupt those.
+    /// </summary>
     private async Task FillAsync(CancellationToken stop, CancellationToken cancellation)
     {
         var filling = stream.FillAsync(stop);
@@ -75,7 +79,7 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
         var task = filling.AsTask();
         while (!task.IsCompleted)
         {
-            var due = Math.Clamp(NextDue() - Environment.TickCount64, 1, LongestWaitMs);
+            var due = Math.Clamp(NextDue() - Environment.TickCount64, 1, MaxWaitMs);
             await Task.WhenAny(task, Task.Delay(TimeSpan.FromMilliseconds(due), stop));
             await HeartbeatAsync(cancellation);
             await transactions.StoreRowsAsync(cancellation);
@@ -118,12 +122,12 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
 }
 
 /// <param name="HeartbeatMs">Interval of heartbeat records; 0 for none.</param>
-/// <param name="KeepaliveMs">Least time between two positions that only a keepalive gives.</param>
+/// <param name="KeepaliveMs">Minimum interval between position updates that come only from keepalives.</param>
 internal sealed record StreamSettings(int HeartbeatMs, int KeepaliveMs)
 {
-    /// <summary>Gets the position before which everything has been received.</summary>
+    /// <summary>Called with the position before which everything has been received.</summary>
     public Action<Lsn> Delivered { get; init; } = _ => { };
 
-    /// <summary>Runs heartbeat.action.query; nothing if there is none.</summary>
+    /// <summary>Runs heartbeat.action.query, if one is configured.</summary>
     public Func<CancellationToken, Task> HeartbeatAction { get; init; } = _ => Task.CompletedTask;
 }

@@ -2,15 +2,13 @@ using Millrace.Connect.Checks;
 
 namespace Millrace.Connect.Runtime;
 
-/// <summary>
-/// Why a connector stopped: what is wrong and what cures it, usually SQL to run. Waiting does not help.
-/// </summary>
+/// <summary>A non-retriable error that stops a connector: the problem and its fix, usually SQL to run.</summary>
 public sealed class ConnectorException : Exception
 {
     public ConnectorException(string problem, string remedy, Exception? cause = null)
         : base($"{problem}\n  Cure: {remedy}", cause) => (Problem, Remedy) = (problem, remedy);
 
-    /// <summary>All that stands in the way at once.</summary>
+    /// <summary>Reports several blocking findings in one exception.</summary>
     internal ConnectorException(IReadOnlyList<Finding> findings)
         : base(string.Join('\n', findings.Select(f => $"{f.Problem}\n  Cure: {f.Cure}")))
     {

@@ -10,10 +10,10 @@ namespace Millrace.Connect.Runtime;
 /// </summary>
 internal sealed class ConnectorFindings
 {
-    /// <summary>Tables may come and go without end, so only the newest findings are kept.</summary>
+    /// <summary>Only the newest findings are kept, because any number of tables may be created and dropped.</summary>
     private const int MaxFindings = 1000;
 
-    /// <summary>Hints that describe PostgreSQL's defaults or a passing state. Only the preflight shows them.</summary>
+    /// <summary>Hints about PostgreSQL's defaults or a transient state. Only the preflight shows them.</summary>
     private static readonly string[] PreflightOnly =
         ["old_transactions", "slot_in_use", "stats_privilege", "toast", "wal_without_limit"];
 
@@ -29,10 +29,10 @@ internal sealed class ConnectorFindings
     /// <summary>Adds a finding that stays until the connector next starts.</summary>
     public void Add(Finding finding, Action<Notice> log) => Replace(_ => false, [finding], log);
 
-    /// <summary>Takes the result of a repeated check: its earlier findings go unless it has found them again.</summary>
+    /// <summary>Replaces the earlier findings of a repeated check with its current ones.</summary>
     /// <param name="isOfCheck">Selects the earlier findings of that check, usually by name.</param>
-    /// <param name="found">What the check has found now.</param>
-    /// <param name="log">Gets the findings that are new.</param>
+    /// <param name="found">The check's current findings.</param>
+    /// <param name="log">Receives the findings that are new.</param>
     public void Replace(Predicate<Finding> isOfCheck, IEnumerable<Finding> found, Action<Notice> log)
     {
         var now = found.ToList();

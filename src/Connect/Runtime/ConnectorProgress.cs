@@ -2,7 +2,7 @@ using Millrace.Connect.Postgres;
 
 namespace Millrace.Connect.Runtime;
 
-/// <summary>The connector's state and counters; written by its task and its producer, read by anyone.</summary>
+/// <summary>The connector's state and counters. Written by its task and its producer; any thread may read.</summary>
 internal sealed class ConnectorProgress
 {
     private readonly Lock _lock = new();
@@ -34,7 +34,7 @@ internal sealed class ConnectorProgress
         {
             lock (_lock)
             {
-                // In this order: what is delivered and does not wait is committed.
+                // Read the delivered position first: whatever was delivered and is no longer pending is committed.
                 var delivered = _delivered;
                 var topics = _pending.Topics;
                 var slot = _seen?.Slot;
@@ -66,7 +66,7 @@ internal sealed class ConnectorProgress
         }
     }
 
-    /// <summary>The table that a snapshot reads, until somebody has asked how many rows it has.</summary>
+    /// <summary>The table that a snapshot is reading, if its row count has not been estimated yet.</summary>
     public string? Unestimated
     {
         get
@@ -82,15 +82,15 @@ internal sealed class ConnectorProgress
             (_state, _message) = (state, message);
     }
 
-    /// <summary>Counts one change.</summary>
+    /// <summary>Counts captured changes.</summary>
     public void Captured(int changes = 1) => Interlocked.Add(ref _changes, changes);
 
-    /// <summary>Says how far a snapshot is.</summary>
-    /// <param name="table">The table that it reads; null if none is read.</param>
-    /// <param name="tables">How many are left, with that one.</param>
-    /// <param name="rows">How many of its rows were read.</param>
-    /// <param name="isPaused">Nothing is read for now.</param>
-    /// <returns>The same in words.</returns>
+    /// <summary>Records the progress of a snapshot.</summary>
+    /// <param name="table">The table being read; null if no snapshot is running.</param>
+    /// <param name="tables">The number of tables left, including the current one.</param>
+    /// <param name="rows">The number of rows read from the current table.</param>
+    /// <param name="isPaused">Whether the snapshot is paused.</param>
+    /// <returns>The progress as display text.</returns>
     public string Snapshot(string? table, int tables = 0, long rows = 0, bool isPaused = false)
     {
         var state = table is null ? "" : $"{table}: {rows:N0} rows, {tables} {(tables == 1 ? "table" : "tables")} left"
@@ -100,8 +100,8 @@ internal sealed class ConnectorProgress
         return state;
     }
 
-    /// <param name="table">One that a snapshot reads.</param>
-    /// <param name="rows">About as many as it has; null if that is not known.</param>
+    /// <param name="table">The table that a snapshot is reading.</param>
+    /// <param name="rows">Its estimated row count; null if unknown.</param>
     public void Estimated(string table, long? rows)
     {
         lock (_lock)
@@ -109,7 +109,7 @@ internal sealed class ConnectorProgress
     }
 
     /// <param name="offset">The position that is on stable storage.</param>
-    /// <param name="transactions">How many source transactions it adds.</param>
+    /// <param name="transactions">The number of source transactions in this commit.</param>
     public void Committed(SourceOffset offset, int transactions)
     {
         lock (_lock)
@@ -120,36 +120,36 @@ internal sealed class ConnectorProgress
         }
     }
 
-    /// <summary>Changes are missing.</summary>
+    /// <summary>Counts a gap: a range of changes that is missing from the topics.</summary>
     public void Found(Gap gap)
     {
         lock (_lock)
             _gaps[gap.Name] = _gaps.GetValueOrDefault(gap.Name) + 1;
     }
 
-    /// <param name="tables">The captured tables by their topics.</param>
-    /// <param name="pending">Counts what waits for its commit.</param>
+    /// <param name="tables">The captured tables, keyed by topic.</param>
+    /// <param name="pending">Counts the records that are not committed yet.</param>
     public void Capture(Dictionary<string, string> tables, PendingRecords pending)
     {
         lock (_lock)
             (_tables, _pending) = (tables, pending);
     }
 
-    /// <summary>More tables, by their topics.</summary>
+    /// <summary>Adds captured tables, keyed by topic.</summary>
     public void Capture(Dictionary<string, string> more)
     {
         lock (_lock)
             _tables = _tables.UnionBy(more, table => table.Key).ToDictionary();
     }
 
-    /// <summary>Everything that the server had to send from before has been received.</summary>
+    /// <summary>Records that everything before <paramref name="end"/> has been received.</summary>
     public void Delivered(Lsn end)
     {
         lock (_lock)
             _delivered = end;
     }
 
-    /// <param name="seen">Null: the server does not answer, or has no slot.</param>
+    /// <param name="seen">The slot's state; null if the server is unreachable or the slot does not exist.</param>
     public void Watched(SlotState? seen)
     {
         lock (_lock)

@@ -12,62 +12,65 @@ public enum ConnectorState
     Stopped,
 }
 
-/// <summary>What a connector does right now; a copy, safe to keep.</summary>
-/// <param name="State">Its state.</param>
-/// <param name="Message">Why it retries or failed; else empty.</param>
-/// <param name="ChangesCaptured">Row changes handed to the log since the start, snapshot rows included.</param>
-/// <param name="Transactions">Source transactions read whole since the start.</param>
-/// <param name="ConfirmedLsn">The position confirmed to the server, as it prints it.</param>
-/// <param name="LastCommitTime">Commit time of the newest transaction that is wholly in the log.</param>
+/// <summary>An immutable copy of a connector's current status.</summary>
+/// <param name="State">The connector's state.</param>
+/// <param name="Message">The reason for a retry or failure; otherwise empty.</param>
+/// <param name="ChangesCaptured">Row changes passed to the producer since the start, including snapshot rows.</param>
+/// <param name="Transactions">Source transactions committed to Kafka since the start.</param>
+/// <param name="ConfirmedLsn">The LSN confirmed to the server, in PostgreSQL's text format.</param>
+/// <param name="LastCommitTime">Commit time of the newest source transaction that is fully in Kafka.</param>
 public sealed record ConnectorStatus(
     ConnectorState State, string Message, long ChangesCaptured, long Transactions, string ConfirmedLsn,
     DateTimeOffset? LastCommitTime)
 {
-    /// <summary>How far a snapshot is; empty if none is read.</summary>
+    /// <summary>The snapshot's progress as text; empty if no snapshot is running.</summary>
     public string Snapshot { get; init; } = "";
 
-    /// <summary>Tables that it has yet to read, with the one that it reads; 0 if there is none.</summary>
+    /// <summary>Tables left in the snapshot, including the current one; 0 if no snapshot is running.</summary>
     public int SnapshotTables { get; init; }
 
-    /// <summary>Rows that it has read of that table.</summary>
+    /// <summary>Rows that the snapshot has read from its current table.</summary>
     public long SnapshotRows { get; init; }
 
-    /// <summary>About as many as that table has; null if the database has no estimate.</summary>
+    /// <summary>Estimated row count of the snapshot's current table; null if the database has no estimate.</summary>
     public long? SnapshotEstimate { get; init; }
 
-    /// <summary>How often changes were found missing since the start, by what had happened: slot_dropped ...</summary>
+    /// <summary>The number of gaps detected since the start, by cause (for example slot_dropped).</summary>
     public IReadOnlyDictionary<string, long> Gaps { get; init; } = new Dictionary<string, long>();
 
-    /// <summary>What does not stop the connector but needs attention, such as a rule that matches no column.</summary>
+    /// <summary>Warnings that do not stop the connector, such as a rule that matches no column.</summary>
     public IReadOnlyList<Finding> Findings { get; init; } = [];
 
-    /// <summary>Its replication slot; null before the first look, or if there is none.</summary>
+    /// <summary>The replication slot's name; null before the first poll or if the slot does not exist.</summary>
     public string? Slot { get; init; }
 
-    /// <summary>How much of its log the server keeps for the connector; null before the first look.</summary>
+    /// <summary>Bytes of WAL that the server retains for the slot; null before the first poll.</summary>
     public long? RetainedWalBytes { get; init; }
 
-    /// <summary>How much more the server may write before it gives up the slot; null without a limit.</summary>
+    /// <summary>Bytes of WAL that the server can write before it invalidates the slot; null if unlimited.</summary>
     public long? SafeWalBytes { get; init; }
 
-    /// <summary>reserved, extended, unreserved or lost, as pg_replication_slots has it; null before the first look.
-    /// </summary>
+    /// <summary>The slot's wal_status: reserved, extended, unreserved or lost; null before the first poll.</summary>
     public string? WalStatus { get; init; }
 
-    /// <summary>Transactions that make the server keep its log however far the connector is; null if there are none.
+    /// <summary>
+    /// Open transactions that force the server to retain WAL regardless of the connector's position; null if there are
+    /// none.
     /// </summary>
     public string? PinnedBy { get; init; }
 
-    /// <summary>How long the oldest of them has been open; 0 if there are none.</summary>
+    /// <summary>Age of the oldest transaction in <see cref="PinnedBy"/>; 0 if there are none.</summary>
     public double PinnedSeconds { get; init; }
 
-    /// <summary>What the server has written and the log does not have; null before the first look.</summary>
+    /// <summary>Bytes of WAL between the connector's position and the server's; null before the first poll.</summary>
     public long? LagBytes { get; init; }
 
-    /// <summary>How long ago the server's log ended where the connector is now, looked at once a second; null before
-    /// the first look.</summary>
+    /// <summary>
+    /// Seconds since the server's WAL ended at the connector's current position, sampled once a second; null before the
+    /// first poll.
+    /// </summary>
     public double? LagSeconds { get; init; }
 
-    /// <summary>The topics of the captured tables, and others that have got records.</summary>
+    /// <summary>The topics of the captured tables, and any other topics that have received records.</summary>
     public IReadOnlyList<TopicLag> Topics { get; init; } = [];
 }

@@ -3,7 +3,7 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Connect.Runtime;
 
-/// <summary>Headers as a record has them on the wire. Most records have those of the one before.</summary>
+/// <summary>A record's headers in wire format, cached because consecutive records usually share them.</summary>
 internal sealed class EncodedHeaders
 {
     private Headers? _from;
@@ -12,7 +12,7 @@ internal sealed class EncodedHeaders
 
     public byte[] Bytes { get; private set; } = [];
 
-    /// <summary>Takes on those of the next record.</summary>
+    /// <summary>Switches to the next record's headers, encoding them only if they are a different object.</summary>
     public void Set(Headers? headers)
     {
         if (ReferenceEquals(headers, _from))

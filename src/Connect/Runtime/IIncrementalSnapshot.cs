@@ -2,26 +2,24 @@ using Millrace.Connect.Changes;
 
 namespace Millrace.Connect.Runtime;
 
-/// <summary>
-/// Reads of tables that go on beside the stream. Called by the stream's task only, in the order of the commits.
-/// </summary>
+/// <summary>Reads tables while the connector streams. Called only by the streaming task, in commit order.</summary>
 internal interface IIncrementalSnapshot
 {
-    /// <summary>Waits for the stream to reach a position: each keepalive counts as one.</summary>
+    /// <summary>Whether the snapshot waits for the stream to reach a position, so every keepalive counts.</summary>
     bool IsWaiting { get; }
 
-    /// <summary>Somebody waits to hear that the position has what he asked for.</summary>
-    bool IsAsked { get; }
+    /// <summary>Whether a signal's sender waits for the position that records the signal to be committed.</summary>
+    bool HasWaiters { get; }
 
-    /// <summary>A change is about to be published.</summary>
+    /// <summary>Notifies the snapshot of a change that is about to be published.</summary>
     void Changed(TableSchema table, RowChange change, uint transactionId);
 
     /// <summary>
-    /// Between two source transactions: all that lies before the position is published. What is published here becomes
-    /// visible together with the position returned.
+    /// Advances the snapshot between two source transactions, when everything before the position is published. Records
+    /// published here become visible together with the returned position.
     /// </summary>
     ValueTask<SourceOffset> ContinueAsync(SourceOffset position, CancellationToken cancellation);
 
-    /// <summary>The position is on stable storage: who asked is told so.</summary>
-    void Answer();
+    /// <summary>Responds to the waiting signal senders. Called once the position is on stable storage.</summary>
+    void Respond();
 }

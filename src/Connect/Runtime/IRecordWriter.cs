@@ -1,6 +1,6 @@
 namespace Millrace.Connect.Runtime;
 
-/// <summary>Takes records in their order.</summary>
+/// <summary>Accepts records and preserves their order.</summary>
 internal interface IRecordWriter
 {
     ValueTask WriteAsync(in SourceRecord record, CancellationToken cancellation);

@@ -12,15 +12,16 @@ using Npgsql;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Takes up the tables and partitions that have come to be published since the start. Owned by the task that streams,
-/// which alone changes the stored state. The position with their snapshots is committed before that state.
+/// Starts capturing tables and partitions that were added to the publication after the start. Owned by the streaming
+/// task, the only writer of the stored publication state. The position that queues their snapshots is committed before
+/// that state.
 /// </summary>
 internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, RecordSink sink,
     ConnectorProgress progress, Action<Notice> log)
 {
     private readonly HashSet<uint> _membersAtStart = [.. sink.Publication!.Members.Select(m => m.Oid)];
 
-    /// <summary>Called for tables that are captured from now on, before their changes come.</summary>
+    /// <summary>Called for newly captured tables, before their first change.</summary>
     public required Func<IReadOnlyList<TableDescription>, CancellationToken, Task> Added { get; init; }
 
     public PublicationState State => sink.Publication!;
@@ -37,7 +38,9 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         return queue with { Tables = [.. queue.Tables.Union(partitions)] };
     }
 
-    /// <summary>Called before the publication is changed: what another session took out must not go unseen.</summary>
+    /// <summary>
+    /// Checks for gaps before the publication is altered, which could hide that another session removed a table.
+    /// </summary>
     public Task CheckAsync(CancellationToken cancellation) => LookAsync(sql, cancellation);
 
     public Task<uint> NextTransactionAsync(CancellationToken cancellation) =>
@@ -45,15 +48,15 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
 
     /// <summary>Reads the publication and the tables on any connection, and compares them with the stored state.
     /// </summary>
-    /// <exception cref="IOException">The attempt must end; the next one decides what is done.</exception>
+    /// <exception cref="IOException">This attempt must end; the next one decides how to recover.</exception>
     public async Task<SourceTables> LookAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
-        var before = State; // First: a table that is added meanwhile is no gap.
+        var before = State; // Read the state first, so that a table added meanwhile is not mistaken for a gap.
         var now = await new Publication(connection, config).StateAsync(cancellation);
         var all = await new Catalog(connection).NamesAsync(null, cancellation);
         var chosen = filter.Captured(all);
 
-        // A table that came and went since the start is a scratch table, and its successor is simply new.
+        // A table created and dropped since the start is a scratch table; a later one with its name is just new.
         var existing = all.Select(t => t.Oid).ToHashSet();
         var members = before.Members.Where(m => m.Relation == 0 || existing.Contains(m.Relation) || IsFromStart(m));
         var name = config.String("publication.name");
@@ -66,11 +69,11 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         return new SourceTables(now, all, chosen, gaps);
     }
 
-    /// <summary>Queues a snapshot of whatever is published and unread, and stores that it is.</summary>
-    /// <param name="queue">The snapshots so far.</param>
-    /// <param name="position">Where the stream stands, between two transactions.</param>
+    /// <summary>Queues a snapshot of every published table that has not been read, and stores the new state.</summary>
+    /// <param name="queue">The snapshots queued so far.</param>
+    /// <param name="position">The stream's position, between two transactions.</param>
     /// <param name="requested">Tables whose snapshots the caller has queued.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
     public async Task<SnapshotQueue> CaptureAsync(SnapshotQueue queue, SourceOffset position,
         IReadOnlyList<TableDescription> requested, CancellationToken cancellation)
     {
@@ -131,8 +134,8 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
             t => t.Oid).Select(t => t.FullName).ToList();
         if (renamed.Count > 0)
         {
-            var gap = new Gap("table_renamed", $"{TableChecks.Names(renamed)} had a name that the lists do not "
-                + "choose, and changes of that time were left out");
+            var gap = new Gap("table_renamed", $"{TableChecks.Names(renamed)} temporarily had a name that the table "
+                + "lists do not match, and the changes made during that time were skipped");
             progress.Found(gap);
             log($"{gap.As("gap")}");
         }
@@ -142,9 +145,9 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
     }
 }
 
-/// <param name="Publication">The publication as it is.</param>
+/// <param name="Publication">The publication's current state.</param>
 /// <param name="All">All tables, without their columns.</param>
-/// <param name="Chosen">Those that are to have topics.</param>
+/// <param name="Chosen">The tables that the include and exclude lists select.</param>
 /// <param name="Warnings">The gaps that do not stop the stream.</param>
 internal sealed record SourceTables(PublicationState Publication, IReadOnlyList<TableDescription> All,
     IReadOnlyList<TableDescription> Chosen, IReadOnlyList<Gap> Warnings);

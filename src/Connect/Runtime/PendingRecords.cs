@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Counts, topic by topic, what came from the source and is not committed in the log yet. Written by the task that
-/// reads the source, at one end, and by the producer's thread at the other; read by anyone.
+/// Counts, per topic, the records received from the source but not yet committed to Kafka. The source task counts
+/// records in and the producer thread counts them out; any thread may read.
 /// </summary>
 internal sealed class PendingRecords
 {
@@ -21,7 +21,7 @@ internal sealed class PendingRecords
         }
     }
 
-    /// <summary>A part has been handed to the producer.</summary>
+    /// <summary>Counts a part that has been queued for the producer.</summary>
     public void Written(TransactionPart part)
     {
         part.WrittenMs = Environment.TickCount64;
@@ -35,7 +35,7 @@ internal sealed class PendingRecords
         }
     }
 
-    /// <summary>The part is in the open Kafka transaction.</summary>
+    /// <summary>Counts a part that has been added to the open Kafka transaction.</summary>
     public void Taken(TransactionPart part)
     {
         _takenMs = part.WrittenMs;
@@ -49,7 +49,9 @@ internal sealed class PendingRecords
         }
     }
 
-    /// <summary>The Kafka transaction is committed. What still waits was written after what was taken last.</summary>
+    /// <summary>
+    /// Marks all taken parts as committed. Records that are still pending are newer than the last part taken.
+    /// </summary>
     public void Committed()
     {
         foreach (var topic in _taken)
@@ -73,7 +75,9 @@ internal sealed class PendingRecords
         public long CommittedBytes;
         public long SinceMs;
 
-        /// <summary>Reads what is committed first: so nothing that waits is missed.</summary>
+        /// <summary>
+        /// Computes the lag. Reads the committed counters first, so that no pending record is missed.
+        /// </summary>
         public TopicLag Lag(long now)
         {
             var committed = Volatile.Read(ref Committed);
@@ -90,20 +94,20 @@ internal sealed class PendingRecords
     }
 }
 
-/// <summary>How far a topic is behind what came from the source.</summary>
-/// <param name="Topic">Its name.</param>
+/// <summary>How far a topic lags behind the records received from the source.</summary>
+/// <param name="Topic">The topic's name.</param>
 /// <param name="Committed">Records committed since the connector last connected.</param>
 public sealed record TopicLag(string Topic, long Committed)
 {
-    /// <summary>schema.table of which the topic is; null for another one.</summary>
+    /// <summary>The topic's source table as schema.table; null for other topics.</summary>
     public string? Table { get; init; }
 
     /// <summary>Records received and not committed yet.</summary>
     public long Waiting { get; init; }
 
-    /// <summary>Their keys and values.</summary>
+    /// <summary>Total size of the keys and values of the uncommitted records.</summary>
     public long WaitingBytes { get; init; }
 
-    /// <summary>How long the oldest of them has been waiting, at most.</summary>
+    /// <summary>Upper bound on the age of the oldest uncommitted record.</summary>
     public double WaitingSeconds { get; init; }
 }

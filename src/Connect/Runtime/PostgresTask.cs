@@ -12,13 +12,14 @@ using Npgsql;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// One attempt of the connector: checks, publication, slot, snapshot, stream, until it fails or is stopped. Owns its
-/// connections and its producer. Order matters: publication, then slot, then snapshot; a position is stored before it
-/// is confirmed to the server.
+/// One attempt to run the connector (checks, publication, slot, snapshot, stream) until it fails or is stopped. Owns
+/// its connections and its producer. Invariants:
+/// 1. The publication is created before the slot, and the slot before the snapshot.
+/// 2. A position is stored in Kafka before it is confirmed to the server.
 /// </summary>
 internal sealed class PostgresTask : IAsyncDisposable
 {
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
     private readonly ConnectorConfig _config;
     private readonly ConnectorProgress _progress;
     private readonly Action<Notice> _log;
@@ -55,13 +56,13 @@ internal sealed class PostgresTask : IAsyncDisposable
         _publisher = NewPublisher(_sink.Writer);
     }
 
-    /// <summary>Whether an orderly stop waits for what is under way; without, a stop is like a death.</summary>
+    /// <summary>Whether a stop flushes in-flight work (a clean shutdown). If false, it acts like a crash.</summary>
     public bool FlushOnStop { get; init; } = true;
 
-    /// <summary>The server is to send no transaction before its commit.</summary>
+    /// <summary>Disables streaming of in-progress transactions: the server sends each at its commit.</summary>
     public bool NeedsWholeTransactions { get; init; }
 
-    /// <summary>What the connector is asked to do while it streams.</summary>
+    /// <summary>Signals for the connector to execute while it streams.</summary>
     public SignalQueue Signals { get; init; } = new();
 
     private string ApplicationName => $"millrace {_config.Name}";
@@ -113,7 +114,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         await using var replication = await Opening.OpenAsync(_endpoint, ApplicationName, cancellation);
         var slots = new SlotStart(_sql, replication.Connection, _config, _progress, _log);
         var plan = await slots.PlanAsync(stored.Offset, replication.Server, gaps, cancellation);
-        // What is missing is stored first: once the publication is mended nothing may show it any more.
+        // Store the gaps first: repairing the publication may erase the only evidence of them.
         if (plan is { Start: { } known, Resync.Count: > 0 })
             plan = plan with { Start = await ResyncAsync(known, plan.Resync, publication, cancellation) };
         _sink.Publication = await publication.EnsureAsync(cancellation);
@@ -137,7 +138,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         await StreamAsync(replication.Connection, start, tables, cancellation);
     }
 
-    /// <summary>Returns where the stream begins.</summary>
+    /// <summary>Creates the slot and runs the initial snapshot as planned; returns the stream's start.</summary>
     private async Task<SourceOffset> SnapshotAsync(SnapshotPlan plan, PublicationStart publication,
         SourceOffset? start, SlotStart slots, ServerIdentity server, CancellationToken cancellation)
     {
@@ -180,8 +181,9 @@ internal sealed class PostgresTask : IAsyncDisposable
 
     private ChangePublisher NewPublisher(IRecordWriter writer) => new(_config, _runId, writer, _progress, _log);
 
-    /// <summary>Stores, with the position, which tables have gaps or are new: they are read beside the
-    /// stream.</summary>
+    /// <summary>
+    /// Queues incremental snapshots of tables that are new or have gaps, and commits the queue with the position.
+    /// </summary>
     private async Task<SourceOffset> ResyncAsync(SourceOffset start, IReadOnlyList<Gap> gaps,
         PublicationStart publication, CancellationToken cancellation)
     {
@@ -203,7 +205,9 @@ internal sealed class PostgresTask : IAsyncDisposable
         .Select(t => (Topic: _schemas.TopicOf(t.Schema, t.Name), t.FullName))
         .DistinctBy(t => t.Topic).ToDictionary(t => t.Topic, t => t.FullName);
 
-    /// <summary>The rows that are kept, but for tables of which changes are missing; null if none are to be.</summary>
+    /// <summary>
+    /// Opens the row state and discards the rows of tables with gaps. Returns null if row state is not configured.
+    /// </summary>
     private async Task<RowState?> OpenRowsAsync(PublicationStart publication, IReadOnlyList<Gap> gaps,
         ServerIdentity server, CancellationToken cancellation)
     {
@@ -211,7 +215,8 @@ internal sealed class PostgresTask : IAsyncDisposable
             return null;
         var missing = new[] { "insert", "update", "delete" }.Except(_sink.Publication!.Operations.Split(", ")).ToList();
         if (missing.Count > 0)
-            throw new ConnectorException($"the publication leaves out {string.Join(", ", missing)}: rows can't be kept",
+            throw new ConnectorException(
+                $"cannot keep row state: the publication does not publish {string.Join(", ", missing)}",
                 "publish all operations, or remove row.state.include.list");
         var file = Path.Combine(_config.String("row.state.directory"), $"{Uri.EscapeDataString(_config.Name)}.rows");
         var rows = new RowState(
@@ -225,7 +230,10 @@ internal sealed class PostgresTask : IAsyncDisposable
         return rows;
     }
 
-    /// <summary>The server must still have what the rows lack.</summary>
+    /// <summary>
+    /// Resets the row state if it is ahead of the stream, or if the slot can no longer replay the changes that it
+    /// lacks.
+    /// </summary>
     private async Task ResumeRowsAsync(
         SourceOffset start, IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
     {
@@ -236,10 +244,9 @@ internal sealed class PostgresTask : IAsyncDisposable
             _rows.Reset(start.End);
         foreach (var table in tables.Where(t => t is { Kind: 'r', ReplicaIdentity: not 'f' }
             && _filter.KeepsRows(t) && !_rows.Knows(t.Oid)))
-            _log($"no rows of {table.FullName.As("table_full_name")} are kept yet: until they are, events of old rows "
-                + $"lack what the server "
-                + $"does not send; to read them: millrace cdc snapshot {_config.Name.As("config_name")} "
-                + $"{table.FullName.As("table_full_name")}");
+            _log($"no rows of {table.FullName.As("table_full_name")} are in the row state yet, so events for existing "
+                + $"rows lack the values that the server does not send. To load them, run: millrace cdc snapshot "
+                + $"{_config.Name.As("config_name")} {table.FullName.As("table_full_name")}");
     }
 
     private async Task StreamAsync(
@@ -253,7 +260,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         _log.Info($"streaming from {start.End.As("start_end")}");
         using var hardStop = CancellationTokenSource.CreateLinkedTokenSource(_failed.Token);
         await using var grace = cancellation.Register(
-            () => hardStop.CancelAfter(FlushOnStop ? StopPatience : TimeSpan.Zero));
+            () => hardStop.CancelAfter(FlushOnStop ? StopTimeout : TimeSpan.Zero));
         var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
         var newTables = NewTablesOf(tables);
@@ -306,15 +313,17 @@ internal sealed class PostgresTask : IAsyncDisposable
         },
     };
 
-    /// <summary>Now and then those are forgotten that were dropped: tables may come and go without end.</summary>
+    /// <summary>
+    /// Records a table whose changes are skipped. Dropped tables are pruned periodically to keep the list bounded.
+    /// </summary>
     private async Task NoteUnchosenAsync(uint table, CancellationToken cancellation)
     {
-        const int TablesPerLook = 256;
+        const int TablesPerPrune = 256;
         var state = _sink.Publication!;
         if (state.Unchosen.Contains(table))
             return;
         uint[] unchosen = [.. state.Unchosen, table];
-        if (unchosen.Length % TablesPerLook == 0)
+        if (unchosen.Length % TablesPerPrune == 0)
         {
             var left = await new Catalog(_sql).NamesAsync(unchosen, cancellation);
             unchosen = [.. left.Select(t => t.Oid).Union([table])];
@@ -347,7 +356,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         }
     }
 
-    /// <summary>At an orderly stop: what was read whole is committed and confirmed.</summary>
+    /// <summary>On a clean shutdown, commits and confirms all completely read transactions.</summary>
     private async Task FlushAsync(ReplicationStream stream, SourceOffset offset, CancellationToken cancellation)
     {
         var flushed = _sink.Writer.CommitAsync(offset, cancellation);
@@ -358,8 +367,10 @@ internal sealed class PostgresTask : IAsyncDisposable
         await stream.TrySendStatusAsync();
     }
 
-    /// <summary>On the producer's thread: a position is on stable storage, so the server may forget what is before; not
-    /// before the kept rows are that far too.</summary>
+    /// <summary>
+    /// Called on the producer thread when a position is on stable storage, so that the server may discard earlier WAL.
+    /// With row state, the confirmation waits until that state is stored too.
+    /// </summary>
     private void Committed(SourceOffset offset, int transactions)
     {
         _progress.Committed(offset, transactions);

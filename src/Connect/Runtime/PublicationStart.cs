@@ -9,8 +9,9 @@ using Npgsql;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Finds the captured tables, checks what must hold before anything is created in the database, and makes the
-/// publication. It is looked at first: what it has lost since the connector last ran can't be seen once it is adapted.
+/// Finds the captured tables, runs the checks that must pass before anything is created in the database, and creates or
+/// alters the publication. The publication is inspected first, because altering it hides what was removed from it since
+/// the connector last ran.
 /// </summary>
 internal sealed class PublicationStart(
     NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, ConnectorProgress progress, Action<Notice> log)
@@ -27,12 +28,14 @@ internal sealed class PublicationStart(
 
     public IReadOnlyList<TableDescription> Tables { get; private set; } = [];
 
-    /// <summary>Rows that the publication or the lists did not have all the time, and that the topics lack.</summary>
+    /// <summary>
+    /// Tables whose rows the topics lack, because the publication or the table lists did not always include them.
+    /// </summary>
     public IReadOnlyList<UnreadTable> Unread { get; private set; } = [];
 
-    /// <summary>Returns the gaps that gap.policy decides about.</summary>
+    /// <summary>Runs the preflight checks and returns the gaps that gap.policy must handle.</summary>
     /// <param name="stored">The publication as it was while the connector last ran; null if it never did.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
     public async Task<List<Gap>> CheckAsync(PublicationState? stored, CancellationToken cancellation)
     {
         await PublicationReaders.JoinAsync(sql, config, cancellation);
@@ -55,14 +58,14 @@ internal sealed class PublicationStart(
         return [.. gaps.Except(_warnings)];
     }
 
-    /// <summary>Creates or changes the publication as far as it may; returns the state to store.</summary>
+    /// <summary>Creates or alters the publication as far as permitted; returns the state to store.</summary>
     public async Task<PublicationState> EnsureAsync(CancellationToken cancellation)
     {
         var changes = await _publication.ChangeAsync(() => PlanAsync(cancellation), cancellation);
         if (_found is not null && changes.Count > 0)
             log.Info($"changed the publication: {string.Join("; ", changes).As("changed")}");
         var now = await _publication.StateAsync(cancellation)
-            ?? throw new IOException($"publication {config.String("publication.name")} was dropped a moment ago");
+            ?? throw new IOException($"publication {config.String("publication.name")} was just dropped");
         foreach (var gap in _warnings)
             NewTables.Warn(gap, config, progress, log);
         var published = Tables.Where(new PublishedTables(now).Names).ToList();
@@ -71,8 +74,10 @@ internal sealed class PublicationStart(
         return await new CoverageUpdate(sql, config, filter).NextAsync(_before, now, _all, published, cancellation);
     }
 
-    /// <summary>A table that was created while the slot was has rows that neither the snapshot nor the stream brings.
-    /// Returns the state with such tables marked as unread.</summary>
+    /// <summary>
+    /// Returns the state with tables marked as unread that were created during slot creation: neither the snapshot nor
+    /// the stream delivers their rows.
+    /// </summary>
     public async Task<PublicationState> SlotCreatedAsync(PublicationState state, CancellationToken cancellation)
     {
         var covered = state.Coverage!.Tables.ToHashSet();
@@ -88,7 +93,7 @@ internal sealed class PublicationStart(
         var planner = await _publication.PlannerAsync(_all, filter.Captured(_all), cancellation);
         if (planner.ViaRoot != filter.ViaRoot)
             throw new IOException($"another reader of publication {config.String("publication.name")} has just "
-                + "decided how it names partitions");
+                + "changed publish_via_partition_root");
         var plan = planner.ForStart(Tables, _before);
         Stop(await new PublicationPreflight(sql, config, planner).RunAsync(plan, Tables, cancellation));
         return plan;
@@ -105,14 +110,14 @@ internal sealed class PublicationStart(
         }
         _history.AwaitsTables = false;
 
-        // While the option was the other way round, the changes of partitions went to other topics.
+        // While publish_via_partition_root had the opposite value, the changes of partitions went to other topics.
         var turned = _found?.ViaRoot == now.ViaRoot ? [] : published.Where(t => t.Kind == 'p' || t.IsPartition);
         var before = _before with { Unchosen = [.. _before.Unchosen, .. turned.Select(t => t.Oid)] };
         var unread = await new UnreadTables(sql).FindAsync(before, _all, published, cancellation);
         if (unread.Count == 0)
             return;
 
-        // With the same lists as before these tables are new, and their rows are changes, which no_data wants too.
+        // If the lists are unchanged, these tables are new and their rows count as changes, even under no_data.
         if (!isNoData || _before.Coverage!.Lists == filter.Lists)
             Unread = unread;
         var names = TableChecks.Names(unread.Select(u => (u.Partition ?? u.Table).FullName));
@@ -120,7 +125,7 @@ internal sealed class PublicationStart(
         log.Info($"now capturing {names.As("tables")}; the existing rows are {reading}");
     }
 
-    /// <summary>Ends the start, or this attempt of it, if something stands in its way.</summary>
+    /// <summary>Throws on a blocking finding: errors fail the connector, other findings cause a retry.</summary>
     private void Stop(List<Finding> found)
     {
         var errors = found.FindAll(f => f.Severity == Severity.Error && !(_history.AwaitsMigration

@@ -12,15 +12,15 @@ using Npgsql;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Debezium's ReselectColumnsPostProcessor: a TOASTed value that did not change, and that the server therefore did not
-/// send, is read from the table. Owned by the task that streams.
-/// A transaction may be streamed before queries see it. Invariant: no value is older than the change, so that who
-/// follows the topic ends with the table's values; one may be newer, and its own change follows.
+/// Debezium's ReselectColumnsPostProcessor: reads from the table the unchanged TOASTed values that the server does not
+/// send. Owned by the streaming task. A transaction may be streamed before queries can see it.
+/// Invariant: no value is older than the change, so a consumer converges on the table's values. A value may be newer,
+/// in which case its own change event follows.
 /// </summary>
 internal sealed class ReselectedColumns
 {
     private const string Processor = "ReselectColumnsPostProcessor";
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(5);
     private readonly IReadOnlyList<UserPattern> _include;
     private readonly IReadOnlyList<UserPattern> _exclude;
     private readonly bool _byEventKey;
@@ -39,7 +39,7 @@ internal sealed class ReselectedColumns
         _fails = options.Choice("reselect.error.handling.mode", "warn", "warn", "fail") == "fail";
         IsOn = options.Flag("reselect.unavailable.values", true);
         _publication = config.String("publication.name");
-        // A null in the stream is null in the table, and there is nothing to be saved by a cache.
+        // Accepted and ignored: a null in the stream is null in the table, and a cache would save nothing.
         foreach (var without in new[]
         {
             "reselect.null.values", "reselect.cache.enabled", "reselect.cache.type", "reselect.cache.ttl.ms",
@@ -51,8 +51,8 @@ internal sealed class ReselectedColumns
 
     private bool IsOn { get; }
 
-    /// <summary>What post.processors names; null for nothing.</summary>
-    /// <exception cref="ConfigException">It is none of Debezium's, or an option of it is wrong.</exception>
+    /// <summary>Returns the processor that post.processors configures; null if there is none.</summary>
+    /// <exception cref="ConfigException">The processor type is unknown or one of its options is invalid.</exception>
     public static ReselectedColumns? Of(ConnectorConfig config)
     {
         ReselectedColumns? reselected = null;
@@ -60,7 +60,7 @@ internal sealed class ReselectedColumns
         {
             var options = new TransformOptions(name + ".", config.All, _ => { });
             if (!options.Required("type").EndsWith(Processor, StringComparison.Ordinal))
-                throw options.Wrong("type", $"is not known; there is io.debezium.processors.reselect.{Processor}");
+                throw options.Wrong("type", $"is not supported; use io.debezium.processors.reselect.{Processor}");
             reselected = new ReselectedColumns(config, options);
         }
         return reselected is { IsOn: true } ? reselected : null;
@@ -71,13 +71,13 @@ internal sealed class ReselectedColumns
         .GetValueOrDefault("post.processors", "").Split(',', StringSplitOptions.TrimEntries)
         .Any(name => name.Length > 0 && key.StartsWith(name + ".", StringComparison.Ordinal));
 
-    /// <summary>Puts the values that are missing into the change's new row.</summary>
+    /// <summary>Fills in the missing values of the change's new row.</summary>
     /// <param name="sql">A session with the connector's text settings.</param>
     /// <param name="table">The row's table.</param>
     /// <param name="change">The change.</param>
-    /// <param name="transaction">The transaction that made it.</param>
-    /// <param name="log">Gets why a value stays the placeholder.</param>
-    /// <param name="cancellation">Ends the wait for the transaction to be seen.</param>
+    /// <param name="transaction">The ID of the transaction that made the change.</param>
+    /// <param name="log">Receives the reason when a value keeps its placeholder.</param>
+    /// <param name="cancellation">Cancels the wait for the transaction to become visible.</param>
     public async ValueTask CompleteAsync(NpgsqlConnection sql, TableSchema table, RowChange change, uint transaction,
         Action<Notice> log, CancellationToken cancellation)
     {
@@ -94,15 +94,15 @@ internal sealed class ReselectedColumns
             var query = lookup.Read.Query($"true, {string.Join(", ", missing.Select(c => TableRead.Column(c.Name)))}",
                 lookup.Key.Select((column, i) => column.Compare(KeyComparison.Equal, values[i])));
             while (!await ReadAsync(sql, query, lookup.Read.Access, transaction, cancellation))
-                await Task.Delay(Pause, cancellation);
+                await Task.Delay(Backoff, cancellation);
         }
         catch (PostgresException e)
         {
-            Missed($"{table.Schema}.{table.Table} could not be read for its columns: {e.MessageText}", log);
+            Missed($"cannot reselect columns of {table.Schema}.{table.Table}: {e.MessageText} ({e.SqlState})", log);
             return;
         }
         if (_found.Kind(1) == ValueKind.Null)
-            Missed($"{table.Schema}.{table.Table} has no row any more where " + string.Join(" AND ",
+            Missed($"{table.Schema}.{table.Table} no longer has a row where " + string.Join(" AND ",
                 key.Select((c, i) => $"{PostgresEndpoint.Quoted(c.Name)} = {PostgresEndpoint.Literal(values[i])}")),
                 log);
         else
@@ -119,7 +119,10 @@ internal sealed class ReselectedColumns
         return (_include.Count == 0 || _include.Any(e => e.IsMatch(name))) && !_exclude.Any(e => e.IsMatch(name));
     }
 
-    /// <summary>The row filter applies too: the row may have left it since, and its values with it.</summary>
+    /// <summary>
+    /// Prepares a table's lookup query. The publication's row filter applies too: the row may no longer match it, and
+    /// then its values must not be published.
+    /// </summary>
     private async Task<Lookup> LookupAsync(NpgsqlConnection sql, TableSchema schema, uint relation,
         IReadOnlyList<TableColumn> key, CancellationToken cancellation)
     {
@@ -135,8 +138,10 @@ internal sealed class ReselectedColumns
         return new Lookup(read, await KeyOperators.ReadAsync(sql, read.Source, names, cancellation));
     }
 
-    /// <summary>Reads what the query saw, whether there is a row, and its columns; false if it did not see the
-    /// transaction.</summary>
+    /// <summary>
+    /// Reads the query's snapshot, whether the row exists, and its columns. Returns false if the transaction was not
+    /// visible yet.
+    /// </summary>
     private async Task<bool> ReadAsync(
         NpgsqlConnection sql, string query, TableAccess access, uint transaction, CancellationToken cancellation)
     {
@@ -170,7 +175,7 @@ internal sealed class ReselectedColumns
     private void Missed(string what, Action<Notice> log)
     {
         if (_fails)
-            throw new ConnectorException(what, "set reselect.error.handling.mode=warn to go on with the placeholder");
+            throw new ConnectorException(what, "set reselect.error.handling.mode=warn to keep the placeholder");
         log(what);
     }
 

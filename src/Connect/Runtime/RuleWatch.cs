@@ -10,7 +10,7 @@ namespace Millrace.Connect.Runtime;
 
 /// <summary>
 /// Repeats the checks of rules, keys and topics when tables change while the connector streams, so that a finding
-/// appears when a rule stops matching and goes when it matches again. Owned by one task.
+/// appears when a rule stops matching and clears when it matches again. Owned by one task.
 /// </summary>
 internal sealed class RuleWatch(
     ConnectorConfig config, TableFilter filter, ConnectorFindings findings, Action<Notice> log)

@@ -9,15 +9,15 @@ using Npgsql;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Decides, from the stored position and the slot, how a start goes: snapshot or not, and from where the stream
-/// begins. A slot that cannot continue exactly where the log ends is never used silently.
+/// Decides from the stored position and the slot whether a start takes a snapshot and where the stream begins. A slot
+/// that cannot resume exactly at the stored position is never used silently.
 /// </summary>
 internal sealed class SlotStart(
     NpgsqlConnection sql, ReplicationConnection replication, ConnectorConfig config, ConnectorProgress progress,
     Action<Notice> log)
 {
-    private const string GapCure = "start with gap.policy=resync to read the tables concerned again, or once with "
-        + "snapshot.mode=when_needed to read all of them anew, which leaves deleted rows in the topics";
+    private const string GapFix = "start with gap.policy=resync to re-read the affected tables, or start once with "
+        + "snapshot.mode=when_needed to re-read all tables, which leaves deleted rows in the topics";
 
     private const int FirstWithFailover = 17;
     private static readonly TimeSpan WaitReport = TimeSpan.FromSeconds(5);
@@ -27,8 +27,10 @@ internal sealed class SlotStart(
 
     public string? ExportedSnapshot { get; private set; }
 
-    /// <summary>There is a slot, but the log knows nothing of the connector; null if snapshot.mode says what is done
-    /// then.</summary>
+    /// <summary>
+    /// Returns the finding for a slot that exists although the connector has no stored position; null if snapshot.mode
+    /// covers that case.
+    /// </summary>
     public static Finding? Unknown(ConnectorConfig config)
     {
         var slot = config.String("slot.name");
@@ -36,25 +38,24 @@ internal sealed class SlotStart(
             "slot_without_position",
             $"replication slot {slot} exists, but connector '{config.Name}' has no stored position in "
             + $"{config.String("offset.storage.topic")}: the slot may belong to another consumer",
-            $"choose another slot.name; or, if nobody needs it: SELECT pg_drop_replication_slot('{slot}'); or stream "
-            + "from where the slot stands with snapshot.mode=no_data");
+            $"choose another slot.name; or, if it is not in use: SELECT pg_drop_replication_slot('{slot}'); or stream "
+            + "from the slot's position with snapshot.mode=no_data");
     }
 
-    /// <summary>What a gap does to the start.</summary>
+    /// <summary>Returns the finding that describes how a gap affects the start.</summary>
     public static Finding Missing(ConnectorConfig config, Gap gap)
     {
         var action = gap.IsWarning(config.String("gap.policy")) ? "the stream continues"
             : config.String("gap.policy") == "resync" || config.String("snapshot.mode") == "when_needed"
-                ? "the start reads again what is concerned" : null;
-        return action is null ? new Finding(gap.Name, gap.Missing, CureOf([gap]))
+                ? "the affected tables are re-read at startup" : null;
+        return action is null ? new Finding(gap.Name, gap.Missing, FixFor([gap]))
             : new Finding(gap.Name, gap.Missing, $"none needed: {action}") { Severity = Severity.Hint };
     }
 
-    /// <param name="stored">The position in the log; null if the connector is new.</param>
-    /// <param name="server">Which server this is.</param>
-    /// <param name="gaps">What the publication has lost since the connector last ran; what the slot lost is added.
-    /// </param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="stored">The stored position; null if the connector is new.</param>
+    /// <param name="server">The server's identity.</param>
+    /// <param name="gaps">Gaps in the publication since the connector last ran; a gap in the slot is added.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
     public async Task<StartPlan> PlanAsync(
         SourceOffset? stored, ServerIdentity server, List<Gap> gaps, CancellationToken cancellation)
     {
@@ -66,7 +67,7 @@ internal sealed class SlotStart(
                 : new StartPlan(null, new SnapshotPlan(ReplacesSlot: false));
         if (stored is { SnapshotCompleted: false })
         {
-            log.Info("the last snapshot was interrupted: it starts over");
+            log.Info("the last snapshot was interrupted; restarting it");
             await DropAsync(slot, cancellation);
             var resyncs = stored.Resync.Count > 0;
             return new StartPlan(null, new SnapshotPlan(ReplacesSlot: true)
@@ -88,13 +89,13 @@ internal sealed class SlotStart(
     }
 
     /// <summary>
-    /// Creates the slot and exports its snapshot, which lives as long as the replication connection does nothing
-    /// else. That the snapshot has begun is stored first, so that an interruption is recognised.
+    /// Creates the slot and exports its snapshot, which stays valid until the replication connection runs another
+    /// command. A "snapshot started" position is stored first, so that an interruption is detected.
     /// </summary>
-    /// <param name="resync">Tables (schema.table) that are to be read beside the stream.</param>
+    /// <param name="resync">Tables (schema.table) to read in an incremental snapshot.</param>
     /// <param name="writer">Stores the positions.</param>
-    /// <param name="server">Which server this is.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="server">The server's identity.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
     public async Task<SourceOffset> CreateAsync(IReadOnlyList<string> resync, TransactionWriter writer,
         ServerIdentity server, CancellationToken cancellation)
     {
@@ -137,8 +138,9 @@ internal sealed class SlotStart(
         throw new ConnectorException([Unknown(config)!]);
     }
 
-    /// <summary>What gap.policy says is done about changes that are missing; or everything is read again, which
-    /// snapshot.mode=when_needed says.</summary>
+    /// <summary>
+    /// Plans the recovery from gaps according to gap.policy, or a full snapshot under snapshot.mode=when_needed.
+    /// </summary>
     private async Task<StartPlan> CloseAsync(List<Gap> gaps, SourceOffset stored, ReplicationSlot? slot,
         ServerIdentity server, CancellationToken cancellation)
     {
@@ -147,8 +149,8 @@ internal sealed class SlotStart(
         var missing = string.Join("; ", gaps);
         var isResync = config.String("gap.policy") == "resync";
         if (!isResync && _mode != "when_needed")
-            throw new ConnectorException(missing, CureOf(gaps));
-        log($"{missing.As("missing")}: reading {(isResync ? "what is concerned" : "the tables")} again");
+            throw new ConnectorException(missing, FixFor(gaps));
+        log($"{missing.As("missing")}: reading {(isResync ? "the affected tables" : "the tables")} again");
         if (isResync && !gaps.Any(gap => gap.NeedsSlot))
             return new StartPlan(stored.On(server), null)
             {
@@ -158,8 +160,8 @@ internal sealed class SlotStart(
         return new StartPlan(null, new SnapshotPlan(ReplacesSlot: true) { Rows = !isResync, Resyncs = isResync });
     }
 
-    private static string CureOf(List<Gap> gaps) => gaps.Exists(gap => gap.Risk == GapRisk.Certain) ? GapCure
-        : $"if nothing was written in between, start with gap.policy=warn to continue; otherwise {GapCure}";
+    private static string FixFor(List<Gap> gaps) => gaps.Exists(gap => gap.Risk == GapRisk.Certain) ? GapFix
+        : $"if nothing was written in between, start with gap.policy=warn to continue; otherwise {GapFix}";
 
     private bool FailsOver()
     {
@@ -183,24 +185,24 @@ internal sealed class SlotStart(
             FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND pid <> pg_backend_pid()
             """, sql);
         if (await command.ExecuteScalarAsync(cancellation) is string blockers)
-            log($"creating the slot waits for running transactions to end: {blockers.As("blockers")}");
+            log($"slot creation is waiting for running transactions to end: {blockers.As("blockers")}");
     }
 }
 
 /// <param name="Start">Where the stream begins, if that is known before the snapshot.</param>
 internal sealed record StartPlan(SourceOffset? Start, SnapshotPlan? Snapshot)
 {
-    /// <summary>What is missing where the slot can go on, and is to be read again beside the stream.</summary>
+    /// <summary>Gaps that leave the slot usable; their tables are re-read in an incremental snapshot.</summary>
     public IReadOnlyList<Gap> Resync { get; init; } = [];
 }
 
-/// <param name="ReplacesSlot">A slot is created and its exported snapshot read; else the tables as they are now.
-/// </param>
+/// <param name="ReplacesSlot">True to create a slot and read its exported snapshot; false to read the tables in their
+/// current state.</param>
 internal sealed record SnapshotPlan(bool ReplacesSlot)
 {
-    /// <summary>False: only the slot is created.</summary>
+    /// <summary>Whether rows are read. If false, only the slot is created.</summary>
     public bool Rows { get; init; } = true;
 
-    /// <summary>Changes of every table are missing: all are read again beside the stream.</summary>
+    /// <summary>Whether every table has a gap and is re-read in an incremental snapshot.</summary>
     public bool Resyncs { get; init; }
 }

@@ -6,44 +6,45 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Looks each second how much of its log the server keeps for the slot, and how far its log is. Runs as long as the
-/// connector is there: one that reads tables, waits to try again, is paused or has failed holds the log all the same.
-/// Warns before the server gives up the slot. Asks how many rows a table has that is read, too. Has a connection of its
-/// own; never ends anything.
+/// Polls the slot's retained WAL and the server's WAL position every second, and warns before the server invalidates
+/// the slot. Also estimates the row count of the table in a snapshot. Runs as long as the connector exists, because the
+/// slot retains WAL during snapshots, retries, pauses and failures too. Uses its own connection and never stops the
+/// connector.
 /// </summary>
 internal sealed class SlotWatch(ConnectorConfig config, ConnectorProgress progress, Action<Notice> log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(10);
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _slot = config.String("slot.name");
-    private long _told = long.MaxValue;
+    private long _warnedAtBytes = long.MaxValue;
 
-    /// <summary>A look now and then will do, without a connection that stays: somebody may be at work on the database.
+    /// <summary>
+    /// Polls less often and disconnects between polls, because a paused connector's database may be under maintenance.
     /// </summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>Runs until cancelled, or until the server refuses a connector that runs, which then says so.</summary>
+    /// <summary>Runs until cancelled, or until a fatal error while not paused; the connector reports that.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
         {
             try
             {
-                await LookAsync(cancellation);
+                await PollAsync(cancellation);
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
-                progress.Watched(null); // What was seen last is old now.
+                progress.Watched(null); // The last sample is now stale.
                 if (!IsPaused && PostgresErrors.Fatal(e, _endpoint, _slot) is not null)
                     return;
             }
 
-            await Task.Delay(Pause, cancellation);
+            await Task.Delay(Backoff, cancellation);
         }
     }
 
-    private async Task LookAsync(CancellationToken cancellation)
+    private async Task PollAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(Interval);
         await using var sql = await SqlSession.OpenAsync(_endpoint, $"millrace {config.Name} watch", 30, cancellation);
@@ -61,24 +62,23 @@ internal sealed class SlotWatch(ConnectorConfig config, ConnectorProgress progre
         while (!IsPaused && await timer.WaitForNextTickAsync(cancellation));
     }
 
-    /// <summary>Warns when the server may keep no more than it keeps by now, and each time that the rest has halved.
-    /// </summary>
+    /// <summary>Warns when the slot has used half of the WAL it may retain, and each time the rest halves.</summary>
     private void Warn(SlotState seen)
     {
         var slot = seen.Slot;
         if (slot.SafeWalSize is not { } safe || safe > slot.RetainedBytes)
         {
-            _told = long.MaxValue;
+            _warnedAtBytes = long.MaxValue;
             return;
         }
-        if (safe > _told / 2)
+        if (safe > _warnedAtBytes / 2)
             return;
-        _told = safe;
-        log($"replication slot {_slot} holds {slot.RetainedBytes >> 20} MiB of the server's log; "
+        _warnedAtBytes = safe;
+        log($"replication slot {_slot} retains {slot.RetainedBytes >> 20} MiB of WAL; "
             + $"{Math.Max(0, safe) >> 20} MiB more and it is invalidated (max_slot_wal_keep_size)"
-            + (seen.Old.Names is { } names ? $"; the log is held by {names}" : ""));
+            + (seen.Old.Names is { } names ? $"; WAL is held by {names}" : ""));
     }
 }
 
-/// <summary>What a look at the slot has shown.</summary>
+/// <summary>The result of one poll of the slot.</summary>
 internal sealed record SlotState(string Name, ReplicationSlot Slot, OldTransactions Old);

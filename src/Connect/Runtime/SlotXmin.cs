@@ -3,8 +3,7 @@ using Npgsql;
 
 namespace Millrace.Connect.Runtime;
 
-/// <summary>The slot's catalog_xmin for source.xmin, read anew when it is too old. Owned by the task that streams.
-/// </summary>
+/// <summary>Caches the slot's catalog_xmin for source.xmin, up to a maximum age. Owned by the streaming task.</summary>
 internal sealed class SlotXmin(NpgsqlConnection sql, string slot, int maxAgeMs)
 {
     private long _read = long.MinValue / 2;

@@ -6,10 +6,9 @@ using Millrace.Connect.Postgres;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// A position in the source, as stored in the offsets topic: Debezium's members, and ours that tell whether the server
-/// is still the same.
+/// A source position as stored in the offsets topic: Debezium's fields, plus fields that identify the server.
 /// </summary>
-/// <param name="End">Everything before is in the log; the stream resumes here.</param>
+/// <param name="End">Everything before this LSN is in Kafka; the stream resumes here.</param>
 /// <param name="LastCommit">End of the last transaction, for source.sequence.</param>
 internal sealed record SourceOffset(Lsn End, Lsn LastCommit, uint TransactionId, long CommitMicros)
 {
@@ -17,20 +16,21 @@ internal sealed record SourceOffset(Lsn End, Lsn LastCommit, uint TransactionId,
 
     public int Timeline { get; init; }
 
-    /// <summary>False: a snapshot was begun and not finished.</summary>
+    /// <summary>False if a snapshot was started but not finished.</summary>
     public bool SnapshotCompleted { get; init; } = true;
 
-    /// <summary>Tables (schema.table) of which changes are missing: they are to be read again. Who has done so takes
-    /// them out.</summary>
+    /// <summary>
+    /// Tables (schema.table) with missing changes that must be re-read. Cleared once their snapshots are queued.
+    /// </summary>
     public IReadOnlyList<string> Resync { get; init; } = [];
 
-    /// <summary>How far incremental snapshots are; their own, carried along.</summary>
+    /// <summary>The progress of incremental snapshots, opaque to this type.</summary>
     public JsonObject? IncrementalSnapshot { get; init; }
 
     /// <summary>
-    /// The same position on a server that may be a promoted standby. It left the old timeline where its copy of the
-    /// log ended: behind the last transaction that was read, or there is a gap, but perhaps before this position, which
-    /// moves on while nothing is committed. What was committed there since is to be read.
+    /// Maps this position to a server that may be a promoted standby. Such a server switched timelines where its copy
+    /// of the WAL ended. That point is after the last transaction read (otherwise there is a gap), but it may be before
+    /// this position, which also advances while nothing commits. The stream then resumes at the switch point.
     /// </summary>
     public SourceOffset On(ServerIdentity server) => this with
     {
@@ -85,8 +85,8 @@ internal sealed record SourceOffset(Lsn End, Lsn LastCommit, uint TransactionId,
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException
             or NullReferenceException or OverflowException)
         {
-            throw new ConnectorException("the stored position cannot be read: " + e.Message,
-                "choose another connector name or offset.storage.topic to start anew", e);
+            throw new ConnectorException("cannot parse the stored position: " + e.Message,
+                "choose another connector name or offset.storage.topic to start from scratch", e);
         }
     }
 

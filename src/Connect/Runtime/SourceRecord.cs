@@ -4,21 +4,23 @@ using Millrace.Protocol.Records;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// A record on its way into a topic; a segment without an array is null. Its bytes belong to whoever wrote them and are
-/// good for the length of a call: who keeps a record copies them.
+/// A record to be produced. A segment without an array means null. The bytes belong to the caller and are valid only
+/// during the call; copy them to keep the record.
 /// </summary>
 internal readonly record struct SourceRecord(
     string Topic, ArraySegment<byte> Key, ArraySegment<byte> Value, Headers? Headers = null)
 {
-    /// <summary>Set where the connector chooses the partition; else the key does.</summary>
+    /// <summary>An explicit partition; null to partition by key.</summary>
     public int? Partition { get; init; }
 
-    /// <summary>Milliseconds since 1970; null: the time of sending.</summary>
+    /// <summary>Milliseconds since the Unix epoch; null for the time of sending.</summary>
     public long? Timestamp { get; init; }
 
     public int Size => Key.Count + Value.Count;
 
-    /// <summary>As it stands in a batch: at a place, and with a time if it has none of its own.</summary>
+    /// <summary>
+    /// Returns the record as stored in a batch, using <paramref name="nowMs"/> if it has no timestamp.
+    /// </summary>
     public Record Encoded(EncodedHeaders headers, int offsetDelta, long nowMs)
     {
         headers.Set(Headers);

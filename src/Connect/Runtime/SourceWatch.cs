@@ -11,15 +11,15 @@ using Npgsql;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Watches the publication and the tables on a connection of its own, so that the stream never waits for their locks.
-/// A gap ends the attempt; the next start finds it again and does what gap.policy says. A new table that the lists
-/// choose is published here and handed to <see cref="NewTables"/>, or reported with the reason why it cannot be.
+/// Watches the publication and the tables on its own connection, so that the stream never waits for their locks. A gap
+/// ends the attempt; the next start detects it again and applies gap.policy. A new table that matches the table lists
+/// is added to the publication and passed to <see cref="NewTables"/>, or reported with the reason why it cannot be.
 /// </summary>
 internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig config, TableFilter filter,
     NewTables tables, SignalQueue signals, ConnectorProgress progress, Action<Notice> log)
 {
-    /// <summary>Postponed tables are checked again only after a pause this many times as long as their check.</summary>
-    private const int PausePerCheck = 10;
+    /// <summary>Postponed tables are rechecked after this multiple of the last check's duration.</summary>
+    private const int BackoffFactor = 10;
 
     private const int FirstWithSchemas = 15;
 
@@ -34,7 +34,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
     private HashSet<uint> _postponed = [];
     private long _retryAt;
 
-    /// <summary>Runs until cancelled, or until something is missing: <see cref="GapFoundException"/>.</summary>
+    /// <summary>Runs until cancelled, or throws <see cref="GapFoundException"/> when changes are missing.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config.Int("gap.check.interval.ms")));
@@ -52,7 +52,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
                 continue;
             var begun = Stopwatch.GetTimestamp();
             await CheckAsync(sql, now != seen, cancellation);
-            (seen, _retryAt) = (now, begun + (PausePerCheck * (Stopwatch.GetTimestamp() - begun)));
+            (seen, _retryAt) = (now, begun + (BackoffFactor * (Stopwatch.GetTimestamp() - begun)));
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         var (publication, all, chosen, _) = await tables.LookAsync(sql, cancellation);
         var published = new PublishedTables(publication);
         if (config.String("publication.autocreate.mode") == "no_tables")
-            chosen = [.. chosen.Where(published.Names)]; // The publication says which tables are captured.
+            chosen = [.. chosen.Where(published.Names)]; // The publication defines the captured tables.
         var selection = new TableSelection(sql, config, filter);
         var found = new List<Finding>();
         var fresh = await DescribeAsync(
@@ -91,14 +91,14 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
     private IEnumerable<TableDescription> Uncovered(IEnumerable<TableDescription> chosen) =>
         chosen.ExceptBy(tables.State.Coverage!.Tables, t => t.Oid);
 
-    /// <summary>The tables with their columns, and with the replica identities that the connector is to set.</summary>
+    /// <summary>Describes the tables with their columns and the replica identities that the connector sets.</summary>
     private async Task<List<TableDescription>> DescribeAsync(
         NpgsqlConnection sql, IEnumerable<TableDescription> names, CancellationToken cancellation) =>
         names.Select(t => t.Oid).ToArray() is not { Length: > 0 } oids ? []
             : (await new Catalog(sql).TablesAsync(oids, cancellation))
                 .ConvertAll(new ReplicaIdentities(config).Planned);
 
-    /// <summary>Returns why it has failed, if it has; the next check tries again.</summary>
+    /// <summary>Adds tables to the publication. Returns findings on failure; the next check retries.</summary>
     private async Task<List<Finding>> PublishAsync(NpgsqlConnection sql, IReadOnlyList<TableDescription> all,
         List<TableDescription> added, CancellationToken cancellation)
     {
@@ -116,11 +116,11 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             return
             [
                 new Finding("publication", $"{names} could not be published: {refused?.Problem ?? e.Message}",
-                    refused?.Remedy ?? "wait: the connector tries again"),
+                    refused?.Remedy ?? "none needed: the connector retries"),
             ];
         }
     }
 }
 
-/// <summary>Ends an attempt because changes are missing; the next one decides what is done.</summary>
+/// <summary>Ends an attempt because changes are missing; the next attempt applies gap.policy.</summary>
 internal sealed class GapFoundException(Gap gap) : IOException($"{gap}");

@@ -9,13 +9,12 @@ using Npgsql;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// The tables of the stream by the server's identity, each in the shape that its last Relation message gave it. Owned
-/// by one task.
+/// The stream's tables by OID, each with the schema from its last Relation message. Owned by one task.
 /// </summary>
 internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filter, TableSchemas schemas,
     DefaultDates defaults, TableHistory history, Action<Notice> log)
 {
-    private const int MostLabels = 10_000;
+    private const int MaxLabels = 10_000;
     private readonly Dictionary<uint, TableSchema?> _tables = [];
     private readonly Dictionary<uint, Relation> _relations = [];
     private readonly HashSet<(uint Relation, string Label)> _lookedUp = [];
@@ -23,32 +22,36 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     /// <summary>The table that was described last. A root's description is followed by that of the partition.</summary>
     private TableDescription? _last;
 
-    /// <summary>Gets each table whose changes are left out, before they are.</summary>
+    /// <summary>Called for each table that is not captured, before its changes are skipped.</summary>
     public Func<uint, CancellationToken, Task> Unchosen { get; init; } = (_, _) => Task.CompletedTask;
 
     /// <summary>Whether a table was chosen through a parent from which it has been dropped or detached since.</summary>
     public Predicate<uint> WasInherited { get; init; } = _ => false;
 
-    /// <summary>The table's shape; null if it is not captured.</summary>
+    /// <summary>Returns the table's schema; null if the table is not captured.</summary>
     public TableSchema? Find(uint relation) => _tables.TryGetValue(relation, out var table)
         ? table
-        : throw new InvalidDataException($"pgoutput: a change of relation {relation}, which was not described");
+        : throw new InvalidDataException($"pgoutput: change for relation {relation} without a Relation message");
 
-    /// <summary>The table's shape with the labels and attributes that its types got since it was described. Each is
-    /// looked up once: one that was renamed or dropped is not in the catalog any more.</summary>
+    /// <summary>
+    /// Returns the table's schema with the enum labels and attributes added to its types since it was described. Each
+    /// label is looked up only once, because a renamed or dropped one is no longer in the catalog.
+    /// </summary>
     public async ValueTask<TableSchema> WithLabelAsync(
         TableSchema table, uint relation, string label, CancellationToken cancellation)
     {
         if (!_lookedUp.Add((relation, label)))
             return table;
-        if (_lookedUp.Count > MostLabels)
+        if (_lookedUp.Count > MaxLabels)
             _lookedUp.Clear();
         await DescribeAsync(_relations[relation], null, cancellation);
         return Find(relation) ?? table;
     }
 
-    /// <summary>Takes up the tables that are captured by now and were not when the stream described them: it does so
-    /// once.</summary>
+    /// <summary>
+    /// Starts capturing tables that were skipped when their Relation message arrived. The server does not send that
+    /// message again.
+    /// </summary>
     public async Task CaptureAsync(RowState? rows, CancellationToken cancellation)
     {
         foreach (var relation in _relations.Values
@@ -56,10 +59,10 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
             await DescribeAsync(relation, rows, cancellation);
     }
 
-    /// <summary>Takes the table's new shape; reads from the catalog what the message does not say.</summary>
+    /// <summary>Applies a Relation message, reading from the catalog what the message lacks.</summary>
     /// <param name="relation">The stream's description.</param>
-    /// <param name="rows">Learns of the shape if it keeps the table's rows.</param>
-    /// <param name="cancellation">Ends the wait for the catalog.</param>
+    /// <param name="rows">The row state, which receives the new schema if it keeps the table's rows.</param>
+    /// <param name="cancellation">Cancels the catalog queries.</param>
     public async Task DescribeAsync(Relation relation, RowState? rows, CancellationToken cancellation)
     {
         _relations[relation.Id] = relation;
@@ -97,7 +100,7 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
             : await ShapeQuery.RunAsync(connection, relation.Id, null, cancellation));
     }
 
-    /// <summary>The name counts as the stream has it; the parents are known only from the catalog.</summary>
+    /// <summary>Whether a table is captured. Its name comes from the stream, its parents from the catalog.</summary>
     private async Task<bool> IsChosenAsync(Relation relation, CancellationToken cancellation)
     {
         var isListed = filter.IsListed(relation.Schema, relation.Name);

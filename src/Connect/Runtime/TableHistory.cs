@@ -18,10 +18,10 @@ internal sealed class TableHistory
     private readonly Action<Finding> _report;
 
     /// <param name="config">The connector's properties.</param>
-    /// <param name="filter">Its rules.</param>
+    /// <param name="filter">The connector's table and column rules.</param>
     /// <param name="tables">The tables that were captured at the start.</param>
-    /// <param name="findings">Gets what is found.</param>
-    /// <param name="log">Gets it too.</param>
+    /// <param name="findings">Receives the findings.</param>
+    /// <param name="log">Logs the findings.</param>
     public TableHistory(ConnectorConfig config, TableFilter filter, IEnumerable<TableDescription> tables,
         ConnectorFindings findings, Action<Notice> log)
     {
@@ -34,7 +34,7 @@ internal sealed class TableHistory
         }
     }
 
-    /// <summary>The table under the name that it has in the stream, with the parents that it had.</summary>
+    /// <summary>Returns the table with its name from the stream and its last known parents.</summary>
     /// <param name="found">The catalog's description; null if the table was dropped.</param>
     /// <param name="relation">The stream's description.</param>
     public TableDescription Complete(TableDescription? found, Relation relation)
@@ -63,7 +63,7 @@ internal sealed class TableHistory
         if (key.Except(relation.Columns.Select(c => c.Name)).ToList() is { Count: > 0 } missing)
             _report(new Finding("key_not_sent", $"changes of {table.FullName} lack column {TableChecks.Names(missing)} "
                 + $"of its key ({string.Join(", ", key)}): their records have no key",
-                "run 'millrace cdc preflight' for the cause, and 'millrace cdc verify' for the rows concerned"));
+                "run 'millrace cdc preflight' for the cause, and 'millrace cdc verify' for the affected rows"));
         else if (before is not null && !before.Key.ToHashSet().SetEquals(key))
             _report(new Finding("key_changed", $"the key of {table.FullName} changed between "
                 + $"({string.Join(", ", before.Key)}) and ({string.Join(", ", key)}): records with one key do not "
@@ -74,7 +74,9 @@ internal sealed class TableHistory
             CheckHidden(before, now);
     }
 
-    /// <summary>A table without a usable identity has no old rows, because the server refuses UPDATE and DELETE.
+    /// <summary>
+    /// Reports a replica identity that lacks the key. Tables without a usable identity are skipped, because the server
+    /// rejects UPDATE and DELETE on them.
     /// </summary>
     private void CheckOldRows(TableDescription table, IReadOnlyList<string> key)
     {
@@ -84,10 +86,12 @@ internal sealed class TableHistory
                 + $"{TableChecks.Names(holders.Select(t => t.FullName))} does not contain the key of {table.FullName} "
                 + $"({string.Join(", ", key)}): deletes have no key and no tombstone, and an update of the key leaves "
                 + "the old key in the topic",
-                $"{KeyChecks.SetFull(holders)} then run 'millrace cdc verify' for the rows concerned"));
+                $"{KeyChecks.SetFull(holders)} then run 'millrace cdc verify' for the affected rows"));
     }
 
-    /// <summary>The stream does not say that a column was renamed: a hidden one goes and a visible one appears.
+    /// <summary>
+    /// Reports a hidden column that became visible. The stream does not report renames: a hidden column disappears and
+    /// a visible one appears.
     /// </summary>
     private void CheckHidden(Shape before, Shape now)
     {
@@ -114,13 +118,18 @@ internal sealed class TableHistory
         return new Shape(table, [.. columns.Select(c => c.Name)], key, hidden);
     }
 
-    /// <summary>A table that was dropped before the start may have been a partition. It gets the rules of a partition
-    /// with the same columns, so that what those hide stays hidden.</summary>
+    /// <summary>
+    /// Finds a partition with the same columns. A table dropped before the start may have been a partition, and
+    /// applying a sibling's rules keeps hidden columns hidden.
+    /// </summary>
     private TableDescription? Sibling(Relation relation) => _shapes.Values.Select(shape => shape.Table)
         .FirstOrDefault(t => t.Parents.Count > 0 && t.Columns.Where(c => !c.Generated).Select(c => c.Name).ToHashSet()
             .SetEquals(relation.Columns.Select(c => c.Name)));
 
-    /// <summary>Under FULL the message marks all columns, so it says nothing of the key.</summary>
+    /// <summary>
+    /// Describes a dropped table. Under REPLICA IDENTITY FULL the Relation message marks all columns, so it does not
+    /// identify the key.
+    /// </summary>
     private TableDescription Dropped(Relation relation, TableDescription? known)
     {
         var table = new TableDescription(relation.Id, relation.Schema, relation.Name, 'r', 'd', []).As(relation) with

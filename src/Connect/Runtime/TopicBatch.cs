@@ -3,8 +3,8 @@ using Millrace.Protocol.Records;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Records of one topic, written where they are sent from: as a whole batch if the topic has one partition. Owned as
-/// the <see cref="TransactionPart"/> that has it.
+/// Records of one topic, encoded directly in wire format and sent as one batch if the topic has one partition. Has the
+/// same owner as its <see cref="TransactionPart"/>.
 /// </summary>
 internal sealed class TopicBatch(CompressionType compression) : IDisposable
 {
@@ -12,13 +12,13 @@ internal sealed class TopicBatch(CompressionType compression) : IDisposable
     private readonly EncodedHeaders _headers = new();
     private readonly long _timestamp = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    /// <summary>That of the first record, and of all.</summary>
+    /// <summary>The topic of every record in the batch.</summary>
     public string Topic { get; private set; } = "";
 
     public RecordBatchBuilder Records { get; } =
         new(Capacity) { IsTransactional = true, Compression = compression };
 
-    /// <param name="record">Copied. Its key chooses the partition.</param>
+    /// <param name="record">The record, which is copied. Its key determines the partition.</param>
     public void Add(in SourceRecord record)
     {
         Topic = record.Topic;

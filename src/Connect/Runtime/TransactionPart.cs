@@ -5,39 +5,39 @@ using Millrace.Protocol.Records;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Records of one source transaction with their bytes, in pooled memory; the last part has the position behind it.
-/// Owned by whoever fills it, then by the queue, then by the producer's thread, which disposes it.
+/// Records of one source transaction, in pooled memory. The last part carries the transaction's end position. Owned by
+/// the task that fills it, then by the queue, then by the producer thread, which disposes it.
 /// </summary>
-/// <param name="capacity">Bytes that will probably come.</param>
+/// <param name="capacity">The expected size in bytes.</param>
 internal sealed class TransactionPart(int capacity = 256) : IDisposable
 {
-    private const int MostRecords = 2000;
-    private const int MostBytes = 800_000; // with one record more it is still a batch that is sent whole
+    private const int MaxRecords = 2000;
+    private const int MaxBytes = 800_000; // with one more record, the part still fits in one batch
     private const int EmptySize = 256;
     private readonly PooledBuffer _bytes = new(capacity);
     private (SourceRecord Record, int Key, int Value)[] _records = ArrayPool<(SourceRecord, int, int)>.Shared.Rent(4);
 
-    /// <summary>Has the records, if they are one topic's and many.</summary>
+    /// <summary>Holds the records when there are many for a single topic; otherwise null.</summary>
     public TopicBatch? Batch { get; init; }
 
     public int Count { get; private set; }
 
-    public bool IsFull => Count >= MostRecords || Bytes >= MostBytes;
+    public bool IsFull => Count >= MaxRecords || Bytes >= MaxBytes;
 
-    /// <summary>In bytes; an empty one takes some too.</summary>
+    /// <summary>The size in bytes, including a fixed overhead.</summary>
     public long Size => EmptySize + Bytes;
 
     public SourceOffset? End { get; set; }
 
-    /// <summary>When it was handed to the producer's thread.</summary>
+    /// <summary>The time at which the part was queued for the producer thread.</summary>
     public long WrittenMs { get; set; }
 
-    /// <summary>Set by who waits for the commit.</summary>
+    /// <summary>Set by a caller that waits for the commit.</summary>
     public TaskCompletionSource? Committed { get; set; }
 
     private int Bytes => Batch?.Records.SizeInBytes ?? _bytes.Length;
 
-    /// <summary>Records that follow each other into one topic, with the size of their keys and values.</summary>
+    /// <summary>Runs of consecutive records for one topic, with the size of their keys and values.</summary>
     public IEnumerable<(string Topic, int Records, long Bytes)> Runs
     {
         get
@@ -57,7 +57,7 @@ internal sealed class TransactionPart(int capacity = 256) : IDisposable
         }
     }
 
-    /// <summary>The records in their order, good until the part is disposed; not those of a batch.</summary>
+    /// <summary>Enumerates the records, except those in <see cref="Batch"/>. They are valid until disposal.</summary>
     public Enumerator GetEnumerator() => new(this);
 
     public void Add(in SourceRecord record)

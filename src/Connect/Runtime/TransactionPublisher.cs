@@ -6,9 +6,9 @@ using Millrace.Connect.Rows;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Messages of source transactions, in the order of their commits, to records, and behind each transaction its
-/// position. Owned by one task. A change is identified by its transaction's commit and its place in it, never by its
-/// own position: the rows of one COPY share one.
+/// Converts the messages of source transactions to records in commit order, and writes each transaction's position
+/// after its records. A change is identified by its commit LSN and its index in the transaction, never by its own LSN,
+/// which the rows of one COPY share. Owned by one task.
 /// </summary>
 internal sealed class TransactionPublisher(
     TableCatalog tables, ChangePublisher publisher, TransactionWriter writer, SourceOffset start, bool withMetadata)
@@ -23,21 +23,22 @@ internal sealed class TransactionPublisher(
 
     public IIncrementalSnapshot? IncrementalSnapshot { get; init; }
 
-    /// <summary>Reads source.xmin; null if nobody wants it.</summary>
+    /// <summary>Reads source.xmin; null if disabled.</summary>
     public Func<CancellationToken, ValueTask<uint>>? Xmin { get; init; }
 
-    /// <summary>Fetches what the server did not send of a row that a transaction changed; null if nobody does.
-    /// </summary>
+    /// <summary>Fetches the column values that the server did not send for a changed row; null if disabled.</summary>
     public Func<TableSchema, RowChange, uint, CancellationToken, ValueTask>? Complete { get; init; }
 
-    /// <summary>The rows that are kept. The stream begins where they end; what is in the topics already is applied to
-    /// them only.</summary>
+    /// <summary>
+    /// The row state. The stream starts at its position; changes that are already in the topics are applied only to the
+    /// row state.
+    /// </summary>
     public RowState? Rows { get; init; }
 
-    /// <summary>Whether transactions come that may be in the topics already.</summary>
+    /// <summary>Whether the stream is replaying transactions that may already be in the topics.</summary>
     public bool IsBehind => Rows is not null && Rows.Reached < _published;
 
-    /// <summary>Everything before it has been handed on.</summary>
+    /// <summary>The position before which everything has been passed to the writer.</summary>
     public SourceOffset Offset { get; private set; } = start;
 
     public bool IsOpen { get; private set; }
@@ -81,9 +82,9 @@ internal sealed class TransactionPublisher(
 
     /// <summary>Publishes a transaction that was sent while it was in progress.</summary>
     /// <param name="spool">Its messages; null if it has none.</param>
-    /// <param name="commit">Where its StreamCommit was decoded.</param>
-    /// <param name="start">That message's position.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="commit">The decoder that holds its StreamCommit message.</param>
+    /// <param name="start">The position of the StreamCommit message.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
     public async ValueTask PublishAsync(
         TransactionSpool? spool, PgOutputDecoder commit, Lsn start, CancellationToken cancellation)
     {
@@ -98,8 +99,7 @@ internal sealed class TransactionPublisher(
         await CommitAsync(commit.EndLsn, start, cancellation);
     }
 
-    /// <summary>Between two transactions: moves on to a position before which there is nothing more to publish.
-    /// </summary>
+    /// <summary>Advances, between transactions, to a position before which nothing remains to be published.</summary>
     public async ValueTask AdvanceAsync(Lsn end, CancellationToken cancellation)
     {
         Offset = Offset with { End = end };
@@ -107,8 +107,10 @@ internal sealed class TransactionPublisher(
         await CompleteAsync(cancellation);
     }
 
-    /// <summary>Between two transactions: stores the kept rows if that is due, once the topics have as much. Returns
-    /// whether it did.</summary>
+    /// <summary>
+    /// Stores the row state if that is due, after committing the topics up to the same position. Called between
+    /// transactions. Returns whether it stored the state.
+    /// </summary>
     public async ValueTask<bool> StoreRowsAsync(CancellationToken cancellation)
     {
         if (Rows is null || Environment.TickCount64 < Rows.StoreAt)
@@ -158,8 +160,10 @@ internal sealed class TransactionPublisher(
         await publisher.PublishAsync(table, change, _position, cancellation);
     }
 
-    /// <summary>A message outside of transactions is one of its own: it comes when the server gets to it. Its
-    /// position is where it ends, and a commit may begin there.</summary>
+    /// <summary>
+    /// Publishes a logical message. A non-transactional message counts as its own transaction and arrives when the
+    /// server decodes it. Its LSN marks its end, so a commit may start at the same LSN.
+    /// </summary>
     private async ValueTask MessageAsync(LogicalMessage message, Lsn start, CancellationToken cancellation)
     {
         if (!publisher.Captures(message) || (IsOpen ? _isPublished : Rows is not null && start <= _published))
@@ -222,10 +226,10 @@ internal sealed class TransactionPublisher(
     {
         if (IncrementalSnapshot is not null)
             Offset = await IncrementalSnapshot.ContinueAsync(Offset, cancellation);
-        if (IncrementalSnapshot is { IsAsked: true })
+        if (IncrementalSnapshot is { HasWaiters: true })
         {
             await writer.CommitAsync(Offset, cancellation);
-            IncrementalSnapshot.Answer();
+            IncrementalSnapshot.Respond();
         }
         else if (!await StoreRowsAsync(cancellation))
         {
@@ -242,7 +246,8 @@ internal sealed class TransactionPublisher(
     }
 }
 
-/// <summary>Ends an attempt; the next has the server keep transactions until their commit, which leaves no doubt.
+/// <summary>
+/// Ends an attempt. The next attempt disables streaming of in-progress transactions, which removes the ambiguity.
 /// </summary>
 internal sealed class MessageInDoubtException(uint transaction)
-    : Exception($"transaction {transaction}, sent while it was in progress, may have taken back a logical message");
+    : Exception($"streamed in-progress transaction {transaction} may have rolled back a logical message");

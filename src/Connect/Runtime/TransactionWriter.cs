@@ -4,10 +4,10 @@ using Millrace.Connect.Runtime.Io;
 namespace Millrace.Connect.Runtime;
 
 /// <summary>
-/// Takes the records of source transactions, one after the other, and hands them to the producer's thread: each
-/// transaction whole, or in parts if it is large. Owned by one task; the other end by one <see
-/// cref="TransactionLoop"/>. Invariants: 1. a position is handed on behind the last record of its transaction, never
-/// before. 2. No more than the capacity and one part are queued.
+/// Queues the records of consecutive source transactions for the producer thread, splitting large transactions into
+/// parts. One task writes and one <see cref="TransactionLoop"/> reads. Invariants:
+/// 1. A position is queued after the last record of its transaction, never before.
+/// 2. The queue holds at most its capacity plus one part.
 /// </summary>
 internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordWriter, IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     private const int SmallPart = 64 * 1024;
 
     private readonly BlockingCollection<TransactionPart> _parts = [];
-    private readonly SemaphoreSlim _room = new(0);
+    private readonly SemaphoreSlim _spaceFreed = new(0);
     private readonly HashSet<string> _newTopics = new(StringComparer.Ordinal);
     private TransactionPart _part = new();
     private long _queued;
@@ -28,10 +28,10 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         _part.Add(record);
         if (!topics.IsKnown(record.Topic))
             _newTopics.Add(record.Topic);
-        return _part.IsFull ? HandOnAsync(cancellation) : default;
+        return _part.IsFull ? EnqueueAsync(cancellation) : default;
     }
 
-    /// <summary>Adds records that another task has gathered; the part is no longer the caller's.</summary>
+    /// <summary>Adds records that another task has collected, and takes ownership of the part.</summary>
     public async ValueTask WriteAsync(TransactionPart records, CancellationToken cancellation)
     {
         if (records is { Count: 0 } or { Batch: null, Size: <= SmallPart })
@@ -42,7 +42,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
             return;
         }
         if (_part.Count > 0)
-            await HandOnAsync(cancellation);
+            await EnqueueAsync(cancellation);
         _part.Dispose();
         _part = records;
         foreach (var (topic, _, _) in records.Runs)
@@ -50,7 +50,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
             if (!topics.IsKnown(topic))
                 _newTopics.Add(topic);
         }
-        await HandOnAsync(cancellation);
+        await EnqueueAsync(cancellation);
     }
 
     /// <summary>Ends the open transaction: what was written and <paramref name="position"/> become visible together.
@@ -58,7 +58,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     public ValueTask CompleteAsync(SourceOffset position, CancellationToken cancellation)
     {
         _part.End = position;
-        return HandOnAsync(cancellation);
+        return EnqueueAsync(cancellation);
     }
 
     /// <summary>Ends the open transaction and waits until it is on stable storage.</summary>
@@ -79,18 +79,18 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     public void Dispose()
     {
         _parts.Dispose();
-        _room.Dispose();
+        _spaceFreed.Dispose();
     }
 
     private TransactionPart Taken(TransactionPart part)
     {
         Interlocked.Add(ref _queued, -part.Size);
-        if (_room.CurrentCount == 0)
-            _room.Release();
+        if (_spaceFreed.CurrentCount == 0)
+            _spaceFreed.Release();
         return part;
     }
 
-    private async ValueTask HandOnAsync(CancellationToken cancellation)
+    private async ValueTask EnqueueAsync(CancellationToken cancellation)
     {
         if (_newTopics.Count > 0)
         {
@@ -102,6 +102,6 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         _parts.Add(_part, cancellation);
         _part = new TransactionPart();
         while (Volatile.Read(ref _queued) > capacity)
-            await _room.WaitAsync(cancellation);
+            await _spaceFreed.WaitAsync(cancellation);
     }
 }

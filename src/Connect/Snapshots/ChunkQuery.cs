@@ -3,12 +3,10 @@ using Millrace.Connect.Postgres;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>
-/// The queries that read a table in the order of its key, some rows at a time; without a key, some pages at a time.
-/// </summary>
-/// <param name="read">What is read of the table.</param>
+/// <summary>Builds the queries that read a table in chunks: in key order, or by pages if it has no key.</summary>
+/// <param name="read">The columns and rows to read.</param>
 /// <param name="key">The columns that order the rows; none for a table without a key.</param>
-/// <param name="progress">How far the table is read.</param>
+/// <param name="progress">The table's snapshot progress.</param>
 internal sealed class ChunkQuery(TableRead read, IReadOnlyList<KeyColumn> key, TableSnapshot progress)
 {
     private const int PagesPerChunk = 64;
@@ -16,8 +14,7 @@ internal sealed class ChunkQuery(TableRead read, IReadOnlyList<KeyColumn> key, T
     /// <summary>The stored order of a table without a key. Positions are then page numbers.</summary>
     private static readonly string[] Pages = ["ctid"];
 
-    /// <summary>The same where ctid cannot be read: a hash deals the rows out to as many buckets as there are pages.
-    /// </summary>
+    /// <summary>The stored order when ctid is not readable: rows are hashed into one bucket per page.</summary>
     private static readonly string[] Buckets = ["ctid", "hash"];
 
     public bool IsByPages => key.Count == 0;
@@ -27,14 +24,14 @@ internal sealed class ChunkQuery(TableRead read, IReadOnlyList<KeyColumn> key, T
 
     public bool IsLastPage => NextPage >= Page(progress.Maximum);
 
-    /// <summary>The highest key, or the number of pages. The pages of all partitions are read side by side.</summary>
+    /// <summary>The query for the highest key or the page count. Page ranges span all partitions at once.</summary>
     public string Maximum => IsByPages
         ? "SELECT (max(pg_relation_size(relid)) / current_setting('block_size')::bigint)::text FROM (SELECT "
             + $"{read.Table.Oid}::regclass UNION SELECT relid FROM pg_partition_tree({read.Table.Oid})) p (relid)"
         : read.Query(List(key.Select(k => TableRead.Column(k.Name))), progress.Filter)
             + $" ORDER BY {List(key.Select(k => TableRead.Column(k.Name) + " DESC"))} LIMIT 1";
 
-    /// <summary>Where a result row has the key's columns. Those that records do not need follow the others.</summary>
+    /// <summary>The key columns' indexes in a result row. Key columns that records do not need come last.</summary>
     public IReadOnlyList<int> KeyPositions => [.. key.Select(k => Appended.IndexOf(k.Name) is var at and >= 0
         ? read.Schema.Row.Count + at : read.Schema.Row.First(c => c.Name == k.Name).Index)];
 
@@ -63,13 +60,13 @@ internal sealed class ChunkQuery(TableRead read, IReadOnlyList<KeyColumn> key, T
         : read.Table.PrimaryKey.Except(read.Requested).Any() && read.Table.KeyColumns.Count > 0
             ? read.Table.KeyColumns : read.Table.PrimaryKey;
 
-    /// <summary>The order as it is stored with the position. A table whose order has changed is read from its start.
-    /// </summary>
+    /// <summary>The order to store with the position. A table whose order has changed is read from its start.</summary>
     public static IReadOnlyList<string> OrderOf(TableRead read, IReadOnlyList<KeyColumn> key) =>
         key.Count > 0 ? [.. key.Select(k => k.Name)] : read.HasPages ? Pages : Buckets;
 
-    /// <summary>The first rows of one of <see cref="Ranges"/>, up to the highest key. Rows that sort as equal stay
-    /// together: a surrogate key may have such, and so may a unique index with another collation or operator class.
+    /// <summary>
+    /// The query for the first rows of one of <see cref="Ranges"/>, up to the highest key. Ties stay in one chunk; they
+    /// can occur with a surrogate key, or a unique index with another collation or operator class.
     /// </summary>
     public string Rows(string range, int size) => IsByPages ? read.Query(read.Columns, range, progress.Filter)
         : read.Query(List([read.Columns, .. Appended.Select(TableRead.Column)]), range, UpToMaximum, progress.Filter)
@@ -79,7 +76,9 @@ internal sealed class ChunkQuery(TableRead read, IReadOnlyList<KeyColumn> key, T
         $"({List(key.Select(k => k.Operand))}) {key[0].Operators![(int)comparison]} "
         + $"({List(key.Select((k, i) => k.Constant(values[i])))})";
 
-    /// <summary>The columns before <paramref name="column"/> are equal, and that one decides.</summary>
+    /// <summary>
+    /// A condition that compares <paramref name="column"/> and requires the earlier columns to be equal.
+    /// </summary>
     private string CompareAt(int column, KeyComparison comparison, IReadOnlyList<string> values) => string.Join(" AND ",
         key.Take(column + 1).Select((k, i) => k.Compare(i < column ? KeyComparison.Equal : comparison, values[i])));
 

@@ -8,18 +8,18 @@ using Millrace.Connect.Snapshots.Io;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Reads tables beside the stream, one chunk after the other, and puts each into it where it belongs. Owned by the task
-/// that streams; only the reading of a chunk goes on at the same time.
-/// Invariants: 1. a chunk's rows and the position that says so are in one Kafka transaction. 2. What is asked for is
-/// stored together with the position behind the signal.
+/// Reads tables in chunks while the connector streams, and inserts each chunk at the right stream position. Owned by
+/// the streaming task; only the reading of a chunk runs concurrently. Invariants:
+/// 1. A chunk's rows and the position that records them are in one Kafka transaction.
+/// 2. A signal's effect is stored together with the position after the signal.
 /// </summary>
 internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reader, ChangePublisher publisher,
     Signals signals, SnapshotNotices notices, PublishedTransactions published) : IIncrementalSnapshot
 {
-    private const int ShortestPauseMs = 20;
-    private const int LongestPauseMs = 5000;
+    private const int MinBackoffMs = 20;
+    private const int MaxBackoffMs = 5000;
     private readonly RowChange _row = new() { Operation = Operation.Read };
-    private readonly List<TaskCompletionSource<SignalRefusal?>> _asked = [];
+    private readonly List<TaskCompletionSource<SignalRefusal?>> _waiters = [];
     private PublishedTransactions _published = published;
     private SnapshotQueue _queue = queue;
     private JsonObject? _stored = queue == SnapshotQueue.Empty ? null : queue.ToJson();
@@ -30,38 +30,38 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
     private Sweep? _sweep;
     private byte[] _key = new byte[256];
     private uint _transaction;
-    private int _pauseMs;
+    private int _backoffMs;
     private Lsn _keptSince;
 
     /// <summary>Called when a chunk has been read.</summary>
     public Action HasRead { get; init; } = () => { };
 
-    /// <summary>Ends the reading of a chunk.</summary>
+    /// <summary>Cancels the reading of a chunk.</summary>
     public CancellationToken Stop { get; init; }
 
-    /// <summary>Gets the rows of tables that are kept.</summary>
+    /// <summary>The row state, which receives the rows of the tables that it keeps.</summary>
     public RowState? Rows { get; init; }
 
-    /// <summary>Finds keys without a row.</summary>
+    /// <summary>Finds topic keys whose rows no longer exist.</summary>
     public required TopicSweep TopicSweep { get; init; }
 
-    /// <summary>Ends with what is being read.</summary>
+    /// <summary>Completes when the current chunk read or key sweep does.</summary>
     public Task Reading => _sweep?.Search ?? _reading ?? Task.CompletedTask;
 
     public bool IsWaiting => signals.IsWaiting || _window?.Chunk is not null
         || (_reading is null && _sweep is null
             ? _queue is { IsPaused: false, Tables.Count: > 0 } : Reading.IsCompleted);
 
-    public bool IsAsked => _asked.Count > 0;
+    public bool HasWaiters => _waiters.Count > 0;
 
-    public void Answer() => Answer(null);
+    public void Respond() => Respond(null);
 
-    /// <summary>Tells all who asked for something whether the connector does it.</summary>
-    public void Answer(SignalRefusal? refusal)
+    /// <summary>Responds to all waiting signal senders: null for success, or the reason for refusal.</summary>
+    public void Respond(SignalRefusal? refusal)
     {
-        foreach (var answer in _asked)
-            answer.TrySetResult(refusal);
-        _asked.Clear();
+        foreach (var waiter in _waiters)
+            waiter.TrySetResult(refusal);
+        _waiters.Clear();
     }
 
     public void Changed(TableSchema table, RowChange change, uint transactionId)
@@ -125,7 +125,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
     private void Report(Task reading) => reading.ContinueWith(_ => HasRead(), CancellationToken.None,
         TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 
-    /// <summary>Deletes what the table has no longer; a search that may have missed something is made again.</summary>
+    /// <summary>Writes tombstones for deleted rows. A sweep that may have missed changes is repeated.</summary>
     private async ValueTask TakeSweptAsync(CancellationToken cancellation)
     {
         var sweep = _sweep!;
@@ -140,15 +140,15 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         await FinishTableAsync("SUCCEEDED", cancellation);
     }
 
-    private void Read(int pauseMs)
+    private void Read(int backoffMs)
     {
-        _pauseMs = pauseMs;
+        _backoffMs = backoffMs;
         _window = _window is null or { IsOverrun: true } ? new SnapshotWindow(_published) : _window;
         _readFor = _window;
         var table = _queue.Tables[0];
         _reading = Task.Run(async () =>
         {
-            await Task.Delay(pauseMs, Stop);
+            await Task.Delay(backoffMs, Stop);
             return await reader.ReadAsync(table, Stop);
         }, CancellationToken.None);
         Report(_reading);
@@ -161,7 +161,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         if (_window is null || _window != _readFor)
         {
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return; // It was stopped or paused meanwhile, or more must be awaited.
+            return; // The snapshot was stopped or paused meanwhile, or it must wait for more transactions.
         }
         TableChunk? chunk;
         try
@@ -171,7 +171,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         catch (UnreadableTableException e)
         {
             if (_queue.Tables[0].IsResync)
-                throw new IOException(e.Message, e); // The gap is open still: the next start names the cure.
+                throw new IOException(e.Message, e); // The gap is still open; the next start reports the fix.
             notices.Failed(e.Message);
             await FinishTableAsync(e.Status, cancellation);
             return;
@@ -187,7 +187,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
             return;
         }
         notices.Awaits(_window.Awaited);
-        Read(Math.Clamp(2 * _pauseMs, ShortestPauseMs, LongestPauseMs));
+        Read(Math.Clamp(2 * _backoffMs, MinBackoffMs, MaxBackoffMs));
     }
 
     private async ValueTask PublishAsync(SourceOffset position, CancellationToken cancellation)
@@ -204,7 +204,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         var kept = chunk.Kept is var (relation, shape) ? Rows?.Table(relation, chunk.Schema, shape) : null;
         if (kept is not null && kept.Since != _keptSince)
         {
-            // A change from before that position forgets its row. The chunk may not have seen it: it is read again.
+            // A change before that position evicts its row, and the chunk may not have seen it, so reread the chunk.
             _keptSince = kept.Since;
             return;
         }
@@ -233,7 +233,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
             await FinishTableAsync("SUCCEEDED", cancellation);
     }
 
-    /// <summary>Stores a chunk's rows before the topics say that it was read.</summary>
+    /// <summary>Stores a chunk's rows in the row state before its position is committed to Kafka.</summary>
     private void Complete(KeptTable kept, List<Memory<byte>> changed)
     {
         foreach (var row in changed)
@@ -265,8 +265,8 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
             signal.Answer?.TrySetResult(new SignalRefusal(failure.Message, IsUnknownTable: false));
             throw;
         }
-        if (signal.Answer is { Task.IsCompleted: false } answer)
-            _asked.Add(answer);
+        if (signal.Answer is { Task.IsCompleted: false } waiter)
+            _waiters.Add(waiter);
         if (signals.AddedSince is { } first)
             _published = new PublishedTransactions(first);
         if (signals.AddedSince is not null || next.IsPaused || next.Tables.Count == 0

@@ -9,26 +9,30 @@ using Millrace.Connect.Snapshots.Io;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Reads tables as of one snapshot, with several readers, and publishes their rows in order. One use; owned by one
-/// task. Invariant: each Kafka transaction holds whole ranges and says what is then left to read beside the stream: a
-/// death costs at most the ranges that were under way, and only rows that change meanwhile come twice. A table that
-/// can't be read in ranges is committed in parts all the same, and begins anew.
+/// Reads tables as of one database snapshot with parallel readers, and publishes their rows in order. Single use; owned
+/// by one task.
+/// Invariant: each Kafka transaction holds whole ranges and records what is left for an incremental snapshot. A crash
+/// therefore loses at maxPages the ranges in progress, and only rows that change meanwhile are duplicated. A table that
+/// cannot be read in ranges is still committed in parts, but restarts from its beginning.
 /// </summary>
 internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource source)
 {
     private const int PagesPerRange = 512;
     private const int PagesOfSmallTable = 16;
 
-    /// <summary>With more readers than one ranges are small: who is ahead of his turn can't read much.</summary>
+    /// <summary>
+    /// The range size for a single reader. Parallel readers use smaller ranges, because a reader can buffer little
+    /// ahead of its turn.
+    /// </summary>
     private const int PagesOfOneReader = 4096;
 
-    private const int MostRowsInDoubt = 50_000;
+    private const int MaxUncommittedRows = 50_000;
 
     /// <summary>A stored position lists all tables that are left, so one after each table would cost quadratic time.
     /// Small tables share a Kafka transaction until it has one table for this many that are left.</summary>
-    private const int TablesLeftPerTableInDoubt = 32;
+    private const int TablesLeftPerUncommitted = 32;
 
-    private const long MaxMsInDoubt = 1000;
+    private const long MaxUncommittedMs = 1000;
     private readonly TransactionWriter _writer = context.Writer;
     private readonly SnapshotReport _report = context.Report;
     private readonly ChangePublisher _publisher = context.Encode(context.Writer);
@@ -42,17 +46,19 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
     private bool _anyPublished;
     private bool _isTableBegun;
 
-    /// <summary>Gets the rows of tables that are kept; null if the stream does not begin exactly behind the snapshot.
+    /// <summary>
+    /// The row state, which receives the rows of the tables that it keeps; null if the stream does not start exactly at
+    /// the snapshot.
     /// </summary>
     public RowState? Rows { get; init; }
 
-    /// <summary>A table that cannot be read is logged and left out. Otherwise it fails the connector.</summary>
+    /// <summary>Whether an unreadable table is logged and skipped instead of failing the connector.</summary>
     public bool SkipsUnreadable { get; init; }
 
     /// <summary>Publishes every row, and with the last of them the position after the snapshot.</summary>
-    /// <param name="tables">What to read.</param>
-    /// <param name="start">Where the stream will begin; null where none will.</param>
-    /// <param name="cancellation">Ends it in the middle.</param>
+    /// <param name="tables">The tables to read.</param>
+    /// <param name="start">The position at which the stream will start; null if there will be no stream.</param>
+    /// <param name="cancellation">Cancels the snapshot.</param>
     public async Task<SourceOffset> RunAsync(
         IReadOnlyList<SnapshotTable> tables, SourceOffset? start, CancellationToken cancellation)
     {
@@ -100,7 +106,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         return (readable.ConvertAll(t => t.First), readable.ConvertAll(t => t.Second));
     }
 
-    /// <summary>Puts the ranges in order; only those that the readers need soon exist.</summary>
+    /// <summary>Publishes the ranges in order, creating them only just ahead of the readers.</summary>
     private async Task PublishAsync(
         IReadOnlyList<SnapshotTable> tables, List<TableRead> reads, SourceOffset? end, CancellationToken cancellation)
     {
@@ -137,8 +143,8 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
             }
             await PublishAsync(
                 range, () => Unfinished(end, [tables[range.Index].RestAfter(0, 0, 0), .. rest]), cancellation);
-            if (!range.IsSmall || Environment.TickCount64 - _stored.Ms >= MaxMsInDoubt
-                || (range.Index - _stored.Table) >= (tables.Count - range.Index) / TablesLeftPerTableInDoubt
+            if (!range.IsSmall || Environment.TickCount64 - _stored.Ms >= MaxUncommittedMs
+                || (range.Index - _stored.Table) >= (tables.Count - range.Index) / TablesLeftPerUncommitted
                 || _ended is not null)
             {
                 _stored = (range.Index, Environment.TickCount64);
@@ -150,16 +156,18 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         }
     }
 
-    /// <summary>Values that lie outside the table's own pages (TOAST) count: a range is a Kafka transaction.</summary>
+    /// <summary>Splits a table into ranges. TOAST pages count too, because each range is a Kafka transaction.</summary>
     private IEnumerable<PageRange> RangesOf(TableRead read, (long Pages, long AllPages, uint File) size)
     {
-        var most = (_readers == 1 ? PagesOfOneReader : PagesPerRange) * size.Pages / Math.Max(size.AllPages, 1);
+        var maxPages = (_readers == 1 ? PagesOfOneReader : PagesPerRange) * size.Pages / Math.Max(size.AllPages, 1);
         return read is { HasPages: true, Table.Kind: 'r' }
-            ? PageRange.Cover(size.Pages, (int)Math.Max(most, 1))
+            ? PageRange.Cover(size.Pages, (int)Math.Max(maxPages, 1))
             : [new PageRange(0, null)];
     }
 
-    /// <summary>Where there will be no stream, an interrupted snapshot starts over.</summary>
+    /// <summary>
+    /// The position of an unfinished snapshot. Without a stream, an interrupted snapshot starts over.
+    /// </summary>
     private SourceOffset Unfinished(SourceOffset? end, IReadOnlyList<TableSnapshot> left) => end is not null
         ? WithLeft(end, left)
         : new SourceOffset(new Lsn(source.Position.Lsn), default, 0, 0) { SnapshotCompleted = false };
@@ -171,7 +179,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         return end with { IncrementalSnapshot = queue.Tables.Count == 0 ? end.IncrementalSnapshot : queue.ToJson() };
     }
 
-    /// <summary>One reader. What goes wrong is told to whoever waits for the range.</summary>
+    /// <summary>Runs one reader. An error is passed to the range's consumer through its channel.</summary>
     private async Task ReadAsync(CancellationToken cancellation)
     {
         RangeReader? reader = null;
@@ -198,7 +206,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
 
     private async Task PublishAsync(SnapshotRange range, Func<SourceOffset> unfinished, CancellationToken cancellation)
     {
-        var inDoubt = 0;
+        var uncommitted = 0;
         try
         {
             await foreach (var rows in range.Rows.Reader.ReadAllAsync(cancellation))
@@ -214,11 +222,11 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
                 _report.Rows(count);
                 if (rows.Last is not null)
                     await HoldAsync(range, rows.Last, cancellation);
-                inDoubt += count;
-                if (inDoubt < MostRowsInDoubt || !range.IsWhole)
+                uncommitted += count;
+                if (uncommitted < MaxUncommittedRows || !range.IsWhole)
                     continue;
                 await _writer.CompleteAsync(unfinished(), cancellation); // A table that can't be read in ranges.
-                inDoubt = 0;
+                uncommitted = 0;
             }
         }
         catch (UnreadableTableException e)
@@ -237,8 +245,10 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         _report.Rows(1);
     }
 
-    /// <summary>Publishes the row held back, now that it is known what comes behind it, and ends the Kafka transaction
-    /// if a range ended with it.</summary>
+    /// <summary>
+    /// Publishes the buffered row, whose source.snapshot marker depends on the row after it, and ends the Kafka
+    /// transaction if the row ended a range.
+    /// </summary>
     private async ValueTask ReleaseAsync(SnapshotRange? next, CancellationToken cancellation)
     {
         if (_held is var (range, row, isFirst))

@@ -10,7 +10,7 @@ using Millrace.Protocol;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>What becomes of snapshots, told in Debezium's form to a topic, the log, an address.</summary>
+/// <summary>Sends snapshot notifications in Debezium's format to a topic, the log or a URL.</summary>
 internal sealed class Notifications(ConnectorConfig config, TransactionWriter writer, Action<Notice> log)
 {
     public const string Initial = "Initial Snapshot";
@@ -29,12 +29,12 @@ internal sealed class Notifications(ConnectorConfig config, TransactionWriter wr
     private readonly NotificationHook? _hook = config.List("notification.enabled.channels").Contains("http")
         ? new NotificationHook(config, log) : null;
 
-    /// <summary>Tells of a step; a record of it belongs to the open transaction.</summary>
-    /// <param name="id">The signal that asked for the snapshot; null for a new identity.</param>
-    /// <param name="aggregate">Which kind of snapshot.</param>
+    /// <summary>Sends a notification. Its record becomes part of the open transaction.</summary>
+    /// <param name="id">The ID of the signal that requested the snapshot; null to generate one.</param>
+    /// <param name="aggregate">The kind of snapshot.</param>
     /// <param name="type">The step, STARTED to COMPLETED.</param>
-    /// <param name="data">What belongs to it, besides the connector's name.</param>
-    /// <param name="cancellation">Ends the wait for the queue.</param>
+    /// <param name="data">Additional data, besides the connector's name.</param>
+    /// <param name="cancellation">Cancels the wait for queue space.</param>
     public ValueTask SendAsync(string? id, string aggregate, string type,
         IReadOnlyList<(string Name, string Value)> data, CancellationToken cancellation)
     {

@@ -2,9 +2,9 @@ using System.Globalization;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>Some pages of a table's file: what one reader of a snapshot takes at a time.</summary>
+/// <summary>A range of a table's pages: the unit of work of a snapshot reader.</summary>
 /// <param name="First">The first page.</param>
-/// <param name="End">The page behind the last; null for the end of the file.</param>
+/// <param name="End">The page after the last; null for the end of the file.</param>
 internal readonly record struct PageRange(long First, long? End)
 {
     /// <summary>The condition of a TID range scan; empty for the whole table.</summary>
@@ -18,7 +18,8 @@ internal readonly record struct PageRange(long First, long? End)
         }
     }
 
-    /// <summary>Ranges of equal size that cover a table of <paramref name="pages"/> pages, and what it grows by.
+    /// <summary>
+    /// Splits a table of <paramref name="pages"/> pages into equal ranges. The last is open-ended, to cover growth.
     /// </summary>
     public static IEnumerable<PageRange> Cover(long pages, long size)
     {

@@ -6,35 +6,36 @@ using Npgsql;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// While something waits for the stream to go on, asks the server how far it is: a quiet database says nothing by
-/// itself. A task of its own.
+/// Requests keepalives while a snapshot waits for the stream to advance, because an idle server does not report its
+/// position on its own. Runs as its own task.
 /// </summary>
 internal sealed class PositionRequests(ReplicationStream stream, PostgresEndpoint endpoint)
 {
-    private const int AskedBeforeNudge = 20;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private const int RequestsPerNudge = 20;
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
     private readonly SemaphoreSlim _wanted = new(0);
 
-    /// <summary>For any thread.</summary>
+    /// <summary>Wakes the loop. Safe to call from any thread.</summary>
     public void Wake() => _wanted.Release();
 
     public async Task RunAsync(IIncrementalSnapshot snapshot, CancellationToken cancellation)
     {
-        for (var asked = 0; ;)
+        for (var requests = 0; ;)
         {
-            if (await _wanted.WaitAsync(snapshot.IsWaiting ? Pause : Timeout.InfiniteTimeSpan, cancellation))
-                asked = 0;
+            if (await _wanted.WaitAsync(snapshot.IsWaiting ? Interval : Timeout.InfiniteTimeSpan, cancellation))
+                requests = 0;
             if (!snapshot.IsWaiting)
                 continue;
             await stream.SendStatusAsync(cancellation, wantsKeepalive: true);
 
-            // The end of the log may be in memory only, where no stream gets it.
-            if (++asked % AskedBeforeNudge == 0)
+            // The end of the WAL may be in memory only, where the stream cannot read it.
+            if (++requests % RequestsPerNudge == 0)
                 await NudgeAsync(cancellation);
         }
     }
 
-    /// <summary>Commits a transaction that did nothing but take an identity: the server writes out its log up to there.
+    /// <summary>
+    /// Commits a transaction that only takes an ID, which makes the server flush its WAL up to there.
     /// </summary>
     private async Task NudgeAsync(CancellationToken cancellation)
     {

@@ -3,8 +3,8 @@ using System.Collections;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Which of the last sixteen million transactions were published since the connector started, one bit each. Owned by
-/// the task that streams.
+/// A bitmap of which of the last sixteen million transactions were published since the connector started. Owned by the
+/// streaming task.
 /// </summary>
 internal sealed class PublishedTransactions(uint next)
 {
@@ -22,7 +22,7 @@ internal sealed class PublishedTransactions(uint next)
         _published[(int)(transaction % Size)] = true;
     }
 
-    /// <summary>Whether a transaction was published, or is too old to tell.</summary>
+    /// <summary>Whether a transaction was published, or is too old to be tracked.</summary>
     public bool MayHold(uint transaction)
     {
         if (TransactionSnapshot.Precedes(transaction, _first)

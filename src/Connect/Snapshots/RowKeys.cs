@@ -5,16 +5,15 @@ using Millrace.Connect.Changes;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Rows by what identifies them, as bytes: the table's identity and the text of the key columns, each with a zero
-/// byte behind it. Text is enough: a new version of a row has the old one's key byte for byte, or the server sends
-/// both.
+/// Encodes and compares row identities as bytes: the table's OID, then the zero-terminated text of each key column.
+/// Comparing text is enough: a new row version has the old one's key byte for byte, or the server sends both keys.
 /// </summary>
 internal sealed class RowKeys : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     /// <summary>Length of a key that stands for all rows of its table.</summary>
     public const int TableLength = sizeof(uint);
 
-    /// <summary>Stands for NULL, and in no text.</summary>
+    /// <summary>Encodes NULL with a byte that never occurs in UTF-8 text.</summary>
     private static readonly byte[] Null = [0xFE];
 
     public static RowKeys Comparer { get; } = new();

@@ -5,21 +5,21 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>Why a connector does not do what a signal asks for.</summary>
-/// <param name="Reason">With what cures it.</param>
-/// <param name="IsUnknownTable">It names a table that is not there, or not captured.</param>
+/// <summary>The reason why a connector rejected a signal.</summary>
+/// <param name="Reason">The problem and its fix.</param>
+/// <param name="IsUnknownTable">Whether the signal names a table that does not exist or is not captured.</param>
 public sealed record SignalRefusal(string Reason, bool IsUnknownTable);
 
-/// <summary>Something that a running connector is asked to do, in Debezium's form.</summary>
-/// <param name="Id">Names it in notifications.</param>
+/// <summary>A command to a running connector, in Debezium's signal format.</summary>
+/// <param name="Id">Identifies the signal in notifications.</param>
 /// <param name="Type">execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot, add-table or log.</param>
-/// <param name="Data">What belongs to it.</param>
+/// <param name="Data">The signal's parameters.</param>
 public sealed record Signal(string Id, string Type, JsonObject Data)
 {
-    /// <summary>An expression is parsed once and then tried on every table.</summary>
+    /// <summary>Caches parsed expressions, because each is matched against every table.</summary>
     private static readonly ConditionalWeakTable<string, UserPattern?> Patterns = [];
 
-    /// <summary>Tells only from where on the signal topic counts.</summary>
+    /// <summary>An internal signal that only records the offset at which reading the signal topic starts.</summary>
     internal const string TopicFound = "signal-topic-found";
 
     /// <summary>The publication or the tables have changed, and new ones may need a snapshot.</summary>
@@ -27,7 +27,7 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
 
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
-    /// <summary>Reads a signal's data, which may be text; null if it is not an object.</summary>
+    /// <summary>Parses a signal's data from JSON text; null if it is not an object.</summary>
     public static JsonObject? ParseData(string? text)
     {
         if (string.IsNullOrWhiteSpace(text))
@@ -35,7 +35,7 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
         try
         {
             var data = JsonNode.Parse(text, null, Strict) as JsonObject;
-            _ = data?.ToJsonString(); // Half a surrogate pair is found only when its text is read.
+            _ = data?.ToJsonString(); // An unpaired surrogate is detected only when the text is read.
             return data;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -44,8 +44,7 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
         }
     }
 
-    /// <summary>Reads the value of a record of the signal topic, or the body of a request; null if it is none.
-    /// </summary>
+    /// <summary>Parses a record of the signal topic or a request body; null if it is not a valid signal.</summary>
     public static Signal? Parse(string? text)
     {
         if (ParseData(text) is not { } value || Text(value, "type") is not { Length: > 0 } type)
@@ -57,7 +56,7 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
             : new Signal(Text(value, "id") ?? Guid.NewGuid().ToString(), type, (JsonObject)data.DeepClone());
     }
 
-    /// <summary>Gets null when the connector does it, else why it can't; null where nobody waits.</summary>
+    /// <summary>Completed with null if the signal is accepted, or with the refusal. Null if no caller waits.</summary>
     internal TaskCompletionSource<SignalRefusal?>? Answer { get; init; }
 
     /// <summary>The record's offset, if the signal comes from a topic.</summary>
@@ -78,7 +77,7 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
         : conditions.OfType<JsonObject>().Where(c => Matches(Text(c, "data-collection") ?? "", table))
             .Select(c => Text(c, "filter")).FirstOrDefault(filter => !string.IsNullOrEmpty(filter));
 
-    /// <summary>Whether a name or regular expression is for a table.</summary>
+    /// <summary>Whether a name or regular expression matches a table.</summary>
     /// <exception cref="PatternTimeoutException">The expression takes too long.</exception>
     internal static bool Matches(string expression, string table) =>
         expression == table || Patterns.GetValue(expression, PatternOf)?.IsMatch(table) == true;

@@ -2,12 +2,12 @@ using System.Collections.Concurrent;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>Signals on their way to the task that streams, from wherever they come. For any thread.</summary>
+/// <summary>Queues signals from all channels for the streaming task. Thread-safe.</summary>
 internal sealed class SignalQueue
 {
     private readonly ConcurrentQueue<Signal> _signals = new();
 
-    /// <summary>Raised when a signal has come.</summary>
+    /// <summary>Raised when a signal is added.</summary>
     public event Action? Arrived;
 
     public bool IsEmpty => _signals.IsEmpty;

@@ -8,7 +8,7 @@ using Millrace.Protocol;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>What signals do to the queue of snapshots. Owned by the task that streams.</summary>
+/// <summary>Applies signals to the snapshot queue. Owned by the streaming task.</summary>
 internal sealed class Signals(
     ConnectorConfig config, SignalQueue arrived, CapturedTables tables, NewTables newTables, SnapshotNotices notices,
     Action<Notice> log)
@@ -18,12 +18,13 @@ internal sealed class Signals(
 
     public bool IsWaiting => !arrived.IsEmpty;
 
-    /// <summary>Set when tables were added: the first transaction whose changes of them are all in the
-    /// stream.</summary>
+    /// <summary>Set when tables were added: the first transaction whose changes to them are all streamed.</summary>
     public uint? AddedSince { get; private set; }
 
-    /// <summary>Reads and publishes tables while the stream stands still. Returns the position with what is left to
-    /// read beside the stream.</summary>
+    /// <summary>
+    /// Runs a blocking snapshot while the stream is paused. Returns the position, including what is left for an
+    /// incremental snapshot.
+    /// </summary>
     public Func<BlockingRequest, CancellationToken, Task<SourceOffset>> Block { get; init; } =
         (request, _) => Task.FromResult(request.Position);
 
@@ -40,7 +41,7 @@ internal sealed class Signals(
         if (Signal.ParseData(data) is { } parsed)
             arrived.Add(new Signal(id, type, parsed));
         else
-            log($"signal {id.As("id")}: its data is no JSON object: {data.As("data")}");
+            log($"signal {id.As("id")}: its data is not a JSON object: {data.As("data")}");
     }
 
     public async ValueTask<SnapshotQueue> ApplyAsync(
@@ -73,7 +74,7 @@ internal sealed class Signals(
                 Refuse(signal, unknown);
                 return queue;
             case "execute-snapshot" when signal.IsBlocking:
-                signal.Answer?.TrySetResult(null); // It may take hours.
+                signal.Answer?.TrySetResult(null); // Respond now: the snapshot may take hours.
                 var names = await tables.MatchAsync(signal.DataCollections, cancellation);
                 var end = await Block(new BlockingRequest(signal, names, position with
                 {
@@ -98,14 +99,13 @@ internal sealed class Signals(
                 log.Info((signal.Message ?? "").Replace("{}", $"{position.End}", StringComparison.Ordinal));
                 return queue;
             case Signal.TopicFound:
-                log.Info($"signals are read from offset {signal.Offset + 1} on");
+                log.Info($"reading signals from offset {signal.Offset + 1}");
                 return queue;
             case "pause-snapshot" or "resume-snapshot" or "snapshot-window-open" or "snapshot-window-close":
                 return queue;
             default:
-                log($"signal {signal.Id.As("signal_id")}: '{signal.Type.As("signal_type")}' is not known; use "
-                    + $"execute-snapshot, stop-snapshot, "
-                    + $"pause-snapshot, resume-snapshot, add-table or log");
+                log($"signal {signal.Id.As("signal_id")}: unknown type '{signal.Type.As("signal_type")}'; use "
+                    + $"execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot, add-table or log");
                 return queue;
         }
     }
@@ -152,8 +152,10 @@ internal sealed class Signals(
         return await CaptureAsync(queue, position, added.Tables, cancellation);
     }
 
-    /// <summary>What older transactions wrote to newly published tables may be missing from the stream, so those must
-    /// have ended before the tables are read.</summary>
+    /// <summary>
+    /// Queues snapshots of newly published tables. The stream may lack what older transactions wrote to them, so those
+    /// transactions must end before the tables are read.
+    /// </summary>
     private async Task<SnapshotQueue> CaptureAsync(SnapshotQueue queue, SourceOffset position,
         IReadOnlyList<TableDescription> requested, CancellationToken cancellation)
     {
@@ -169,15 +171,18 @@ internal sealed class Signals(
         signal.Answer?.TrySetResult(new SignalRefusal(why.Message, why is UnreadableTableException));
     }
 
-    /// <summary>Without names, all are stopped; but no resync, for nothing else remembers its gap.</summary>
+    /// <summary>
+    /// Stops the named snapshots, or all if none is named. A resync is never stopped, because it is the only record of
+    /// its gap.
+    /// </summary>
     private async Task<SnapshotQueue> StopAsync(Signal signal, SnapshotQueue queue, CancellationToken cancellation)
     {
         var names = await tables.MatchAsync(signal.DataCollections, cancellation);
         var meant = queue.Tables.Where(t => names.Count == 0 || names.Contains(t.Table)).ToLookup(t => t.IsResync);
         if (meant[true].Any())
             Refuse(signal, new ConnectorException(
-                $"the resync of {string.Join(", ", meant[true].Select(t => t.Table))} is not stopped: the topics lack "
-                + "changes until it is done", $"'millrace cdc pause {config.Name}' puts it off"));
+                $"cannot stop the resync of {string.Join(", ", meant[true].Select(t => t.Table))}: the topics lack "
+                    + "changes until it completes", $"run 'millrace cdc pause {config.Name}' to postpone it"));
         if (meant[false].Any() || !meant[true].Any())
             await notices.SendAsync(signal.Id, "ABORTED", [], cancellation);
         return queue with { Tables = [.. queue.Tables.Except(meant[false])] };
@@ -187,10 +192,10 @@ internal sealed class Signals(
         row.Kind(column) == ValueKind.Text ? Encoding.UTF8.GetString(row.Text(column)) : "";
 }
 
-/// <summary>Tables to be read while the stream stands still.</summary>
-/// <param name="Signal">What asks for it.</param>
+/// <summary>A request for a blocking snapshot.</summary>
+/// <param name="Signal">The signal that requests it.</param>
 /// <param name="Tables">The tables' names.</param>
-/// <param name="Position">Where the stream stands.</param>
-/// <param name="Published">What it has published: the snapshot must show all of it.</param>
+/// <param name="Position">The stream's position.</param>
+/// <param name="Published">The published transactions, all of which the snapshot must show.</param>
 internal sealed record BlockingRequest(
     Signal Signal, IReadOnlyList<string> Tables, SourceOffset Position, PublishedTransactions Published);

@@ -3,10 +3,10 @@ using Millrace.Connect.Postgres;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Rows of one table as one query saw them, in their order, until they go into the stream. Filled by the reader, then
-/// owned by the task that streams.
+/// The ordered rows that one query read from a table, buffered until they are published. Filled by the reader, then
+/// owned by the streaming task.
 /// </summary>
-/// <param name="seen">What the query saw.</param>
+/// <param name="seen">The query's transaction snapshot.</param>
 internal sealed class SnapshotChunk(TransactionSnapshot seen)
 {
     private readonly Dictionary<byte[], int> _byKey = new(RowKeys.Comparer);
@@ -14,13 +14,13 @@ internal sealed class SnapshotChunk(TransactionSnapshot seen)
 
     public TransactionSnapshot Seen { get; } = seen;
 
-    /// <summary>The end of the log after the query: whatever it saw was committed before.</summary>
+    /// <summary>The WAL end after the query; every transaction that the query saw committed before it.</summary>
     public Lsn High { get; set; }
 
-    /// <summary>The key of the last row read: the next chunk begins behind it.</summary>
+    /// <summary>The key of the last row read; the next chunk starts after it.</summary>
     public IReadOnlyList<string> Last { get; set; } = [];
 
-    /// <summary>Rows read, with those that have been removed since.</summary>
+    /// <summary>The number of rows read, including those removed since.</summary>
     public int Count => _rows.Count;
 
     /// <summary>The rows that are left, as COPY writes them.</summary>
@@ -35,7 +35,7 @@ internal sealed class SnapshotChunk(TransactionSnapshot seen)
         _rows.Add(row);
     }
 
-    /// <summary>Takes a row out, or all of a table.</summary>
+    /// <summary>Removes one row, or all rows if the key identifies the whole table.</summary>
     public void Remove(ReadOnlySpan<byte> key)
     {
         if (key.Length > RowKeys.TableLength)

@@ -4,14 +4,14 @@ using Millrace.Protocol;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>The steps of incremental snapshots, as notifications and lines of the log.</summary>
+/// <summary>Reports the progress of incremental snapshots as notifications and log lines.</summary>
 internal sealed class SnapshotNotices(
     Notifications notifications, TransactionWriter writer, ConnectorProgress progress, Action<Notice> log)
 {
-    private static readonly TimeSpan AwaitedPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitLogInterval = TimeSpan.FromSeconds(5);
     private DateTime _awaitedSince = DateTime.MaxValue;
 
-    /// <summary>Shows in the connector's state what is read.</summary>
+    /// <summary>Updates the snapshot progress in the connector's status.</summary>
     public void Show(SnapshotQueue queue) => progress.Snapshot(queue.Tables.FirstOrDefault()?.Table,
         queue.Tables.Count, queue.Tables.FirstOrDefault()?.Rows ?? 0, queue.IsPaused);
 
@@ -34,9 +34,9 @@ internal sealed class SnapshotNotices(
         ], cancellation);
     }
 
-    /// <param name="queue">The state before, in which the table is the first.</param>
-    /// <param name="status">Debezium's word for how it went.</param>
-    /// <param name="cancellation">Ends the wait for the queue.</param>
+    /// <param name="queue">The queue before completion, with the table first.</param>
+    /// <param name="status">Debezium's status for the outcome.</param>
+    /// <param name="cancellation">Cancels the wait for queue space.</param>
     public async ValueTask TableCompletedAsync(SnapshotQueue queue, string status, CancellationToken cancellation)
     {
         var table = queue.Tables[0];
@@ -55,31 +55,31 @@ internal sealed class SnapshotNotices(
         CancellationToken cancellation) =>
         notifications.SendAsync(signal, Notifications.Incremental, type, data, cancellation);
 
-    /// <summary>Says in a topic that a key has no row any more.</summary>
+    /// <summary>Writes the tombstone for a key whose row no longer exists.</summary>
     public ValueTask DeleteAsync(SourceRecord tombstone, CancellationToken cancellation) =>
         writer.WriteAsync(tombstone, cancellation);
 
     public void DeletesMissed(string table, string why)
     {
         var gap = new Gap("deletes_missed",
-            $"rows of {table} that were deleted while its changes did not come may still be in the topics: {why}");
+            $"rows of {table} that were deleted during a gap may still be in the topics: {why}");
         progress.Found(gap);
         log($"{gap.As("gap")}");
     }
 
     public void Failed(string why) => log(why);
 
-    /// <summary>Old transactions hold the reading up: says so if it lasts.</summary>
+    /// <summary>Logs periodically while older transactions block the snapshot.</summary>
     public void Awaits(IReadOnlyCollection<uint> transactions)
     {
         if (transactions.Count == 0)
             return;
         if (_awaitedSince == DateTime.MaxValue)
             _awaitedSince = DateTime.UtcNow;
-        if (DateTime.UtcNow - _awaitedSince < AwaitedPause)
+        if (DateTime.UtcNow - _awaitedSince < WaitLogInterval)
             return;
         _awaitedSince = DateTime.UtcNow;
-        log($"the incremental snapshot waits for transactions that began before: {string.Join(", ", transactions)}"
+        log($"the incremental snapshot is waiting for older transactions: {string.Join(", ", transactions)}"
             + $" (pg_stat_activity.backend_xid)");
     }
 

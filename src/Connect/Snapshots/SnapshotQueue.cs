@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// The tables that are still to be read beside the stream, the first of them perhaps in part. Immutable; stored with
-/// each position, so that it goes on after a crash where it was.
+/// The tables left for incremental snapshots; the first may be partly read. Immutable. Stored with each position, so
+/// that a snapshot resumes after a crash.
 /// </summary>
 internal sealed record SnapshotQueue
 {
@@ -25,14 +25,14 @@ internal sealed record SnapshotQueue
     /// <summary>Tables captured besides those that the configuration names.</summary>
     public IReadOnlyList<string> AddedTables { get; init; } = [];
 
-    /// <summary>The next record to read of the signal topic; null before it was first looked at.</summary>
+    /// <summary>The next offset to read from the signal topic; null before it is first read.</summary>
     public long? SignalOffset { get; init; }
 
     public static SnapshotQueue FromJson(JsonObject? json) => json.Deserialize<SnapshotQueue>(Options) ?? Empty;
 
     public JsonObject ToJson() => JsonSerializer.SerializeToNode(this, Options)!.AsObject();
 
-    /// <summary>Adds tables; one that is waiting already begins anew. Only a resync takes the place of one.</summary>
+    /// <summary>Adds tables; one that is already queued starts over. Only a resync replaces a queued resync.</summary>
     public SnapshotQueue Add(IEnumerable<TableSnapshot> tables)
     {
         var added = tables.ToList();
@@ -46,12 +46,14 @@ internal sealed record SnapshotQueue
     public SnapshotQueue WithoutFirst() => this with { Tables = [.. Tables.Skip(1)] };
 }
 
-/// <summary>One table to read, and how far that is.</summary>
+/// <summary>A table to read, and the progress so far.</summary>
 /// <param name="Table">The table as schema.table.</param>
-/// <param name="Signal">What asked for it.</param>
+/// <param name="Signal">The ID of the signal that requested the snapshot.</param>
 internal sealed record TableSnapshot(string Table, string Signal)
 {
-    /// <summary>The table has lost changes: it must be read to its end, and its topic is to have no key without a row.
+    /// <summary>
+    /// Whether the table has lost changes: it must be read completely, and keys without a row must be deleted from its
+    /// topic.
     /// </summary>
     public bool IsResync { get; init; }
 
@@ -70,10 +72,10 @@ internal sealed record TableSnapshot(string Table, string Signal)
     /// <summary>The key of the last row that is in the topic.</summary>
     public IReadOnlyList<string>? Last { get; init; }
 
-    /// <summary>The highest key when the reading began: what comes later is in the stream.</summary>
+    /// <summary>The highest key when the snapshot began; rows after it come from the stream.</summary>
     public IReadOnlyList<string>? Maximum { get; init; }
 
-    /// <summary>All rows are in the topic; keys of deleted ones may be left there.</summary>
+    /// <summary>Whether all rows are in the topic; keys of deleted rows may remain there.</summary>
     public bool IsRead { get; init; }
 
     public long Rows { get; init; }

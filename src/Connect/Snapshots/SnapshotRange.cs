@@ -4,18 +4,19 @@ using Millrace.Connect.Rows;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>A part of a table that one reader reads, and its rows on their way to who puts the parts in
-/// order.</summary>
-/// <param name="Index">The table's place among all.</param>
+/// <summary>
+/// The part of a table that one reader reads, with the channel that carries its rows to the publishing task.
+/// </summary>
+/// <param name="Index">The table's index in the snapshot.</param>
 /// <param name="Read">How the table is queried.</param>
-/// <param name="Pages">Which of its pages.</param>
+/// <param name="Pages">The pages to read.</param>
 internal sealed record SnapshotRange(int Index, TableRead Read, PageRange Pages)
 {
     private const int BatchesAhead = 4;
 
     public TableDescription Table => Read.Table;
 
-    /// <summary>Set if the rows are kept.</summary>
+    /// <summary>The table's row state; null if its rows are not kept.</summary>
     public KeptTable? Kept { get; init; }
 
     /// <summary>The table has too few rows for a record batch and a Kafka transaction of its own.</summary>

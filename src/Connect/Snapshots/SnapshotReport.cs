@@ -4,14 +4,14 @@ using Millrace.Protocol;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>How far a snapshot of whole tables is: in notifications, in the log, and in the connector's
-/// state.</summary>
+/// <summary>
+/// Reports the progress of an initial or blocking snapshot in notifications, the log and the connector's status.
+/// </summary>
 internal sealed class SnapshotReport(Notifications notifications, ConnectorProgress progress, Action<Notice> log)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>For who looks on.</summary>
-    private static readonly TimeSpan ShortPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StatusInterval = TimeSpan.FromSeconds(1);
 
     private string _names = "";
     private int _left;
@@ -19,7 +19,7 @@ internal sealed class SnapshotReport(Notifications notifications, ConnectorProgr
     private long _rows;
     private long _allRows;
     private DateTime _counted = DateTime.UtcNow;
-    private DateTime _told = DateTime.UtcNow;
+    private DateTime _logged = DateTime.UtcNow;
 
     public async ValueTask StartedAsync(IReadOnlyList<SnapshotTable> tables, CancellationToken cancellation)
     {
@@ -32,7 +32,7 @@ internal sealed class SnapshotReport(Notifications notifications, ConnectorProgr
     public ValueTask TableStartedAsync(TableDescription table, CancellationToken cancellation)
     {
         (_table, _rows) = (table.FullName, 0);
-        Tell();
+        UpdateStatus();
         return SendAsync("IN_PROGRESS",
             [("current_collection_in_progress", _table), ("data_collections", _names)], cancellation);
     }
@@ -42,14 +42,14 @@ internal sealed class SnapshotReport(Notifications notifications, ConnectorProgr
         _rows += count;
         _allRows += count;
         var now = DateTime.UtcNow;
-        if (now - _counted < ShortPause)
+        if (now - _counted < StatusInterval)
             return;
-        var state = Tell();
+        var state = UpdateStatus();
         _counted = now;
-        if (now - _told < Pause)
+        if (now - _logged < LogInterval)
             return;
         log.Info($"snapshot: {state.As("state")}");
-        _told = now;
+        _logged = now;
     }
 
     public void Skipped(string why) => log(why);
@@ -73,7 +73,7 @@ internal sealed class SnapshotReport(Notifications notifications, ConnectorProgr
 
     public ValueTask SkippedAsync(CancellationToken cancellation) => SendAsync("SKIPPED", [], cancellation);
 
-    private string Tell() => progress.Snapshot(_table, _left, _rows);
+    private string UpdateStatus() => progress.Snapshot(_table, _left, _rows);
 
     private ValueTask SendAsync(
         string type, IReadOnlyList<(string, string)> data, CancellationToken cancellation) =>

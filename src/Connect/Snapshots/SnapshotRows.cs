@@ -3,8 +3,8 @@ using Millrace.Connect.Runtime;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Some rows of a range as records. A range's first row and its last stay as COPY wrote them: how they are marked
-/// depends on the rows before and behind.
+/// A batch of a range's rows, as records. The range's first and last rows stay in COPY format, because their
+/// source.snapshot markers depend on the neighbouring rows.
 /// </summary>
 internal sealed class SnapshotRows(TransactionPart records)
 {
@@ -14,6 +14,6 @@ internal sealed class SnapshotRows(TransactionPart records)
 
     public byte[]? Last { get; set; }
 
-    /// <summary>Keys and rows to be kept.</summary>
+    /// <summary>Encoded keys and rows for the row state.</summary>
     public List<(byte[] Key, byte[] Row)> Kept { get; } = [];
 }

@@ -8,14 +8,16 @@ namespace Millrace.Connect.Snapshots;
 /// <param name="Select">A SELECT that gives its rows instead of the table itself.</param>
 internal sealed record SnapshotTable(TableDescription Table, string? Select = null)
 {
-    /// <summary>Whether its rows are kept.</summary>
+    /// <summary>Whether the table's rows are kept in the row state.</summary>
     public bool IsKept { get; init; }
 
-    /// <summary>What is left to read beside the stream if the connector dies when the first pages are in the topic: the
-    /// rows behind them, and those that were written since.</summary>
-    /// <param name="pages">How many pages are in the topic.</param>
-    /// <param name="file">The table's file: in another one the rows lie elsewhere.</param>
-    /// <param name="oldest">No older transaction was running at the snapshot.</param>
+    /// <summary>
+    /// Returns the incremental snapshot needed if the connector crashes after publishing the first pages: the rows
+    /// after those pages, and the rows written since the snapshot.
+    /// </summary>
+    /// <param name="pages">The number of pages published.</param>
+    /// <param name="file">The table's relfilenode. A rewrite changes it and moves the rows.</param>
+    /// <param name="oldest">The snapshot's xmin.</param>
     public TableSnapshot RestAfter(long pages, uint file, uint oldest)
     {
         var rest = new TableSnapshot(Table.FullName, "initial") { Select = Select };

@@ -3,13 +3,14 @@ using Millrace.Connect.Postgres;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Puts rows that were read beside the stream into it, at a position where they are what the stream has led to. Pure;
-/// owned by the task that streams, and made between two transactions.
-/// A transaction may be streamed before any query sees it, for as long as its commit waits for a standby. So no
-/// position tells what a query saw; its snapshot does. Invariants: 1. When a row goes out, the chunk's query saw every
-/// streamed transaction that changed it. 2. No transaction that the query saw is streamed after the row.
+/// Merges an incremental snapshot's rows into the stream at a position where they agree with the streamed changes.
+/// Pure; owned by the streaming task and created between two transactions. A transaction may be streamed before queries
+/// see it, while its commit waits for a standby. Visibility therefore comes from the query's snapshot, not from an LSN.
+/// Invariants:
+/// 1. When a row is published, the chunk's query saw every streamed transaction that changed it.
+/// 2. No transaction that the query saw is streamed after the row.
 /// </summary>
-/// <param name="published">What was published before, so that its changes are not known here.</param>
+/// <param name="published">The transactions published earlier, whose changes this window has not seen.</param>
 internal sealed class SnapshotWindow(PublishedTransactions published)
 {
     private const int MaxChanges = 500_000;
@@ -24,10 +25,12 @@ internal sealed class SnapshotWindow(PublishedTransactions published)
     /// </summary>
     public IReadOnlyCollection<uint> Awaited => _earlier ?? [];
 
-    /// <summary>More has changed than is remembered: no chunk will be taken any more, a new window is needed.</summary>
+    /// <summary>
+    /// Whether too many changes have accumulated. The window then accepts no chunk and must be replaced.
+    /// </summary>
     public bool IsOverrun => _count > MaxChanges;
 
-    /// <summary>A streamed transaction has changed a row; a key of a table alone means all of its rows.</summary>
+    /// <summary>Records that a streamed transaction changed a row. A table-only key means all of its rows.</summary>
     public void Changed(uint transaction, ReadOnlySpan<byte> key)
     {
         if (Chunk is not null && !Chunk.Seen.Sees(transaction))
@@ -63,7 +66,8 @@ internal sealed class SnapshotWindow(PublishedTransactions published)
         return true;
     }
 
-    /// <summary>The chunk's rows, once everything before <paramref name="position"/> is streamed and that is enough.
+    /// <summary>
+    /// Returns the chunk once the stream's <paramref name="position"/> has reached its high watermark.
     /// </summary>
     public SnapshotChunk? TakeAt(Lsn position)
     {
@@ -74,6 +78,6 @@ internal sealed class SnapshotWindow(PublishedTransactions published)
         return chunk;
     }
 
-    /// <summary>Forgets the chunk: the table's shape has changed since it was read.</summary>
+    /// <summary>Discards the chunk because the table's schema has changed since it was read.</summary>
     public void Discard() => Chunk = null;
 }

@@ -9,8 +9,8 @@ using Npgsql;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// All that reads tables while the connector streams: the reader of chunks, where signals come from, and who asks the
-/// server to go on. Lives as long as the stream.
+/// Owns everything that reads tables while the connector streams: the chunk reader, the signal channels and the
+/// keepalive requests. Lives as long as the stream.
 /// </summary>
 internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection sql, TableFilter filter,
     SignalQueue arrived, ConnectorProgress progress, Action<Notice> log) : IAsyncDisposable
@@ -22,18 +22,18 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
     private SignalFile? _file;
     private PositionRequests? _requests;
     private IncrementalSnapshot? _snapshot;
-    private Task _asking = Task.CompletedTask;
+    private Task _requesting = Task.CompletedTask;
 
     public required NewTables NewTables { get; init; }
 
     public RowState? Rows { get; init; }
 
-    /// <summary>Takes up what the stored position says is left to read.</summary>
-    /// <param name="start">That position.</param>
+    /// <summary>Starts the signal channels and resumes the snapshots queued in the stored position.</summary>
+    /// <param name="start">The stored position.</param>
     /// <param name="stream">The stream.</param>
-    /// <param name="bootstrapServers">Where the signal topic is.</param>
-    /// <param name="failed">Gets what ends it, unless that is <see cref="DisposeAsync"/>.</param>
-    /// <param name="cancellation">Ends the start.</param>
+    /// <param name="bootstrapServers">The Kafka cluster that has the signal topic.</param>
+    /// <param name="failed">Called when the background task fails, but not on <see cref="DisposeAsync"/>.</param>
+    /// <param name="cancellation">Cancels the start.</param>
     public async Task<IIncrementalSnapshot> StartAsync(SourceOffset start, ReplicationStream stream,
         string bootstrapServers, Action<Exception> failed, CancellationToken cancellation)
     {
@@ -58,13 +58,13 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
             TopicSweep = new TopicSweep(config, bootstrapServers, _reader),
         };
         if (queue.Tables.Count > 0)
-            log.Info($"left to read beside the stream: {string.Join(", ", queue.Tables.Select(t => t.Table))}");
+            log.Info($"incremental snapshot pending for: {string.Join(", ", queue.Tables.Select(t => t.Table))}");
         arrived.Arrived += _requests.Wake;
         if (config.List("signal.enabled.channels").Contains("kafka"))
             _topic = new SignalTopic(bootstrapServers, config, queue.SignalOffset, arrived, log);
         if (config.List("signal.enabled.channels").Contains("file"))
             _file = new SignalFile(config, arrived, log);
-        _asking = AskAsync(_snapshot, failed);
+        _requesting = RequestPositionsAsync(_snapshot, failed);
         if (_snapshot.IsWaiting)
             _requests.Wake();
         return _snapshot;
@@ -75,12 +75,12 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
         if (_requests is not null)
             arrived.Arrived -= _requests.Wake;
         await _stop.CancelAsync();
-        await _asking;
+        await _requesting;
         if (_snapshot is not null)
         {
             await _snapshot.Reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _snapshot.Answer(new SignalRefusal(
-                "the connector stopped before it had stored the request: ask again", IsUnknownTable: false));
+            _snapshot.Respond(new SignalRefusal(
+                "the connector stopped before it stored the request; send it again", IsUnknownTable: false));
         }
         _topic?.Dispose();
         _file?.Dispose();
@@ -88,7 +88,7 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
         _stop.Dispose();
     }
 
-    private async Task AskAsync(IncrementalSnapshot snapshot, Action<Exception> failed)
+    private async Task RequestPositionsAsync(IncrementalSnapshot snapshot, Action<Exception> failed)
     {
         try
         {

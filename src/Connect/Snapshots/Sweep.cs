@@ -7,8 +7,8 @@ using Millrace.Connect.Verification;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// A search for keys without a row, and what is published while it lasts: whatever has changed since speaks for itself.
-/// Owned by the task that streams.
+/// A running search for topic keys without a row, plus the keys published meanwhile, which must not be deleted. Owned
+/// by the streaming task.
 /// </summary>
 internal sealed class Sweep(Task<SweptKeys> search)
 {
@@ -18,7 +18,7 @@ internal sealed class Sweep(Task<SweptKeys> search)
 
     public Task<SweptKeys> Search { get; } = search;
 
-    /// <summary>Says what becomes of topics and keys; not the one that the search uses.</summary>
+    /// <summary>Maps topics and keys through the transforms. A separate instance from the search's.</summary>
     public RecordPipeline? Pipeline { get; init; }
 
     public void Changed(TableSchema table, RowChange change, uint transaction)
@@ -46,13 +46,13 @@ internal sealed class SweptKeys
 {
     public string Topic { get; set; } = "";
 
-    /// <summary>Each key as its record has it, with its digest and where it stands.</summary>
+    /// <summary>Each key as its record has it, with its digest and partition.</summary>
     public List<(UInt128 Digest, byte[] Key, int Partition)> Keys { get; } = [];
 
     /// <summary>Transactions that the table's queries did not see.</summary>
     public HashSet<uint> Running { get; } = [];
 
-    /// <summary>Why there may be more of them; null if these are all.</summary>
+    /// <summary>The reason why the list may be incomplete; null if it is complete.</summary>
     public string? Obstacle { get; set; }
 
     public static UInt128 Digest(ReadOnlySpan<byte> key) => RowDigests.Of(ChangeEvent.PayloadOf(key));

@@ -3,19 +3,19 @@ using Millrace.Connect.Rows;
 
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>Rows of a table with the shape that the table had when they were read.</summary>
-/// <param name="Schema">That shape.</param>
-/// <param name="Progress">How far the table had been read before.</param>
-/// <param name="Rows">What was read now.</param>
+/// <summary>Rows of a table, with the schema that the table had when they were read.</summary>
+/// <param name="Schema">The table's schema.</param>
+/// <param name="Progress">The progress before this chunk.</param>
+/// <param name="Rows">The rows of this chunk.</param>
 internal sealed record TableChunk(TableSchema Schema, TableSnapshot Progress, SnapshotChunk Rows)
 {
-    /// <summary>The table's identity, and what it looked like; set if its rows are kept.</summary>
+    /// <summary>The table's OID and shape; null unless its rows are kept in the row state.</summary>
     public (uint Relation, TableShape Shape)? Kept { get; init; }
 
-    /// <summary>No more rows follow.</summary>
+    /// <summary>Whether this is the table's last chunk.</summary>
     public bool IsLast { get; init; }
 
-    /// <summary>Whether rows of the stream still have this shape.</summary>
+    /// <summary>Whether the streamed rows still have this chunk's schema.</summary>
     public bool Fits(TableSchema streamed) => Schema.Columns.Count == streamed.Columns.Count
         && Schema.Identity.Select(c => c.Name).SequenceEqual(streamed.Identity.Select(c => c.Name))
         && Schema.Columns.Zip(streamed.Columns).All(pair => pair.First.Name == pair.Second.Name

@@ -3,13 +3,15 @@ using System.Globalization;
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>
-/// Which transactions a query saw: PostgreSQL's pg_snapshot. The stream names transactions by 32 bits, which begin
-/// anew every four billion; all that are compared here lie within two billion of each other, as the server sees to.
+/// The transactions that a query saw: PostgreSQL's pg_snapshot. The stream uses 32-bit transaction IDs, which wrap
+/// around; the server keeps all IDs compared here within two billion of each other.
 /// </summary>
 internal sealed class TransactionSnapshot(uint next, IEnumerable<uint> running)
 {
-    /// <summary>The server's xmax lies behind the last transaction that has ended, and those that run from there on are
-    /// not listed. Its age says how many they are, without taking an identity.</summary>
+    /// <summary>
+    /// Selects the snapshot and the age of its xmax. Running transactions from xmax on are not listed in a pg_snapshot;
+    /// the age gives their number without consuming a transaction ID.
+    /// </summary>
     public const string Sql =
         "concat(pg_current_snapshot(), ':', age(pg_snapshot_xmax(pg_current_snapshot())::xid))";
 

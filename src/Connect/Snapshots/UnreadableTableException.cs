@@ -1,9 +1,9 @@
 namespace Millrace.Connect.Snapshots;
 
-/// <summary>A table that can't be read beside the stream; the others can.</summary>
-/// <param name="status">Debezium's word for it.</param>
-/// <param name="problem">What is wrong.</param>
-/// <param name="remedy">What cures it.</param>
+/// <summary>One table cannot be read; the other tables are not affected.</summary>
+/// <param name="status">Debezium's status for the failure.</param>
+/// <param name="problem">The problem.</param>
+/// <param name="remedy">The fix.</param>
 internal sealed class UnreadableTableException(string status, string problem, string remedy)
     : Exception($"{problem}; {remedy}")
 {

@@ -4,8 +4,8 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// Debezium's ByLogicalTableRouter: the tables that a regular expression finds share one topic; the key tells them
-/// apart.
+/// Debezium's ByLogicalTableRouter: routes the tables that match a regular expression to one topic, and adds a key
+/// field that identifies the table.
 /// </summary>
 internal sealed class ByLogicalTableRouter : ITransform
 {

@@ -3,18 +3,18 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Transforms;
 
-/// <summary>A record on its way through the transforms. Immutable; a transform gives back another one.</summary>
+/// <summary>A record passing through the transforms. Immutable; a transform returns a new one.</summary>
 internal sealed record ConnectRecord(string Topic)
 {
     private const string EnvelopeSuffix = ".Envelope";
 
-    /// <summary>Null: the producer chooses by the key.</summary>
+    /// <summary>An explicit partition; null to partition by key.</summary>
     public int? Partition { get; init; }
 
-    /// <summary>Where it stands in its partition; null before it is written.</summary>
+    /// <summary>The record's offset; null before it is written.</summary>
     public long? Offset { get; init; }
 
-    /// <summary>Milliseconds since 1970; null: the time of sending.</summary>
+    /// <summary>Milliseconds since the Unix epoch; null for the time of sending.</summary>
     public long? Timestamp { get; init; }
 
     public Schema? KeySchema { get; init; }
@@ -27,7 +27,8 @@ internal sealed record ConnectRecord(string Topic)
 
     public IReadOnlyList<RecordHeader> Headers { get; init; } = [];
 
-    /// <summary>The value if it is a row's change event; not of heartbeats, messages and transaction boundaries.
+    /// <summary>
+    /// The value if it is a row's change event; null for heartbeats, messages and transaction boundaries.
     /// </summary>
     public Struct? Envelope =>
         ValueSchema?.Name?.EndsWith(EnvelopeSuffix, StringComparison.Ordinal) == true ? Value.Struct : null;

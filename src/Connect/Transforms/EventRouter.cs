@@ -7,8 +7,8 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// Debezium's outbox EventRouter: each row inserted into the outbox table becomes a record of its own, in the topic
-/// that a column names. Deletes are ignored; updates are not meant to happen.
+/// Debezium's outbox EventRouter: each row inserted into the outbox table becomes a record in the topic that a column
+/// names. Deletes are ignored; updates are invalid.
 /// </summary>
 internal sealed class EventRouter : ITransform
 {
@@ -49,7 +49,7 @@ internal sealed class EventRouter : ITransform
         var what = $"the outbox row {record.Key.Text} was updated";
         if (_onUpdate == "fatal")
             throw new ConnectorException(what, "insert a new row instead, or set table.op.invalid.behavior=warn");
-        _log($"{_onUpdate.As("on_update")}: {what.As("what")}: ignored, because rows of an outbox are only inserted");
+        _log($"{_onUpdate.As("on_update")}: {what.As("what")}: ignored, because an outbox is insert-only");
         return null;
     }
 

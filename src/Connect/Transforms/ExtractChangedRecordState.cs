@@ -4,8 +4,8 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// Debezium's ExtractChangedRecordState: headers that name the columns that an update changed and those that it left.
-/// Both are empty for everything else.
+/// Debezium's ExtractChangedRecordState: adds headers that list the changed and the unchanged columns of an update.
+/// Both are empty for other operations.
 /// </summary>
 internal sealed class ExtractChangedRecordState(TransformOptions options) : ITransform
 {

@@ -4,8 +4,8 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// Debezium's ExtractNewRecordState ("unwrap"): the new row instead of the change event. Records that are no change
-/// events pass; truncates are dropped.
+/// Debezium's ExtractNewRecordState ("unwrap"): replaces a change event with its new row. Other records pass through;
+/// truncates are dropped.
 /// </summary>
 internal sealed class ExtractNewRecordState : ITransform
 {
@@ -29,7 +29,7 @@ internal sealed class ExtractNewRecordState : ITransform
         _deletes = options.Choice(DeleteMode, LegacyDeleteMode(options), "drop", "tombstone", "rewrite",
             "rewrite-with-tombstone", "delete-to-tombstone");
         if (options.Flag("operation.header", false))
-            options.Refuse("operation.header", "was removed from Debezium; its successor is add.headers=op");
+            options.Refuse("operation.header", "was removed from Debezium; use add.headers=op");
         _rewrites = _deletes.StartsWith("rewrite", StringComparison.Ordinal);
         _topicField = options.Optional("route.by.field");
         _replaceNull = options.Flag("replace.null.with.default", true);
@@ -67,8 +67,7 @@ internal sealed class ExtractNewRecordState : ITransform
     public ConnectRecord? Locate(ConnectRecord row) =>
         _deletes is "drop" or "rewrite" || _topicField is not null || _dropFromKey ? null : row;
 
-    /// <summary>The mode that the two settings of Debezium before 2.5 stand for; the default if neither is set.
-    /// </summary>
+    /// <summary>Maps the two settings of Debezium before 2.5 to a mode; the default if neither is set.</summary>
     private static string LegacyDeleteMode(TransformOptions options)
     {
         var given = new[] { "delete.handling.mode", "drop.tombstones" }.Where(n => options.Optional(n) is not null)

@@ -4,8 +4,8 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// A piece of the envelope that add.fields or add.headers names: <c>op</c>, <c>source.lsn</c>, <c>before.name:old</c>;
-/// without a struct it is one of source, apart from op and the times.
+/// An envelope field named in add.fields or add.headers: <c>op</c>, <c>source.lsn</c>, <c>before.name:old</c>. An
+/// unqualified name refers to the source block, except for op and the timestamps.
 /// </summary>
 internal sealed class FieldReference
 {
@@ -25,7 +25,7 @@ internal sealed class FieldReference
         Name = prefix + (colon >= 0 ? text[(colon + 1)..] : inner ? $"{_struct}_{_field}" : _field);
     }
 
-    /// <summary>What it is called in the record.</summary>
+    /// <summary>The name of the added field or header.</summary>
     public string Name { get; }
 
     public bool IsOperation => _field == "op";

@@ -3,7 +3,7 @@ using Millrace.Connect.Transforms.Expressions;
 
 namespace Millrace.Connect.Transforms;
 
-/// <summary>Debezium's Filter: records go on for which the condition is true.</summary>
+/// <summary>Debezium's Filter: keeps the records for which the condition is true.</summary>
 internal sealed class Filter(TransformOptions options) : ITransform
 {
     private readonly ScriptScope _scope = new(options);
@@ -24,7 +24,7 @@ internal sealed class Filter(TransformOptions options) : ITransform
     public ConnectRecord? Locate(ConnectRecord row) => _scope.Of(row) == Scope.Keep ? row : null;
 }
 
-/// <summary>Debezium's ContentBasedRouter: the expression gives the topic, or null for the present one.</summary>
+/// <summary>Debezium's ContentBasedRouter: the expression returns the topic, or null to keep it.</summary>
 internal sealed class ContentBasedRouter(TransformOptions options) : ITransform
 {
     private readonly ScriptScope _scope = new(options);
@@ -50,7 +50,7 @@ internal enum Scope
     Evaluate,
 }
 
-/// <summary>Which records the transforms with an expression look at.</summary>
+/// <summary>Selects the records for which a transform evaluates its expression.</summary>
 internal sealed class ScriptScope
 {
     private readonly UserPattern _topics;
@@ -58,7 +58,7 @@ internal sealed class ScriptScope
 
     public ScriptScope(TransformOptions options)
     {
-        options.Optional("language"); // ours is one for all
+        options.Optional("language"); // ignored: the built-in language is always used
         _topics = options.Pattern("topic.regex", ".*");
         _tombstones = options.Choice("null.handling.mode", "keep", "keep", "drop", "evaluate") switch
         {
@@ -68,7 +68,10 @@ internal sealed class ScriptScope
         };
     }
 
-    /// <summary>Heartbeats and transaction boundaries have none of the fields that conditions are about.</summary>
+    /// <summary>
+    /// Classifies a record. Heartbeats and transaction boundaries are kept unevaluated, because they lack the fields
+    /// that conditions use.
+    /// </summary>
     public Scope Of(ConnectRecord record) => !_topics.IsMatch(record.Topic)
         || record.ValueSchema?.Name?.StartsWith("io.debezium.connector.common.", StringComparison.Ordinal) == true
         ? Scope.Keep : record.Value.IsNull ? _tombstones : Scope.Evaluate;
@@ -87,5 +90,5 @@ internal sealed class ScriptScope
     }
 
     public static ExpressionException Wrong(ConnectRecord record, string name, string wanted, object? got) =>
-        new($"{name} must give {wanted}, not {got ?? "null"}, for a record of {record.Topic}");
+        new($"{name} must return {wanted}, not {got ?? "null"}, for a record of {record.Topic}");
 }

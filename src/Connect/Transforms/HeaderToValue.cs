@@ -3,7 +3,9 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Transforms;
 
-/// <summary>Debezium's HeaderToValue: headers as fields of the value; it may lie in a struct: after.name.</summary>
+/// <summary>
+/// Debezium's HeaderToValue: turns headers into fields of the value, which may be nested (after.name).
+/// </summary>
 internal sealed class HeaderToValue : ITransform
 {
     private readonly SchemaCache _schemas = new();
@@ -17,7 +19,7 @@ internal sealed class HeaderToValue : ITransform
         _headers = options.List("headers");
         _fields = options.List("fields");
         if (_fields.Count != _headers.Count)
-            throw options.Wrong("fields", "must name as many fields as headers names headers");
+            throw options.Wrong("fields", "must have as many entries as headers");
         options.Required("operation");
         _moves = options.Choice("operation", "copy", "copy", "move") == "move";
     }
@@ -43,9 +45,9 @@ internal sealed class HeaderToValue : ITransform
     public ConnectRecord Locate(ConnectRecord row) => row;
 
     /// <param name="owner">The struct that the first part of the path is in.</param>
-    /// <param name="path">Where the header goes.</param>
-    /// <param name="header">What goes there.</param>
-    /// <param name="variant">All that the new schema depends on besides the old one.</param>
+    /// <param name="path">The path of the target field.</param>
+    /// <param name="header">The header to store there.</param>
+    /// <param name="variant">Everything that the new schema depends on besides the old one.</param>
     private Struct With(Struct owner, ReadOnlySpan<string> path, RecordHeader header, string variant)
     {
         var name = path[0];

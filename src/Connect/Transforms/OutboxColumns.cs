@@ -4,7 +4,7 @@ using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Transforms;
 
-/// <summary>Which columns of the outbox table mean what to the <see cref="EventRouter"/>.</summary>
+/// <summary>Maps the outbox table's columns to their roles in the <see cref="EventRouter"/>.</summary>
 internal sealed class OutboxColumns
 {
     private readonly string? _timestamp;
@@ -38,11 +38,11 @@ internal sealed class OutboxColumns
         var index = row.Schema.IndexOf(column);
         return index >= 0 ? (row.Schema.Fields![index].Schema, row.At(index)) : throw new ConnectorException(
             $"{row.Schema.Name} has no column {column}, which the outbox's EventRouter needs",
-            "add it, name another in the transform's properties, or limit the transform to the outbox table by a "
-            + "predicate TopicNameMatches");
+            "add it, configure another column in the transform's properties, or limit the transform to the outbox "
+                + "table with a TopicNameMatches predicate");
     }
 
-    /// <summary>The time of the record: that of the event's column, or when the event was made.</summary>
+    /// <summary>The record's timestamp: the configured column's value, or else the event's ts_ms.</summary>
     public long? Timestamp(Struct row, Struct envelope)
     {
         var (schema, value) = _timestamp is null ? (Schema.Int64, default) : Get(row, _timestamp);
@@ -55,7 +55,7 @@ internal sealed class OutboxColumns
             "io.debezium.time.NanoTimestamp" => Number(value) / 1_000_000,
             "io.debezium.time.ZonedTimestamp" when DateTimeOffset.TryParse(value.Text, CultureInfo.InvariantCulture,
                 out var time) => time.ToUnixTimeMilliseconds(),
-            _ => throw new ConnectorException($"column {_timestamp} of {row.Schema.Name} holds no time for a record",
+            _ => throw new ConnectorException($"column {_timestamp} of {row.Schema.Name} is not a timestamp",
                 "name a column of type timestamp or timestamptz in table.field.event.timestamp"),
         };
     }
@@ -66,7 +66,7 @@ internal sealed class OutboxColumns
     public int? Whole(Struct row, string column) => Get(row, column).Value is not { IsNull: false } value ? null
         : int.TryParse(value.Text, CultureInfo.InvariantCulture, out var number) ? number
         : throw new ConnectorException($"column {column} of {row.Schema.Name} holds '{value.Text}'",
-            "versions and partitions come from columns of type int");
+            "use an int column for versions and partitions");
 
     /// <summary>The row's schema name with the route before its last part.</summary>
     public string SchemaName(Struct row, string route)

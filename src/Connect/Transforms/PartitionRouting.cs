@@ -4,8 +4,8 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// Debezium's PartitionRouting: the partition from fields of the event, by Java's hash codes. A tombstone follows its
-/// delete: elsewhere it would delete nothing.
+/// Debezium's PartitionRouting: chooses the partition from the Java hash codes of event fields. A tombstone goes to its
+/// delete's partition, because it would delete nothing elsewhere.
 /// </summary>
 internal sealed class PartitionRouting : ITransform
 {

@@ -21,7 +21,7 @@ internal static class Predicates
                 break;
             default:
                 throw options.Wrong("type",
-                    "is not known; there are TopicNameMatches, RecordIsTombstone, HasHeaderKey");
+                    "is not known; use one of TopicNameMatches, RecordIsTombstone, HasHeaderKey");
         }
         options.End();
         return predicate;

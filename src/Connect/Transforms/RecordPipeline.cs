@@ -8,8 +8,8 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// The last steps of a record: transforms, then the converters of key, value and headers. Without transforms, and as
-/// JSON, the payloads are already what is to be sent, and nothing is taken apart. Owned by one task.
+/// Applies the transforms and then the key, value and header converters. With JSON converters and no transforms, the
+/// payloads are already final and are not parsed. Owned by one task.
 /// </summary>
 internal sealed class RecordPipeline
 {
@@ -81,13 +81,13 @@ internal sealed class RecordPipeline
         }
         catch (Exception e) when (_tolerates)
         {
-            _log($"a record for {record.Topic.As("record_topic")} is left out (errors.tolerance=all): "
+            _log($"skipped a record for {record.Topic.As("record_topic")} (errors.tolerance=all): "
                 + $"{e.Message.As("e_message")}");
             return null;
         }
     }
 
-    /// <summary>Most records have the same headers as the one before.</summary>
+    /// <summary>Converts headers, caching the last result because consecutive records usually share them.</summary>
     private Headers Written(IReadOnlyList<RecordHeader> headers)
     {
         if (ReferenceEquals(headers, _last.From))

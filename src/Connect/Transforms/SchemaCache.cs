@@ -4,14 +4,14 @@ using Millrace.Connect.Data;
 namespace Millrace.Connect.Transforms;
 
 /// <summary>
-/// What a transform makes of a schema, made once. A schema lives as long as its table keeps its shape, and what was
-/// made of it no longer.
+/// Caches the schemas that a transform derives. An entry lives as long as its source schema, that is, until the table
+/// changes.
 /// </summary>
 internal sealed class SchemaCache
 {
     private readonly ConditionalWeakTable<Schema, Dictionary<string, Schema>> _made = [];
 
-    /// <param name="variant">Whatever else the result depends on; of few different values.</param>
+    /// <param name="variant">Any other input of the result; must have few distinct values.</param>
     public Schema Get(Schema schema, string variant, Func<Schema, Schema> make)
     {
         var variants = _made.GetValue(schema, _ => new Dictionary<string, Schema>(StringComparer.Ordinal));

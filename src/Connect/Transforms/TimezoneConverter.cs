@@ -65,7 +65,7 @@ internal sealed class TimezoneConverter : ITransform
                 StringComparison.Ordinal))
         : value;
 
-    /// <summary>A time has no date: the zone's offset of today counts, as with Debezium.</summary>
+    /// <summary>Converts a time without a date, using the zone's current offset as Debezium does.</summary>
     private Value ZonedTime(Value value)
     {
         if (!TimeOnly.TryParse(value.Text?.TrimEnd('Z'), CultureInfo.InvariantCulture, out var time))

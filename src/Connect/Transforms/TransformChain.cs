@@ -59,7 +59,7 @@ internal sealed class TransformChain
     }
 
     /// <summary>Builds what <c>transforms</c> and <c>predicates</c> name; null if no transform is configured.</summary>
-    /// <exception cref="ConfigException">It names every wrong name, type and property.</exception>
+    /// <exception cref="ConfigException">Lists every invalid name, type and property.</exception>
     public static TransformChain? Of(IReadOnlyDictionary<string, string> properties, Action<Notice> log)
     {
         var report = new ConfigReport();
@@ -68,7 +68,7 @@ internal sealed class TransformChain
         return chain;
     }
 
-    /// <summary>The same, but what is wrong goes to the report; the chain must not be used then.</summary>
+    /// <summary>Builds the chain and adds errors to the report. The chain must not be used if there are any.</summary>
     public static TransformChain? Of(
         IReadOnlyDictionary<string, string> properties, Action<Notice> log, ConfigReport report)
     {
@@ -90,7 +90,7 @@ internal sealed class TransformChain
         {
             var options = Options($"transforms.{name}.", out var type);
             if (!Transforms.TryGetValue(type, out var create))
-                throw options.Wrong("type", $"is not known; there are {string.Join(", ", Transforms.Keys)}");
+                throw options.Wrong("type", $"is not known; use one of {string.Join(", ", Transforms.Keys)}");
             var transform = create(options);
             options.End();
             return new Step(name, transform, Condition(options, predicates),
@@ -131,13 +131,15 @@ internal sealed class TransformChain
         return record;
     }
 
-    /// <summary>What a record becomes if no Filter drops it.</summary>
+    /// <summary>Applies all transforms except Debezium's Filter.</summary>
     public ConnectRecord? ApplyWithoutFilters(ConnectRecord record) => _steps
         .Where(step => step.Transform is not Filter)
         .Aggregate((ConnectRecord?)record, (r, step) => r is not null && step.Applies(r) ? step.Transform.Apply(r) : r);
 
-    /// <summary>Topic and key of a row's records, unless <paramref name="obstacle"/> names a transform behind which
-    /// they are not certain: see <see cref="ITransform.Locate"/>.</summary>
+    /// <summary>
+    /// Returns the topic and key of a row's records. If a transform makes them uncertain, <paramref name="obstacle"/>
+    /// names it; see <see cref="ITransform.Locate"/>.
+    /// </summary>
     public ConnectRecord Locate(ConnectRecord row, out string? obstacle)
     {
         var (isUnwrapped, filter) = (false, default(string));
@@ -149,9 +151,9 @@ internal sealed class TransformChain
             obstacle = transform switch
             {
                 _ when next is null || !(isByTopic || ReferenceEquals(next, row)) => name,
-                ByLogicalTableRouter when isUnwrapped => name, // It routes tombstones then, but no rows.
+                ByLogicalTableRouter when isUnwrapped => name, // After unwrapping, it routes tombstones but not rows.
                 Filter when _lacksTombstones && !isUnwrapped => name,
-                ExtractNewRecordState => filter, // Its tombstone is made of the delete, which a filter may drop.
+                ExtractNewRecordState => filter, // Its tombstone comes from the delete, which a filter may drop.
                 _ => null,
             };
             if (obstacle is not null)
@@ -185,10 +187,10 @@ internal sealed class TransformChain
         if (options.Optional("predicate") is not { } name)
             return _ => true;
         var predicate = predicates.GetValueOrDefault(name)
-            ?? throw options.Wrong("predicate", "is not one of predicates");
+            ?? throw options.Wrong("predicate", "is not listed in predicates");
         return options.Flag("negate", false) ? record => !predicate(record) : predicate;
     }
 
-    /// <param name="IsByTopic">Whether it applies depends on nothing but the topic.</param>
+    /// <param name="IsByTopic">Whether the step's condition depends only on the topic.</param>
     private sealed record Step(string Name, ITransform Transform, Func<ConnectRecord, bool> Applies, bool IsByTopic);
 }

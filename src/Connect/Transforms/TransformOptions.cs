@@ -41,7 +41,7 @@ internal sealed class TransformOptions(
 
     public Action<Notice> Log { get; } = log;
 
-    /// <summary>How the properties name it, such as transforms.unwrap.</summary>
+    /// <summary>The name used in the properties, such as transforms.unwrap.</summary>
     public string Name => prefix[..^1];
 
     /// <summary>The part after '$' in the type: Key or Value.</summary>
@@ -84,13 +84,13 @@ internal sealed class TransformOptions(
         return standard;
     }
 
-    public int Number(string name, int least)
+    public int Number(string name, int min)
     {
         if (int.TryParse(Required(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            && number >= least)
+            && number >= min)
             return number;
-        Refuse(name, $"must be a whole number of at least {least}");
-        return least;
+        Refuse(name, $"must be a whole number of at least {min}");
+        return min;
     }
 
     public IReadOnlyList<string> List(string name) =>

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Millrace.Connect.Verification;
 
-/// <summary>What a record of a table's topic says, as far as it matters for the table's present state.</summary>
+/// <summary>The parts of a change event that determine the table's current state.</summary>
 internal readonly ref struct ChangeEvent
 {
     private readonly ReadOnlySpan<byte> _source;
@@ -14,13 +14,13 @@ internal readonly ref struct ChangeEvent
         _source = source;
     }
 
-    /// <summary>c, u, d, r or t; 0 for what is no change of a row.</summary>
+    /// <summary>The operation: c, u, d, r or t; 0 if the record is not a row change.</summary>
     public byte Operation { get; }
 
     /// <summary>The new row as JSON; empty if there is none.</summary>
     public ReadOnlySpan<byte> After { get; }
 
-    /// <summary>The transaction, or 0.</summary>
+    /// <summary>The transaction ID, or 0.</summary>
     public uint Transaction =>
         OfSource("txId"u8) is { TokenType: JsonTokenType.Number } id ? (uint)id.GetInt64() : 0;
 
@@ -49,7 +49,7 @@ internal readonly ref struct ChangeEvent
         return new ChangeEvent(operation, after is [(byte)'{', ..] ? after : [], source);
     }
 
-    /// <summary>What stands beside the schema, or all if there is none.</summary>
+    /// <summary>Returns the payload of a schema envelope, or the whole record if it has no schema.</summary>
     public static ReadOnlySpan<byte> PayloadOf(ReadOnlySpan<byte> record)
     {
         if (!record.StartsWith("{\"schema\":"u8))
@@ -65,7 +65,7 @@ internal readonly ref struct ChangeEvent
         return record;
     }
 
-    /// <summary>The bytes of the value that follows; the reader stands behind it then.</summary>
+    /// <summary>Returns the bytes of the next value and advances the reader past it.</summary>
     public static ReadOnlySpan<byte> Value(scoped ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
     {
         reader.Read();
@@ -74,7 +74,7 @@ internal readonly ref struct ChangeEvent
         return json[start..(int)reader.BytesConsumed];
     }
 
-    /// <summary>A reader at the value of a field of the source block; at nothing if there is none.</summary>
+    /// <summary>Returns a reader at a source block field's value; a default reader if the field is absent.</summary>
     private Utf8JsonReader OfSource(scoped ReadOnlySpan<byte> field)
     {
         var reader = new Utf8JsonReader(_source);

@@ -18,6 +18,6 @@ internal sealed class ComparedTable(TableSchema schema, RecordLayout layout)
 
     public long Differences { get; set; }
 
-    /// <summary>Why the comparison is incomplete; null if it is not.</summary>
+    /// <summary>The reason why the comparison is incomplete; null if it is complete.</summary>
     public string? Problem { get; set; }
 }

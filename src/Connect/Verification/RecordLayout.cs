@@ -7,8 +7,8 @@ using Millrace.Connect.Snapshots;
 namespace Millrace.Connect.Verification;
 
 /// <summary>
-/// Where a table's records are and which of their fields hold the row. It is found by passing made-up events through
-/// the connector's transforms, so it needs no knowledge of any one of them.
+/// The topic of a table's records and the fields that hold the row. The layout is found by passing synthetic events
+/// through the connector's transforms, so it needs no knowledge of any one transform.
 /// </summary>
 /// <param name="Topic">The topic of all of the table's records.</param>
 /// <param name="Fields">The names of the row's fields.</param>
@@ -17,8 +17,7 @@ internal sealed record RecordLayout(string Topic, IReadOnlyList<string> Fields)
     /// <summary>The value is the row itself, not a change event with the row in <c>after</c>.</summary>
     public bool IsFlat { get; init; }
 
-    /// <summary>The field and its JSON value by which a flat record stands for a delete; null if there is none.
-    /// </summary>
+    /// <summary>The field and JSON value that mark a flat record as a delete; null if there is no marker.</summary>
     public (string Field, string Json)? DeleteMarker { get; init; }
 
     /// <summary>The transforms leave no record of a delete, so the topic keeps deleted rows by design.</summary>
@@ -62,7 +61,7 @@ internal sealed record RecordLayout(string Topic, IReadOnlyList<string> Fields)
     }
 
     public static UnreadableTableException Incomparable(TableSchema table, string why) => new("SKIPPED",
-        $"{table.Schema}.{table.Table} cannot be compared behind the connector's transforms: {why}",
+        $"{table.Schema}.{table.Table} cannot be compared after the connector's transforms: {why}",
         "leave it out with --table");
 
     /// <summary>The row in a record's value; empty if the record is a delete.</summary>

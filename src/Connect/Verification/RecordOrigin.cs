@@ -5,15 +5,17 @@ using Millrace.Connect.Changes;
 
 namespace Millrace.Connect.Verification;
 
-/// <summary>Tells a table's rows in a topic that other tables may have too, by their names or by transforms, also those
-/// of other connectors.</summary>
+/// <summary>
+/// Identifies a table's records in a topic that other tables or connectors may share, through topic naming or
+/// transforms.
+/// </summary>
 /// <param name="Server">The connector's topic.prefix.</param>
 /// <param name="Table">The table.</param>
-/// <param name="Topic">Where its records go.</param>
-/// <param name="IsShared">Those of another table of its database may go there.</param>
+/// <param name="Topic">The topic of the table's records.</param>
+/// <param name="IsShared">Whether another table of the same database may write to that topic.</param>
 internal sealed record RecordOrigin(string Server, TableNames Table, string Topic, bool IsShared)
 {
-    /// <summary>Whether a record that is no tombstone stands for a row of the table; null if nothing says so.</summary>
+    /// <summary>Whether a non-tombstone record holds a row of the table; null if that cannot be determined.</summary>
     public bool? IsRow(byte[] value, Headers headers)
     {
         var change = Parse(value);
@@ -34,7 +36,7 @@ internal sealed record RecordOrigin(string Server, TableNames Table, string Topi
         }
         catch (JsonException)
         {
-            return default; // Of another converter.
+            return default; // Written by another converter.
         }
     }
 

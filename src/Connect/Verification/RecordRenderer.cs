@@ -10,7 +10,7 @@ namespace Millrace.Connect.Verification;
 /// <summary>A record after transforms and converters; key and value are without their schemas.</summary>
 internal sealed record RenderedRecord(string Topic, byte[]? Key, byte[]? Value);
 
-/// <summary>Makes the record that the connector's transforms and converters make of a row. Owned by one task.</summary>
+/// <summary>Renders a row as the connector's transforms and converters would. Owned by one task.</summary>
 internal sealed class RecordRenderer(ConnectorConfig config)
 {
     /// <summary>More than a year, so that a time differs in every format.</summary>
@@ -34,8 +34,10 @@ internal sealed class RecordRenderer(ConnectorConfig config)
         return Render(table, key, _output.ToArray(), applyFilters: true);
     }
 
-    /// <summary>The record of a made-up change to a row of zeros and nulls, whatever filters would say of it. Two
-    /// operations differ in all metadata that varies between the events of one table.</summary>
+    /// <summary>
+    /// Renders a synthetic change to a row of zeros and nulls, ignoring filters. Probes of two operations differ in all
+    /// metadata that varies between the events of one table.
+    /// </summary>
     public RenderedRecord? OfProbe(TableSchema table, Operation operation)
     {
         var n = (byte)operation;

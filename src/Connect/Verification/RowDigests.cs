@@ -8,8 +8,9 @@ using Millrace.Connect.Snapshots;
 namespace Millrace.Connect.Verification;
 
 /// <summary>
-/// Digests of rows in JSON. An event may lack columns that the table has now, or hold a placeholder for a value that
-/// the server did not send; its digest is of the others, and a row is compared by the same ones. Owned by one task.
+/// Computes digests of JSON rows. An event may lack columns that the table has now, or hold a placeholder for a value
+/// that the server did not send. Its digest covers the remaining columns, and the table's row is compared on the same
+/// ones. Owned by one task.
 /// </summary>
 internal sealed class RowDigests
 {
@@ -37,7 +38,7 @@ internal sealed class RowDigests
         _shape = new char[_columns.Count];
     }
 
-    /// <summary>Digest of a key, or of anything else.</summary>
+    /// <summary>Returns the digest of a key or any other bytes.</summary>
     public static UInt128 Of(ReadOnlySpan<byte> text)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
@@ -45,7 +46,7 @@ internal sealed class RowDigests
         return BinaryPrimitives.ReadUInt128LittleEndian(hash);
     }
 
-    /// <summary>Digest of an event's row, and which columns it is of.</summary>
+    /// <summary>Returns the digest of an event's row, and the shape: the set of columns that it covers.</summary>
     public (UInt128 Digest, int Shape) OfEvent(ReadOnlySpan<byte> row)
     {
         Read(row);

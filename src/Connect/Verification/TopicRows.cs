@@ -13,7 +13,7 @@ namespace Millrace.Connect.Verification;
 /// </summary>
 /// <param name="server">The connector's topic.prefix.</param>
 /// <param name="tables">The tables whose records the topic has.</param>
-/// <param name="start">What queries saw before the topic was read.</param>
+/// <param name="start">The transaction snapshot from before the topic was read.</param>
 internal sealed class TopicRows(string server, IReadOnlyList<ComparedTable> tables, TransactionSnapshot start)
 {
     private const string ConnectorHeader = "__debezium.context.connectorLogicalName";
@@ -37,13 +37,13 @@ internal sealed class TopicRows(string server, IReadOnlyList<ComparedTable> tabl
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
-            // Another producer has written something else than JSON, which replaces the row of that key.
+            // Another producer has written a value that is not JSON; it replaces the row of that key.
             if (record.Message.Key is { } key)
                 Apply(RowDigests.Of(key), RowVersion.None);
         }
     }
 
-    /// <summary>Says how a row that a query saw differs from the topic; null if it does not.</summary>
+    /// <summary>Describes how a row that a query saw differs from the topic; null if it matches.</summary>
     public string? Compare(ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, TransactionSnapshot seen)
     {
         var digest = RowDigests.Of(key);
@@ -60,7 +60,7 @@ internal sealed class TopicRows(string server, IReadOnlyList<ComparedTable> tabl
         return found.Exists ? "differs" : "is in the table and not in the topic";
     }
 
-    /// <summary>No later query sees less than this.</summary>
+    /// <summary>Discards old row versions, given that later queries see at least <paramref name="seen"/>.</summary>
     public void Forget(TransactionSnapshot seen) => _state.Forget(seen);
 
     /// <summary>The rows that no scan has found, although they have not changed since the start.</summary>

@@ -4,8 +4,8 @@ using Millrace.Connect.Snapshots;
 namespace Millrace.Connect.Verification;
 
 /// <summary>
-/// The rows that a topic leads to, by digest, each with its earlier versions for as long as a query may still see them.
-/// Pure; owned by one task.
+/// The rows that result from replaying a topic, by key digest. Each keeps its earlier versions while a query may still
+/// see them. Pure; owned by one task.
 /// </summary>
 internal sealed class TopicState
 {
@@ -13,17 +13,17 @@ internal sealed class TopicState
     private readonly Dictionary<UInt128, List<RowVersion>> _earlier = [];
     private TransactionSnapshot _seen;
 
-    /// <param name="seen">What queries see already when the topic is read: no older versions are needed.</param>
+    /// <param name="seen">The transactions already visible when the topic is read; older versions are not kept.</param>
     public TopicState(TransactionSnapshot seen) => _seen = seen;
 
     public int Count => _rows.Count;
 
-    /// <summary>Takes a record of the topic.</summary>
+    /// <summary>Applies a record of the topic.</summary>
     public void Apply(UInt128 key, RowVersion version)
     {
         ref var row = ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, key, out var exists);
         if (version.Transaction == 0 && exists && row.IsSame(version))
-            return; // A snapshot says once more what is known.
+            return; // A snapshot record repeats a known row.
         if (version.Transaction != 0 && !_seen.Sees(version.Transaction))
         {
             if (!_earlier.TryGetValue(key, out var earlier))
@@ -43,7 +43,7 @@ internal sealed class TopicState
     /// <summary>Whether <see cref="At"/> has found the key before.</summary>
     public bool WasFound(UInt128 key) => _rows.GetValueOrDefault(key).IsFound;
 
-    /// <summary>The row as a query saw it; none if it did not.</summary>
+    /// <summary>Returns the row version that a query saw, or <see cref="RowVersion.None"/>.</summary>
     public RowVersion At(UInt128 key, TransactionSnapshot seen)
     {
         ref var row = ref CollectionsMarshal.GetValueRefOrNullRef(_rows, key);
@@ -57,7 +57,7 @@ internal sealed class TopicState
         return IsUnseen(version, seen) ? RowVersion.None : version;
     }
 
-    /// <summary>No query will see less than this any more.</summary>
+    /// <summary>Discards old row versions, given that later queries see at least <paramref name="seen"/>.</summary>
     public void Forget(TransactionSnapshot seen)
     {
         _seen = seen;
@@ -78,10 +78,11 @@ internal sealed class TopicState
     private static bool IsUnseen(in RowVersion version, TransactionSnapshot seen) =>
         version.Transaction != 0 && !seen.Sees(version.Transaction);
 
-    /// <summary>What a record made of a row.</summary>
-    /// <param name="Digest">Of its values.</param>
-    /// <param name="Shape">Of which columns.</param>
-    /// <param name="Transaction">Whose work it is; 0 for a snapshot's, which is seen by all.</param>
+    /// <summary>The version of a row that one record produced.</summary>
+    /// <param name="Digest">The digest of the row's values.</param>
+    /// <param name="Shape">Identifies the columns that the digest covers.</param>
+    /// <param name="Transaction">The ID of the writing transaction; 0 for a snapshot row, which every query
+    /// sees.</param>
     internal record struct RowVersion(UInt128 Digest, int Shape, uint Transaction)
     {
         public static RowVersion None => new(default, -1, 0);
@@ -91,7 +92,7 @@ internal sealed class TopicState
         /// <summary>The index of its table among those that share the topic; negative if that is not known.</summary>
         public int Table { get; init; }
 
-        /// <summary>Where the record is.</summary>
+        /// <summary>The record's partition.</summary>
         public int Partition { get; init; }
 
         public long Offset { get; init; }

@@ -27,10 +27,10 @@ internal sealed class TopicVerification(
     /// <summary>The row filter of each published table, as pg_publication_tables has it.</summary>
     public required IReadOnlyDictionary<string, string?> RowFilters { get; init; }
 
-    /// <summary>Gets a table and a sentence about a key that differs.</summary>
+    /// <summary>Called with the table and a description of each key that differs.</summary>
     public required Action<ComparedTable, string> Differs { get; init; }
 
-    /// <summary>Gets a table after each row.</summary>
+    /// <summary>Called with the table after each row.</summary>
     public required Action<ComparedTable> Progress { get; init; }
 
     /// <exception cref="TimeoutException">The connector does not catch up.</exception>

@@ -9,20 +9,18 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Connect.Runtime.Io;
 
-/// <summary>Something answers that is to be spoken to otherwise; the message says how.</summary>
+/// <summary>The peer speaks a different protocol than configured; the message says what to change.</summary>
 internal sealed class OtherProtocolException(string message, Exception? cause = null) : IOException(message, cause);
 
-/// <summary>
-/// A blocking connection to one broker: requests out, responses in, in the same order. Owned by one thread.
-/// </summary>
+/// <summary>A blocking connection to one broker. Responses arrive in request order. Owned by one thread.</summary>
 internal sealed class BrokerConnection : IDisposable
 {
     private const string Software = "millrace";
-    private const int LargestResponse = 128 << 20;
+    private const int MaxResponseBytes = 128 << 20;
     private const byte TlsAlert = 21;
-    private const string SetTls = "set security.protocol=SSL, or SASL_SSL with a login";
+    private const string SetTls = "set security.protocol=SSL, or SASL_SSL to authenticate";
     private const int SocketBuffer = 1 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan IoTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan Idle = TimeSpan.FromMinutes(4); // brokers close after ten minutes
 
@@ -51,14 +49,18 @@ internal sealed class BrokerConnection : IDisposable
     /// <summary>Requests without a response yet.</summary>
     public int Awaited => _awaited.Count;
 
-    /// <summary>The broker wants another login soon: the next request makes one if no response is awaited.</summary>
+    /// <summary>
+    /// Whether the SASL session is about to expire. The next request re-authenticates if none is in flight.
+    /// </summary>
     public bool Expires => Environment.TickCount64 > _expires;
 
-    /// <summary>The broker may have closed the connection, or wants another login: the next request opens a new one.
+    /// <summary>
+    /// Whether the connection has been idle too long or its SASL session is about to expire. The next request
+    /// reconnects.
     /// </summary>
     public bool IsStale => Expires || Environment.TickCount64 - _used > Idle.TotalMilliseconds;
 
-    /// <exception cref="SocketException">Nobody answers there.</exception>
+    /// <exception cref="SocketException">The broker is unreachable.</exception>
     public static BrokerConnection Open(
         KafkaEndpoint kafka, string host, int port, CancellationToken cancellation)
     {
@@ -68,9 +70,9 @@ internal sealed class BrokerConnection : IDisposable
         {
             connection.Connect();
             connection._versions[(short)ApiKey.ApiVersions] = (0, 3);
-            var answer = connection.Call<ApiVersionsResponse>(ApiKey.ApiVersions,
+            var response = connection.Call<ApiVersionsResponse>(ApiKey.ApiVersions,
                 new ApiVersionsRequest { ClientSoftwareName = Software, ClientSoftwareVersion = "1" }, 3);
-            foreach (var api in answer.ApiKeys)
+            foreach (var api in response.ApiKeys)
                 connection._versions[api.ApiKey] = (api.MinVersion, api.MaxVersion);
             connection.LogIn();
             return connection;
@@ -81,8 +83,8 @@ internal sealed class BrokerConnection : IDisposable
         {
             connection.Dispose();
             throw new OtherProtocolException(
-                $"it closes the connection at once; if its listener wants TLS, {SetTls}; otherwise the broker may be "
-                + "at a connection limit, which its log names", closed);
+                $"the peer closed the connection immediately; if its listener requires TLS, {SetTls}; otherwise "
+                    + "check the broker's log for a connection limit", closed);
         }
         catch
         {
@@ -91,7 +93,7 @@ internal sealed class BrokerConnection : IDisposable
         }
     }
 
-    /// <summary>One request and its response; none may be awaited.</summary>
+    /// <summary>Sends a request and waits for its response. No other request may be in flight.</summary>
     public TResponse Call<TResponse>(ApiKey key, IMessage request, short highest)
         where TResponse : IMessage, new()
     {
@@ -99,7 +101,9 @@ internal sealed class BrokerConnection : IDisposable
         return Receive<TResponse>();
     }
 
-    /// <summary>The same without a thread that waits. Who cancels it must dispose of the connection.</summary>
+    /// <summary>
+    /// Sends a request and awaits its response. After a cancellation the caller must dispose of the connection.
+    /// </summary>
     public async Task<TResponse> CallAsync<TResponse>(
         ApiKey key, IMessage request, short highest, CancellationToken cancellation)
         where TResponse : IMessage, new()
@@ -113,14 +117,13 @@ internal sealed class BrokerConnection : IDisposable
         return Parse<TResponse>(awaited, frame);
     }
 
-    /// <summary>Sends a request in the highest version that both sides speak, at most <paramref name="highest"/>.
-    /// </summary>
+    /// <summary>Sends a request in the highest version both sides support, up to <paramref name="highest"/>.</summary>
     public void Send(ApiKey key, IMessage request, short highest)
     {
         var (lowest, theirs) = _versions.GetValueOrDefault((short)key, ((short)0, (short)-1));
         var version = Math.Min(theirs, highest);
         if (version < lowest)
-            throw new NotSupportedException($"the broker speaks no version of {key} that Millrace does");
+            throw new NotSupportedException($"the broker and Millrace support no common version of {key}");
         // A broker may close an idle connection at any time, by its connections.max.idle.ms.
         if (_awaited.Count == 0 && (IsStale || (_isLoggedIn && _local is null && IsClosed)))
             Reconnect();
@@ -160,10 +163,10 @@ internal sealed class BrokerConnection : IDisposable
         return Parse<TResponse>(awaited, frame);
     }
 
-    /// <summary>The broker has ended it: something came that nobody asked for.</summary>
+    /// <summary>Whether the broker has closed the connection: it is readable with no request in flight.</summary>
     public bool IsClosed => _awaited.Count == 0 && _socket.Poll(0, SelectMode.SelectRead);
 
-    /// <summary>Ends whatever waits for the broker; for any thread.</summary>
+    /// <summary>Aborts any pending I/O. Safe to call from any thread.</summary>
     public void Abort()
     {
         _socket.Dispose();
@@ -175,7 +178,7 @@ internal sealed class BrokerConnection : IDisposable
         _socket.Dispose();
         _tls?.Dispose();
         _local?.Leave();
-        _local?.Take(default); // Nobody else may get the buffers while the broker reads one.
+        _local?.Take(default); // Wait until the broker has finished reading before the buffers return to the pool.
         _request.Dispose();
         _former.Dispose();
     }
@@ -183,12 +186,12 @@ internal sealed class BrokerConnection : IDisposable
     private static int LengthOf(byte[] size)
     {
         var length = BinaryPrimitives.ReadInt32BigEndian(size);
-        return length is >= sizeof(int) and <= LargestResponse ? length : throw new OtherProtocolException(size switch
+        return length is >= sizeof(int) and <= MaxResponseBytes ? length : throw new OtherProtocolException(size switch
         {
             [(byte)'H', (byte)'T', (byte)'T', (byte)'P'] =>
-                "that port speaks HTTP; Kafka's clients use another, usually 9092",
-            [TlsAlert, 3, ..] => $"its listener wants TLS: {SetTls}",
-            _ => "what it sends is not Kafka's protocol; is it the port of another program?",
+                "that port speaks HTTP; use the Kafka port, usually 9092",
+            [TlsAlert, 3, ..] => $"its listener requires TLS: {SetTls}",
+            _ => "the response is not Kafka's protocol; check that the port is a Kafka listener",
         });
     }
 
@@ -197,13 +200,13 @@ internal sealed class BrokerConnection : IDisposable
     {
         if (!_isLookedFor && _awaited.Count == 0 && _tls is null)
         {
-            // The broker has accepted the connection, and nothing is on its way that could be overtaken.
+            // The broker has accepted the connection, and no request is in flight that could be overtaken.
             _local = LocalBrokers.Find((IPEndPoint)_socket.LocalEndPoint!, (IPEndPoint)_socket.RemoteEndPoint!);
             _isLookedFor = true;
         }
         var reader = new WireReader(frame);
         if (reader.Int32() != request.CorrelationId)
-            throw new InvalidDataException($"a broker answered another request than {request.Key}");
+            throw new InvalidDataException($"the broker's {request.Key} response has the wrong correlation ID");
         if (request.Key != ApiKey.ApiVersions && Apis.Find((short)request.Key)!.Value.IsFlexible(request.Version))
             reader.SkipTags();
         return reader.Struct<TResponse>(request.Version);
@@ -213,8 +216,8 @@ internal sealed class BrokerConnection : IDisposable
     {
         NoDelay = true,
         SendBufferSize = SocketBuffer,
-        SendTimeout = (int)Patience.TotalMilliseconds,
-        ReceiveTimeout = (int)Patience.TotalMilliseconds,
+        SendTimeout = (int)IoTimeout.TotalMilliseconds,
+        ReceiveTimeout = (int)IoTimeout.TotalMilliseconds,
     };
 
     private void Reconnect()
@@ -240,18 +243,18 @@ internal sealed class BrokerConnection : IDisposable
         catch (AuthenticationException e)
         {
             throw new ConnectorException(
-                $"no TLS with the Kafka broker {_host}:{_port}: {e.InnerException?.Message ?? e.Message}",
-                "set ssl.truststore.location to the authorities that sign its certificate, or, if its listener has no "
-                + "TLS, security.protocol=PLAINTEXT", e);
+                $"TLS handshake with Kafka broker {_host}:{_port} failed: {e.InnerException?.Message ?? e.Message}",
+                    "set ssl.truststore.location to the CA that signed the broker's certificate, or set "
+                    + "security.protocol=PLAINTEXT if its listener has no TLS", e);
         }
         catch (IOException e)
         {
-            throw new OtherProtocolException("it ends the connection when TLS begins; if its listener is plain text, "
-                + "set security.protocol=PLAINTEXT, or SASL_PLAINTEXT with a login", e);
+            throw new OtherProtocolException("the peer closed the connection during the TLS handshake; if its listener "
+                + "is plaintext, set security.protocol=PLAINTEXT, or SASL_PLAINTEXT to authenticate", e);
         }
     }
 
-    /// <summary>What is left of a session's time is for the requests under way.</summary>
+    /// <summary>Authenticates. The last fifth of the session lifetime is reserved for in-flight requests.</summary>
     private void LogIn()
     {
         (_used, _expires) = (Environment.TickCount64, long.MaxValue);

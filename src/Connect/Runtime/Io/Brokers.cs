@@ -8,72 +8,72 @@ using ErrorCode = Millrace.Protocol.ErrorCode;
 namespace Millrace.Connect.Runtime.Io;
 
 /// <summary>
-/// Connections to the brokers of a cluster, and who of them leads what. What is produced has connections of its own, so
-/// that nothing else waits for it. Owned by one thread.
+/// Connections to a cluster's brokers, and the partition leaders. Produce requests have their own connections, so that
+/// they never block other requests. Owned by one thread.
 /// </summary>
 internal sealed class Brokers(KafkaEndpoint kafka) : IDisposable
 {
     private const sbyte TransactionKey = 1;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(30);
     private readonly ConcurrentDictionary<(string Host, int Port), BrokerConnection> _leaders = new();
     private BrokerConnection? _any;
     private BrokerConnection? _coordinator;
 
     public IEnumerable<BrokerConnection> Leaders => _leaders.Values;
 
-    /// <summary>The broker that keeps a transactional id's transactions.</summary>
+    /// <summary>Connects to the transaction coordinator of a transactional ID.</summary>
     public BrokerConnection CoordinatorOf(string transactionalId, CancellationToken cancellation)
     {
         var request = new FindCoordinatorRequest { Key = transactionalId, KeyType = TransactionKey };
-        var answer = Retry(() => Any(cancellation).Call<FindCoordinatorResponse>(ApiKey.FindCoordinator, request, 3),
+        var result = Retry(() => Any(cancellation).Call<FindCoordinatorResponse>(ApiKey.FindCoordinator, request, 3),
             response => response.ErrorCode, cancellation);
-        Check(answer.ErrorCode, answer.ErrorMessage, "");
+        Check(result.ErrorCode, result.ErrorMessage, "");
         _coordinator?.Dispose();
-        return _coordinator = BrokerConnection.Open(kafka, answer.Host, answer.Port, cancellation);
+        return _coordinator = BrokerConnection.Open(kafka, result.Host, result.Port, cancellation);
     }
 
-    /// <summary>A topic's leaders by partition; waits while some are being chosen.</summary>
+    /// <summary>Returns a topic's leaders by partition, waiting for leader elections.</summary>
     public BrokerConnection[] LeadersOf(string topic, CancellationToken cancellation)
     {
-        var answer = Retry(() => Any(cancellation).Call<MetadataResponse>(ApiKey.Metadata, new MetadataRequest
+        var result = Retry(() => Any(cancellation).Call<MetadataResponse>(ApiKey.Metadata, new MetadataRequest
         {
             Topics = [new() { Name = topic }],
             AllowAutoTopicCreation = false,
         }, 9), ErrorOf, cancellation);
-        Check(ErrorOf(answer), null, topic);
-        var brokers = answer.Brokers.ToDictionary(broker => broker.NodeId);
-        return [.. answer.Topics[0].Partitions.OrderBy(p => p.PartitionIndex)
+        Check(ErrorOf(result), null, topic);
+        var brokers = result.Brokers.ToDictionary(broker => broker.NodeId);
+        return [.. result.Topics[0].Partitions.OrderBy(p => p.PartitionIndex)
             .Select(p => brokers[p.LeaderId]).Select(leader => To(leader.Host, leader.Port, cancellation))];
 
         static ErrorCode ErrorOf(MetadataResponse response) => response.Topics[0].Partitions.Select(p => p.ErrorCode)
             .Prepend(response.Topics[0].ErrorCode).FirstOrDefault(error => error != ErrorCode.None);
     }
 
-    /// <summary>Looks anew for a broker that answers: the one that did may be gone.</summary>
+    /// <summary>Drops the bootstrap connection, whose broker may be gone; the next request reconnects.</summary>
     public void Forget()
     {
         _any?.Dispose();
         _any = null;
     }
 
-    /// <summary>Asks again while the answer is one that passes; the last one counts when patience ends.</summary>
-    public static T Retry<T>(Func<T> ask, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
+    /// <summary>Retries a request on retriable errors; returns the last response after the timeout.</summary>
+    public static T Retry<T>(Func<T> send, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
     {
-        var end = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
-        for (var pause = Pause; ; pause = pause < 50 * Pause ? pause * 2 : pause)
+        var end = Environment.TickCount64 + (long)RetryTimeout.TotalMilliseconds;
+        for (var backoff = Backoff; ; backoff = backoff < 50 * Backoff ? backoff * 2 : backoff)
         {
             cancellation.ThrowIfCancellationRequested();
-            var answer = ask();
-            if (errorOf(answer) is not (ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
+            var result = send();
+            if (errorOf(result) is not (ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
                 or ErrorCode.CoordinatorNotAvailable or ErrorCode.LeaderNotAvailable
                 or ErrorCode.UnknownTopicOrPartition) || Environment.TickCount64 > end)
-                return answer;
-            cancellation.WaitHandle.WaitOne(pause);
+                return result;
+            cancellation.WaitHandle.WaitOne(backoff);
         }
     }
 
-    /// <summary>Throws what an error means to the connector.</summary>
+    /// <summary>Throws the connector's exception for an error code.</summary>
     public static void Check(ErrorCode code, string? message, string topic)
     {
         if (code != ErrorCode.None)
@@ -86,7 +86,7 @@ internal sealed class Brokers(KafkaEndpoint kafka) : IDisposable
             connection?.Dispose();
     }
 
-    /// <summary>Ends whatever waits for a broker; for any thread.</summary>
+    /// <summary>Aborts any pending I/O. Safe to call from any thread.</summary>
     public void Abort()
     {
         foreach (var connection in _leaders.Values.Append(_any).Append(_coordinator))
@@ -111,7 +111,7 @@ internal sealed class Brokers(KafkaEndpoint kafka) : IDisposable
                 last = e;
             }
         }
-        throw last ?? new IOException("bootstrap.servers names no broker");
+        throw last ?? new IOException("bootstrap.servers lists no broker");
     }
 
     private BrokerConnection To(string host, int port, CancellationToken cancellation)

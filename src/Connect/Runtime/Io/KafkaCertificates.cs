@@ -6,7 +6,7 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Runtime.Io;
 
-/// <summary>Whom we trust, and our own certificate, from PEM or PKCS12 files. Immutable.</summary>
+/// <summary>The trusted CAs and the client certificate, from PEM or PKCS12 files. Immutable.</summary>
 internal sealed class KafkaCertificates
 {
     private const string Pem = "-----BEGIN ";
@@ -39,7 +39,7 @@ internal sealed class KafkaCertificates
 
     public SslStreamCertificateContext? Own { get; }
 
-    /// <summary>Null where the system's authorities count.</summary>
+    /// <summary>Returns the chain policy for the configured CAs; null to use the system trust store.</summary>
     public X509ChainPolicy? Policy()
     {
         if (_trusted.Count == 0)
@@ -53,7 +53,9 @@ internal sealed class KafkaCertificates
         return policy;
     }
 
-    /// <summary>Tells them to librdkafka, which reads a PEM file itself: from text it would take one certificate only.
+    /// <summary>
+    /// Passes the certificates to librdkafka. A PEM keystore is passed by path, because librdkafka reads only one
+    /// certificate from a string.
     /// </summary>
     public void Give(ClientConfig client)
     {
@@ -93,8 +95,8 @@ internal sealed class KafkaCertificates
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new ConfigException(property, file, $"is no file of PEM or PKCS12 that can be read ({e.Message}); "
-                + "keytool -importkeystore -deststoretype PKCS12 makes one of a JKS file");
+            throw new ConfigException(property, file, $"is not a readable PEM or PKCS12 file ({e.Message}); "
+                + "convert a JKS file with keytool -importkeystore -deststoretype PKCS12");
         }
     }
 
@@ -110,7 +112,7 @@ internal sealed class KafkaCertificates
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException
             or ArgumentException)
         {
-            throw new ConfigException(Key, _config.String(Key), $"has no key that can be used ({e.Message}); see "
+            throw new ConfigException(Key, _config.String(Key), $"has no usable private key ({e.Message}); check "
                 + "ssl.key.location and ssl.key.password");
         }
     }

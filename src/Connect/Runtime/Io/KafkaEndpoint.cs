@@ -6,15 +6,14 @@ using Millrace.Connect.Config;
 namespace Millrace.Connect.Runtime.Io;
 
 /// <summary>
-/// How to reach the Kafka cluster: the same properties for librdkafka's clients and for the connections of
-/// <see cref="WireProducer"/>. Immutable.
+/// Connection settings for the Kafka cluster, shared by librdkafka's clients and <see cref="WireProducer"/>. Immutable.
 /// </summary>
 internal sealed partial class KafkaEndpoint
 {
     private readonly ConnectorConfig _config;
     private readonly KafkaCertificates _certificates;
 
-    /// <exception cref="ConfigException">A file can't be read, or the login is not complete.</exception>
+    /// <exception cref="ConfigException">A file cannot be read, or the credentials are incomplete.</exception>
     public KafkaEndpoint(string bootstrapServers, ConnectorConfig config)
     {
         _config = config;
@@ -28,7 +27,7 @@ internal sealed partial class KafkaEndpoint
 
     public string BootstrapServers { get; }
 
-    /// <summary>By which brokers know who asks.</summary>
+    /// <summary>The client.id sent in request headers.</summary>
     public string ClientId { get; init; } = "millrace-connect";
 
     public bool UsesTls { get; }

@@ -2,8 +2,7 @@ using Confluent.Kafka;
 
 namespace Millrace.Connect.Runtime.Io;
 
-/// <summary>Errors of the Kafka client: those that the user must cure, and the rest, after which the task restarts.
-/// </summary>
+/// <summary>Separates Kafka client errors that the user must fix from those after which the task restarts.</summary>
 internal static class KafkaErrors
 {
     public static Exception Translate(Error error, string topic) => error.Code switch
@@ -13,13 +12,13 @@ internal static class KafkaErrors
             "raise max.message.bytes of the topic (message.max.bytes of the broker), or leave the large column out "
             + "with column.exclude.list"),
         ErrorCode.InvalidRecord => new ConnectorException(
-            $"a record is refused{In(topic)}: {error.Reason}",
-            "a compacted topic takes none without a key: set its cleanup.policy=delete, and restart the connector"),
+            $"the broker rejected a record{In(topic)}: {error.Reason}",
+            "a compacted topic requires a key: set its cleanup.policy=delete and restart the connector"),
         ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed => new ConnectorException(
-            $"the connector may not write{In(topic)}: {error.Reason}",
+            $"the connector is not authorized to write{In(topic)}: {error.Reason}",
             "allow its principal to create and write the topics"),
         ErrorCode.TopicException => new ConnectorException(
-            $"the broker refuses the topic name {topic}: {error.Reason}",
+            $"the broker rejected the topic name {topic}: {error.Reason}",
             "change topic.naming.strategy, topic.delimiter or the router, or delete the topic that it collides with"),
         ErrorCode.InvalidReplicationFactor => new ConnectorException(
             $"topic {topic} cannot be created: {error.Reason}",

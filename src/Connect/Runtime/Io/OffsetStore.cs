@@ -8,8 +8,8 @@ using ErrorCode = Confluent.Kafka.ErrorCode;
 namespace Millrace.Connect.Runtime.Io;
 
 /// <summary>
-/// The connector's position in the compacted offsets topic, which is the only place where it lives. It is written in
-/// the Kafka transaction of the rows before it. Owned by one task.
+/// Stores the connector's position in the compacted offsets topic, and nowhere else. A position is written in the same
+/// Kafka transaction as the rows before it. Owned by one task.
 /// </summary>
 internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, Action<Notice> log)
 {
@@ -24,18 +24,20 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
     private PublicationState? _written;
     private int _untilPublication;
 
-    /// <summary>What the publication lets through while the connector runs; stored beside the position.</summary>
+    /// <summary>The publication's state while the connector runs; stored with the position.</summary>
     public PublicationState? Publication
     {
         get => Volatile.Read(ref _publication);
         set => Volatile.Write(ref _publication, value);
     }
 
-    /// <summary>Where positions are stored.</summary>
+    /// <summary>The topic and key under which positions are stored.</summary>
     public (string Topic, byte[] Key) Place => (_topic, _key);
 
-    /// <summary>The records that store a position. The publication's state is among them when it is new, and now and
-    /// then, so that both are found near the topic's end.</summary>
+    /// <summary>
+    /// Returns the records that store a position. The publication's state is included when it has changed and also
+    /// periodically, so that both are found near the topic's end.
+    /// </summary>
     public IEnumerable<SourceRecord> RecordsOf(SourceOffset offset)
     {
         yield return new SourceRecord(_topic, _key, offset.ToJson());
@@ -46,8 +48,8 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
     }
 
     /// <summary>
-    /// The newest committed position and publication, read from the topic's end backwards in growing steps; null for
-    /// what this connector never stored.
+    /// Reads the newest committed position and publication state, scanning back from the topic's end in growing steps.
+    /// Either is null if this connector never stored it.
     /// </summary>
     public async Task<StoredState> ReadAsync(Topics topics, CancellationToken cancellation)
     {
@@ -55,16 +57,16 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
         return await Task.Run(() => Read(cancellation), cancellation);
     }
 
-    /// <summary>The same for who only looks: makes no topic.</summary>
+    /// <summary>Reads the stored state without creating the offsets topic.</summary>
     public Task<StoredState> PeekAsync(CancellationToken cancellation) =>
         Task.Run(() => Read(cancellation), cancellation);
 
-    /// <summary>Tombstones take the place of what the connector has stored, if it has.</summary>
+    /// <summary>Writes tombstones for the connector's position and publication state.</summary>
     public static async Task DeleteAsync(
         KafkaEndpoint kafka, ConnectorConfig config, CancellationToken cancellation)
     {
         using var producer = new ProducerBuilder<byte[], byte[]?>(
-            new ProducerConfig(kafka.Client()) { Partitioner = Partitioner.Murmur2Random }) // as positions are placed
+            new ProducerConfig(kafka.Client()) { Partitioner = Partitioner.Murmur2Random }) // same as WireProducer
             .SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         var (name, server) = (config.Name, config.String("topic.prefix"));
         foreach (var key in new[] { SourceOffset.Key(name, server), PublicationState.Key(name, server) })
@@ -102,12 +104,14 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
         }
     }
 
-    /// <summary>The partitions' ends with what is not committed yet: our newest position may lie behind the open
-    /// transaction of another connector.</summary>
+    /// <summary>
+    /// Returns the partitions' end offsets including uncommitted records: the newest position may come after another
+    /// connector's open transaction.
+    /// </summary>
     private static IEnumerable<TopicPartitionOffsetError> Ends(
         IAdminClient admin, TopicMetadata topic, CancellationToken cancellation)
     {
-        var asked = topic.Partitions.Select(p => new TopicPartitionOffsetSpec
+        var specs = topic.Partitions.Select(p => new TopicPartitionOffsetSpec
         {
             TopicPartition = new TopicPartition(topic.Topic, p.PartitionId),
             OffsetSpec = OffsetSpec.Latest(),
@@ -117,7 +121,7 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
             RequestTimeout = Timeout,
             IsolationLevel = IsolationLevel.ReadUncommitted,
         };
-        return admin.ListOffsetsAsync(asked, options).WaitAsync(cancellation).GetAwaiter().GetResult()
+        return admin.ListOffsetsAsync(specs, options).WaitAsync(cancellation).GetAwaiter().GetResult()
             .ResultInfos.Select(info => info.TopicPartitionOffsetError);
     }
 
@@ -152,5 +156,5 @@ internal sealed class OffsetStore(KafkaEndpoint kafka, ConnectorConfig config, A
     }
 }
 
-/// <summary>What the log knows of the connector.</summary>
+/// <summary>The connector's state in the offsets topic.</summary>
 internal sealed record StoredState(SourceOffset? Offset, PublicationState? Publication);

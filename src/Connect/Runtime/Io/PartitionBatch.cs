@@ -2,7 +2,7 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Connect.Runtime.Io;
 
-/// <summary>What is on its way into one partition: its leader, the batch that gathers, the next sequence.</summary>
+/// <summary>Producer state of one partition: its leader, the open batch and the next sequence number.</summary>
 internal sealed class PartitionBatch(
     string topic, int partition, BrokerConnection leader, CompressionType compression) : IDisposable
 {
@@ -16,7 +16,7 @@ internal sealed class PartitionBatch(
 
     public int Sequence { get; private set; }
 
-    /// <summary>Sequences begin anew behind the largest number.</summary>
+    /// <summary>Advances the sequence number, which wraps to 0 after int.MaxValue.</summary>
     public void Advance(int count) => Sequence = (int)(((long)Sequence + count) & int.MaxValue);
 
     public void Dispose() => Records.Dispose();

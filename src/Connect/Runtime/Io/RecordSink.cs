@@ -6,7 +6,7 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Runtime.Io;
 
 /// <summary>
-/// The way into the log: a writer for source transactions, and behind it the thread that commits them. Owned by one
+/// The connector's output to Kafka: a writer for source transactions and the thread that commits them. Owned by one
 /// task.
 /// </summary>
 internal sealed class RecordSink : IDisposable
@@ -17,11 +17,11 @@ internal sealed class RecordSink : IDisposable
     private readonly OffsetStore _offsets;
     private readonly TransactionLoop _loop;
 
-    /// <param name="bootstrapServers">Where the log is.</param>
+    /// <param name="bootstrapServers">The Kafka cluster's addresses.</param>
     /// <param name="config">The connector's properties.</param>
-    /// <param name="committed">Gets each position that is on stable storage, and how many source transactions it adds.
-    /// </param>
-    /// <param name="log">Gets what is worth telling.</param>
+    /// <param name="committed">Called with each position that is on stable storage and the number of source
+    /// transactions in that commit.</param>
+    /// <param name="log">Receives log messages.</param>
     public RecordSink(string bootstrapServers, ConnectorConfig config, Action<SourceOffset, int> committed,
         Action<Notice> log)
     {
@@ -37,19 +37,17 @@ internal sealed class RecordSink : IDisposable
 
     public TransactionWriter Writer { get; }
 
-    /// <summary>False leaves an open Kafka transaction behind, like a death.</summary>
+    /// <summary>Whether disposal aborts the open Kafka transaction. False leaves it open, as a crash would.</summary>
     public bool AbortsOnDispose { get; set; } = true;
 
-    /// <summary>To be stored beside the positions.</summary>
+    /// <summary>The publication state to store with the positions.</summary>
     public PublicationState? Publication
     {
         get => _offsets.Publication;
         set => _offsets.Publication = value;
     }
 
-    /// <summary>
-    /// Fences whoever wrote for this connector before, and only then reads how far that one came.
-    /// </summary>
+    /// <summary>Fences the connector's previous producer, and only then reads the stored position.</summary>
     public async Task<StoredState> OpenAsync(Action<Exception> failed, CancellationToken cancellation)
     {
         await Task.Run(() => _producer.Open(cancellation), cancellation);

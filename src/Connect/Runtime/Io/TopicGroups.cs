@@ -4,8 +4,8 @@ using Millrace.Connect.Config;
 namespace Millrace.Connect.Runtime.Io;
 
 /// <summary>
-/// What the connector's new topics are like: the first group of topic.creation.groups that names a topic decides, or
-/// the group default (KIP-158). Immutable.
+/// Settings for the connector's new topics. The first group in topic.creation.groups that matches a topic applies, or
+/// else the default group (KIP-158). Immutable.
 /// </summary>
 internal sealed class TopicGroups
 {

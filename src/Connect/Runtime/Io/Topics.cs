@@ -7,7 +7,7 @@ namespace Millrace.Connect.Runtime.Io;
 /// <summary>Creates the connector's topics before their first record. Owned by one task.</summary>
 internal sealed class Topics(Handle client, ConnectorConfig config) : IDisposable
 {
-    public const int LargestRecord = 100_000_000;
+    public const int MaxRecordBytes = 100_000_000;
 
     private const int TopicsPerRequest = 200;
     private readonly IAdminClient _admin = new DependentAdminClientBuilder(client).Build();
@@ -17,7 +17,7 @@ internal sealed class Topics(Handle client, ConnectorConfig config) : IDisposabl
 
     public bool IsKnown(string topic) => _known.Contains(topic);
 
-    /// <summary>Creates many topics with each request: a request waits for a flush of the cluster's metadata.</summary>
+    /// <summary>Creates topics in bulk, because each request waits for a flush of the cluster's metadata.</summary>
     public async Task EnsureAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
     {
         foreach (var some in topics.Where(_ => _create).Chunk(TopicsPerRequest))
@@ -25,7 +25,7 @@ internal sealed class Topics(Handle client, ConnectorConfig config) : IDisposabl
         _known.UnionWith(topics);
     }
 
-    /// <summary>Makes sure of the topic of positions, which the connector can't do without.</summary>
+    /// <summary>Creates the offsets topic if it is missing, regardless of topic.creation.enable.</summary>
     public Task EnsureCompactedAsync(string topic, CancellationToken cancellation) => CreateAsync(
         [Specification(topic, (1, (short)config.Int("topic.creation.default.replication.factor"),
             new Dictionary<string, string> { ["cleanup.policy"] = "compact" }))], cancellation);
@@ -35,7 +35,7 @@ internal sealed class Topics(Handle client, ConnectorConfig config) : IDisposabl
     private static TopicSpecification Specification(
         string topic, (int Partitions, short Replicas, Dictionary<string, string> Settings) group)
     {
-        group.Settings.TryAdd("max.message.bytes", $"{LargestRecord}");
+        group.Settings.TryAdd("max.message.bytes", $"{MaxRecordBytes}");
         return new TopicSpecification
         {
             Name = topic,

@@ -3,21 +3,23 @@ using Millrace.Connect.Config;
 namespace Millrace.Connect.Runtime.Io;
 
 /// <summary>
-/// The producer's thread: whole source transactions, one or more, and the position behind them into one Kafka
-/// transaction after the other. While one commits the next gather, so that a slow commit makes larger transactions, not
-/// a slower stream. A source transaction that is too large for the queue has one of its own.
-/// Invariant: <c>committed</c> is called only with what is on stable storage, in rising order.
+/// The producer thread. Each Kafka transaction holds one or more whole source transactions and their end position.
+/// Source transactions accumulate during a commit, so slow commits produce larger Kafka transactions, not a slower
+/// stream. A source transaction that is too large for the queue gets its own Kafka transaction.
+/// Invariant: <c>committed</c> is called only with positions on stable storage, in ascending order.
 /// </summary>
 internal sealed class TransactionLoop : IDisposable
 {
-    private const int MostRecords = 250_000;
-    private const long MostBytes = 128 << 20;
+    private const int MaxRecords = 250_000;
+    private const long MaxBytes = 128 << 20;
 
-    /// <summary>While more waits than one transaction takes, commits have a tenth of the time, as far as a second
-    /// allows it.</summary>
+    /// <summary>
+    /// Under a backlog, a transaction collects records for this multiple of the last commit's duration, so commits take
+    /// a tenth of the time. <see cref="MaxGatheringMs"/> caps it.
+    /// </summary>
     private const int GatheringPerCommit = 9;
 
-    private const long MostGatheringMs = 1000;
+    private const long MaxGatheringMs = 1000;
 
     private readonly WireProducer _producer;
     private readonly TransactionWriter _writer;
@@ -39,15 +41,15 @@ internal sealed class TransactionLoop : IDisposable
         _intervalMs = config.Int("transaction.boundary.interval.ms");
     }
 
-    /// <param name="failed">Gets what ends the loop, unless that is <see cref="Dispose"/>. Not on the loop's thread:
-    /// who hears it may dispose of the loop, which waits for that.</param>
+    /// <param name="failed">Called with the exception that ends the loop, except after <see cref="Dispose"/>. It runs
+    /// on another thread, because the callback may dispose of the loop, which joins the loop's thread.</param>
     public void Start(Action<Exception> failed)
     {
         _thread = new Thread(() => Run(failed)) { IsBackground = true, Name = "connect-producer" };
         _thread.Start();
     }
 
-    /// <summary>Stops when the request under way is answered; what is not committed then never will be.</summary>
+    /// <summary>Stops after the in-flight request completes. Anything uncommitted by then is never committed.</summary>
     public void Dispose()
     {
         _stop.Cancel();
@@ -73,7 +75,7 @@ internal sealed class TransactionLoop : IDisposable
         }
     }
 
-    /// <summary>Returns the part that was taken too much, if one was.</summary>
+    /// <summary>Runs one Kafka transaction. Returns a dequeued part that belongs to the next one, or null.</summary>
     private TransactionPart? RunTransaction(TransactionPart part)
     {
         var begun = Environment.TickCount64;
@@ -83,7 +85,7 @@ internal sealed class TransactionLoop : IDisposable
             _writer.Pending.Taken(part);
             records += part.Count;
             bytes += part.Size;
-            Produce(part); // It may take the records out.
+            Produce(part); // This may clear the part's batch, so count first.
             part.Dispose();
             if (part.Committed is { } waits)
                 _waiting.Add(waits);
@@ -93,9 +95,9 @@ internal sealed class TransactionLoop : IDisposable
                 continue;
             }
             transactions++;
-            var isFull = records >= MostRecords || bytes >= MostBytes
+            var isFull = records >= MaxRecords || bytes >= MaxBytes
                 || Environment.TickCount64 - begun
-                    >= Math.Max(_intervalMs, Math.Min(GatheringPerCommit * _commitMs, MostGatheringMs));
+                    >= Math.Max(_intervalMs, Math.Min(GatheringPerCommit * _commitMs, MaxGatheringMs));
             var next = isFull ? null : _writer.TakeNow() ?? TakeLate();
             if (next is null or { End: null })
             {
@@ -106,7 +108,7 @@ internal sealed class TransactionLoop : IDisposable
         }
     }
 
-    /// <summary>What comes while the coordinator begins the transaction need not wait for the next.</summary>
+    /// <summary>Begins the transaction at the coordinator, then takes a part that arrived meanwhile.</summary>
     private TransactionPart? TakeLate()
     {
         _producer.Begin(_offsets.Place.Topic, _offsets.Place.Key, _stop.Token);

@@ -10,22 +10,24 @@ using ErrorCode = Millrace.Protocol.ErrorCode;
 namespace Millrace.Connect.Runtime.Io;
 
 /// <summary>
-/// The connector's Kafka transactions, spoken on the wire: records go straight into the batches that are sent, because
-/// a general client costs several times as much as making the record. Whoever opens last owns the connector's
-/// transactional id: the broker ends what an earlier owner left open and refuses it from then on. Calls block; made by
-/// one thread at a time. A broker that fails ends the attempt; the next one begins at the stored position.
+/// The connector's transactional producer. It speaks the wire protocol and encodes records directly into batches,
+/// because a general client costs several times as much as building the record. The last producer to open owns the
+/// transactional ID: the broker ends the previous owner's open transaction and fences that owner. Calls block and are
+/// made by one thread at a time. A broker failure ends the attempt; the next one resumes at the stored position.
 /// </summary>
 internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, Action<Notice> log) : IDisposable
 {
     private const int FullBatch = 900_000; // below the usual max.message.bytes
-    private const int SmallBatch = 64 * 1024; // costs less as a part of another
+    private const int SmallBatch = 64 * 1024; // cheaper to merge into another batch
 
-    /// <summary>Kafka's limit of five is for producers that send again, which this one never does.</summary>
-    private const int MostInFlight = 32;
+    /// <summary>
+    /// Kafka's limit of five in-flight requests applies to producers that retry; this one never does.
+    /// </summary>
+    private const int MaxInFlight = 32;
 
     private const int RequestTimeoutMs = 30_000;
-    private static readonly TimeSpan AwayPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReconnectBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly string _transactionalId = $"millrace-connect-{config.Name}-{config.String("topic.prefix")}";
     private readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(config.Int("transaction.timeout.ms"));
@@ -33,17 +35,17 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
     private readonly Brokers _brokers = new(kafka);
     private readonly Dictionary<string, PartitionBatch[]> _topics = new(StringComparer.Ordinal);
     private readonly HashSet<PartitionBatch> _added = [];
-    private (string Topic, PartitionBatch[] Partitions) _last = ("", []); // where most records go, too
+    private (string Topic, PartitionBatch[] Partitions) _last = ("", []); // cache of the last topic used
     private BrokerConnection? _coordinator;
     private long _producerId;
     private short _epoch;
     private int _keyless;
     private DateTime _begun;
 
-    /// <summary>Fences whoever wrote for this connector before; waits for a broker that is away.</summary>
+    /// <summary>Fences the connector's previous producer. Retries while no broker is reachable.</summary>
     public void Open(CancellationToken cancellation)
     {
-        for (var isTold = false; ; cancellation.WaitHandle.WaitOne(AwayPause))
+        for (var isLogged = false; ; cancellation.WaitHandle.WaitOne(ReconnectBackoff))
         {
             cancellation.ThrowIfCancellationRequested();
             try
@@ -54,12 +56,11 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
             catch (KafkaException e) when (e.Error.Code == Confluent.Kafka.ErrorCode.Local_Transport)
             {
                 _brokers.Forget();
-                if (!isTold)
-                    log($"no Kafka broker answers at {kafka.BootstrapServers.As("kafka_bootstrap_servers")} as "
-                        + $"security.protocol="
-                        + $"{config.String("security.protocol").As("config")} has it; trying again: "
+                if (!isLogged)
+                    log($"cannot reach a Kafka broker at {kafka.BootstrapServers.As("kafka_bootstrap_servers")} with "
+                        + $"security.protocol={config.String("security.protocol").As("config")}; retrying: "
                         + $"{e.Error.Reason.As("e_error_reason")}");
-                isTold = true;
+                isLogged = true;
             }
         }
         var request = new InitProducerIdRequest
@@ -67,17 +68,17 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
             TransactionalId = _transactionalId,
             TransactionTimeoutMs = (int)_timeout.TotalMilliseconds,
         };
-        var answer = Guarded(() => Brokers.Retry(
+        var result = Guarded(() => Brokers.Retry(
             () => _coordinator.Call<InitProducerIdResponse>(ApiKey.InitProducerId, request, 4),
             response => response.ErrorCode, cancellation), cancellation);
-        Check(answer.ErrorCode);
-        (_producerId, _epoch) = (answer.ProducerId, answer.ProducerEpoch);
+        Check(result.ErrorCode);
+        (_producerId, _epoch) = (result.ProducerId, result.ProducerEpoch);
     }
 
     /// <summary>Puts a record into its batch, which is sent when it is full.</summary>
-    /// <param name="record">Copied.</param>
+    /// <param name="record">The record, which is copied.</param>
     /// <param name="nowMs">Its timestamp, if it has none of its own.</param>
-    /// <param name="cancellation">Ends the wait for room.</param>
+    /// <param name="cancellation">Cancels the wait for in-flight requests.</param>
     public void Produce(in SourceRecord record, long nowMs, CancellationToken cancellation)
     {
         if (!ReferenceEquals(record.Topic, _last.Topic))
@@ -85,8 +86,10 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
         Produce(record.Encoded(_headers, 0, nowMs), record.Partition, _last.Partitions, cancellation);
     }
 
-    /// <summary>Sends a batch as it is, if the topic has one partition; else each record goes where its
-    /// key belongs.</summary>
+    /// <summary>
+    /// Sends a batch unchanged if the topic has one partition and the size is suitable; otherwise partitions its
+    /// records by key.
+    /// </summary>
     public void Produce(TopicBatch batch, CancellationToken cancellation)
     {
         var partitions = PartitionsOf(batch.Topic, cancellation);
@@ -102,8 +105,8 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
     }
 
     /// <summary>
-    /// Begins the transaction at its coordinator, unless that is done: with the partitions that have records, and
-    /// that of a record which is yet to come.
+    /// Begins the transaction at its coordinator, if not begun yet. Adds the partitions that have records, and the
+    /// partition of a record with <paramref name="key"/> that is produced later.
     /// </summary>
     public void Begin(string topic, byte[] key, CancellationToken cancellation)
     {
@@ -117,8 +120,7 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
         }, cancellation);
     }
 
-    /// <summary>Returns when all that was produced since the last time is on stable storage, and visible.
-    /// </summary>
+    /// <summary>Commits the transaction; returns when its records are on stable storage and visible.</summary>
     public void Commit(CancellationToken cancellation) => Guarded(() =>
     {
         var filled = Filled();
@@ -134,12 +136,12 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
         return EndTransaction(isCommitted: true, cancellation);
     }, cancellation);
 
-    /// <summary>Ends an open transaction, so that readers of committed records don't wait for its timeout.</summary>
+    /// <summary>Aborts an open transaction, so that read_committed consumers don't wait for its timeout.</summary>
     public void Abort()
     {
         if (_added.Count == 0)
             return;
-        using var patience = new CancellationTokenSource(StopPatience);
+        using var timeout = new CancellationTokenSource(StopTimeout);
         try
         {
             Guarded(() =>
@@ -147,14 +149,15 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
                 foreach (var leader in _brokers.Leaders)
                 {
                     while (leader.Awaited > 0)
-                        leader.Receive<ProduceResponse>(); // What came after the end would stay open for good.
+                        // A batch that arrived after the abort would leave a hanging transaction.
+                        leader.Receive<ProduceResponse>();
                 }
-                return EndTransaction(isCommitted: false, patience.Token);
-            }, patience.Token);
+                return EndTransaction(isCommitted: false, timeout.Token);
+            }, timeout.Token);
         }
         catch (Exception e) when (e is KafkaException or ConnectorException or OperationCanceledException)
         {
-            // The broker ends it after transaction.timeout.ms, or when the connector comes back.
+            // The broker aborts it after transaction.timeout.ms, or when the connector restarts.
         }
     }
 
@@ -176,7 +179,7 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
         to.Records.Append(record with { OffsetDelta = to.Records.Count });
     }
 
-    /// <summary>On its own, so that only a full batch makes a closure.</summary>
+    /// <summary>A separate method, so that the closure is allocated only for a full batch.</summary>
     private void SendFull(PartitionBatch partition, RecordBatchBuilder records, CancellationToken cancellation) =>
         Guarded(() => Send(partition, records, cancellation), cancellation);
 
@@ -195,14 +198,14 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
 
     private bool EndTransaction(bool isCommitted, CancellationToken cancellation)
     {
-        var answer = Brokers.Retry(() => _coordinator!.Call<EndTxnResponse>(ApiKey.EndTxn, new EndTxnRequest
+        var result = Brokers.Retry(() => _coordinator!.Call<EndTxnResponse>(ApiKey.EndTxn, new EndTxnRequest
         {
             TransactionalId = _transactionalId,
             ProducerId = _producerId,
             ProducerEpoch = _epoch,
             Committed = isCommitted,
         }, 4), response => response.ErrorCode, cancellation);
-        Check(answer.ErrorCode);
+        Check(result.ErrorCode);
         _added.Clear();
         return true;
     }
@@ -210,7 +213,7 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
     private bool Send(PartitionBatch partition, RecordBatchBuilder records, CancellationToken cancellation)
     {
         AddToTransaction([partition], cancellation);
-        while (partition.Leader.Awaited >= (partition.Leader.Expires ? 1 : MostInFlight))
+        while (partition.Leader.Awaited >= (partition.Leader.Expires ? 1 : MaxInFlight))
             Receive(partition.Leader);
         (records.ProducerId, records.ProducerEpoch, records.BaseSequence) = (_producerId, _epoch, partition.Sequence);
         partition.Leader.Send(ApiKey.Produce, new ProduceRequest
@@ -246,7 +249,7 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
             return;
         if (added.Count == _added.Count)
             _begun = DateTime.UtcNow;
-        var answer = Brokers.Retry(() => _coordinator!.Call<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn,
+        var result = Brokers.Retry(() => _coordinator!.Call<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn,
             new AddPartitionsToTxnRequest
             {
                 V3AndBelowTransactionalId = _transactionalId,
@@ -261,7 +264,7 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
                     }),
                 ],
             }, 3), ErrorOf, cancellation);
-        Check(ErrorOf(answer), added[0].Topic);
+        Check(ErrorOf(result), added[0].Topic);
 
         static ErrorCode ErrorOf(AddPartitionsToTxnResponse response) => response.ResultsByTopicV3AndBelow
             .SelectMany(topic => topic.ResultsByPartition).Select(partition => partition.PartitionErrorCode)
@@ -282,18 +285,20 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
                 + $"transaction that took longer than transaction.timeout.ms={_timeout.TotalMilliseconds}"));
         if (isRefused)
             throw new ConnectorException($"another instance of connector '{config.Name}' has taken over",
-                "run it once only, or give the other another name");
+                "run only one instance, or give each a different name");
         Brokers.Check(code, message, topic);
     }
 
-    /// <summary>A lost connection is the broker's failure, not the database's. At a stop the step may end in order: a
-    /// transaction can be aborted only on connections that work.</summary>
+    /// <summary>
+    /// Runs a step and reports a lost connection as a Kafka error, not a database error. On cancellation the step gets
+    /// a grace period, because aborting a transaction needs working connections.
+    /// </summary>
     private T Guarded<T>(Func<T> step, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         using var late = new CancellationTokenSource();
         using var abort = late.Token.Register(_brokers.Abort);
-        using var grace = cancellation.Register(() => late.CancelAfter(StopPatience));
+        using var grace = cancellation.Register(() => late.CancelAfter(StopTimeout));
         try
         {
             return step();
@@ -302,7 +307,7 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
         {
             cancellation.ThrowIfCancellationRequested();
             throw new KafkaException(new Error(Confluent.Kafka.ErrorCode.Local_Transport,
-                "the connection to a Kafka broker is lost: " + e.Message), e);
+                "lost the connection to a Kafka broker: " + e.Message), e);
         }
     }
 }

@@ -9,8 +9,10 @@ namespace Millrace.Connect.Snapshots.Io;
 /// <summary>Finds the captured tables that a signal or command names, and publishes those that it adds.</summary>
 internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter)
 {
-    /// <summary>The captured tables that the expressions match, in the order of the expressions. One that matches none
-    /// stands for itself, a parent for its partitions or children, and a partition without a topic for its root.
+    /// <summary>
+    /// Returns the captured tables that the expressions match, in expression order. An expression without a match is
+    /// returned as is. A parent resolves to its partitions or children, and a partition without its own topic to its
+    /// root.
     /// </summary>
     public async Task<IReadOnlyList<string>> MatchAsync(
         IReadOnlyList<string> expressions, CancellationToken cancellation)
@@ -26,7 +28,7 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
         return [.. found.Distinct()];
     }
 
-    /// <summary>What is wrong with the first expression that matches no captured table; null if all do.</summary>
+    /// <summary>Returns the error for the first expression that matches no captured table; null if all match.</summary>
     public async Task<UnreadableTableException?> FindUnknownAsync(
         IReadOnlyList<string> expressions, CancellationToken cancellation)
     {
@@ -38,13 +40,13 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
             if (Related(captured, matches).Count == 0)
                 return matches is not [{ FullName: var name }, ..] ? NoTable(expression) : new UnreadableTableException(
                     "UNKNOWN_SCHEMA", $"connector {config.Name} does not capture {name}",
-                    $"'millrace cdc add {config.Name} {name}' captures it, with what is in it");
+                    $"run 'millrace cdc add {config.Name} {name}' to capture it with its existing rows");
         }
         return null;
     }
 
     /// <summary>Publishes more tables and adds them to the filter.</summary>
-    /// <returns>The tables that get topics, and the names that choose them from now on.</returns>
+    /// <returns>The tables that get topics, and the names added to the filter.</returns>
     public async Task<(IReadOnlyList<TableDescription> Tables, IReadOnlyList<string> Names)> AddAsync(
         IReadOnlyList<string> names, CancellationToken cancellation)
     {
@@ -59,7 +61,7 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
         return (tables, chosen);
     }
 
-    /// <summary>The identity that the next transaction will have.</summary>
+    /// <summary>Returns the ID that the next transaction will get.</summary>
     public static async Task<uint> NextTransactionAsync(NpgsqlConnection sql, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand($"SELECT {TransactionSnapshot.Sql}", sql);
@@ -67,7 +69,7 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
         return TransactionSnapshot.Parse(text).Next;
     }
 
-    /// <summary>Those of the tables with topics that have rows of the named ones.</summary>
+    /// <summary>Returns the tables with topics that hold rows of the named tables.</summary>
     private static List<TableDescription> Related(IReadOnlyList<TableDescription> topics, List<TableDescription> named)
     {
         var oids = named.Select(t => t.Oid).ToHashSet();
@@ -76,7 +78,9 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
             t => oids.Contains(t.Oid) || roots.Contains(t.Oid) || t.Lineage.Any(parent => oids.Contains(parent.Oid)))];
     }
 
-    /// <summary>All tables. The publication decides how partitions are named, also where no connector has started.
+    /// <summary>
+    /// Returns all tables, and takes publish_via_partition_root from the publication because the connector may not have
+    /// started.
     /// </summary>
     private async Task<List<TableDescription>> TablesAsync(CancellationToken cancellation)
     {

@@ -7,7 +7,7 @@ using Millrace.Connect.Rows.Io;
 namespace Millrace.Connect.Snapshots.Io;
 
 /// <summary>
-/// Reads captured tables chunk by chunk on a connection of its own; each chunk is one transaction. Owned by one task.
+/// Reads captured tables in chunks on its own connection, one transaction per chunk. Owned by one task.
 /// </summary>
 internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) : IAsyncDisposable
 {
@@ -40,7 +40,7 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
             return view;
         }, cancellation);
 
-    /// <summary>All tables of the database: one that is not captured may have been.</summary>
+    /// <summary>Returns all tables of the database, because one that is not captured now may have been.</summary>
     public async Task<List<TableNames>> ReadNamesAsync(CancellationToken cancellation)
     {
         await _session.OpenAsync(cancellation);
@@ -76,7 +76,7 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
         if (surrogate is not null && !read.Table.Columns.Any(c => c.Name == surrogate && c.NotNull))
             throw new UnreadableTableException("NO_PRIMARY_KEY",
                 $"{read.Table.FullName} has no published column {surrogate} that is NOT NULL",
-                "name another surrogate-key, or none");
+                "choose another surrogate-key, or omit it");
         var names = ChunkQuery.KeyOf(read, surrogate);
         if (_order is not { } order || !ReferenceEquals(order.Read, read)
             || !order.Columns.Select(k => k.Name).SequenceEqual(names))
@@ -85,7 +85,7 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
         return order.Columns;
     }
 
-    /// <summary>The order of the rows and the highest key, when a table's first chunk is read.</summary>
+    /// <summary>Determines the row order and the highest key before a table's first chunk.</summary>
     private async Task<TableSnapshot> StartAsync(
         TableRead read, IReadOnlyList<KeyColumn> key, TableSnapshot progress, CancellationToken cancellation)
     {
@@ -126,6 +126,6 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
         .. columns.Select(column => _row.Kind(column) == ValueKind.Text
             ? ServerEncoding.ExactText(_row.Text(column))
             : throw new UnreadableTableException("NO_PRIMARY_KEY",
-                $"the SELECT for {read.Table.FullName} returns NULL in a key column", "leave such rows out")),
+                $"the SELECT for {read.Table.FullName} returns NULL in a key column", "exclude such rows")),
     ];
 }

@@ -5,13 +5,13 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Snapshots.Io;
 
 /// <summary>
-/// Posts notifications to an address, one after the other and beside the stream: a receiver that is slow or away holds
-/// nothing up. What it has not taken after some tries is told and left out. Owned by one task.
+/// Posts notifications to a URL in order and in the background, so that a slow or unreachable receiver never blocks the
+/// stream. A notification is logged and dropped when its retries run out. Owned by one task.
 /// </summary>
 internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> log)
 {
-    private const int MostWaiting = 1000;
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private const int MaxQueued = 1000;
+    private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(1);
     private static readonly HttpClient Client = new();
     private readonly Uri _url = new(config.String("notification.http.url"));
     private readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(config.Int("notification.http.timeout.ms"));
@@ -21,9 +21,10 @@ internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> lo
 
     public void Post(byte[] json)
     {
-        if (Volatile.Read(ref _waiting) >= MostWaiting)
+        if (Volatile.Read(ref _waiting) >= MaxQueued)
         {
-            log($"a notification is left out: {MostWaiting.As("most_waiting")} wait for {_url.Host.As("url_host")}");
+            log($"dropped a notification: {MaxQueued.As("most_waiting")} are already queued for "
+                + $"{_url.Host.As("url_host")}");
             return;
         }
         Interlocked.Increment(ref _waiting);
@@ -33,29 +34,29 @@ internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> lo
     private async Task PostAsync(Task before, byte[] json)
     {
         await before;
-        for (var tries = 1; await RefusalAsync(json) is { } refusal; tries++)
+        for (var tries = 1; await TryPostAsync(json) is { } refusal; tries++)
         {
             if (tries > _retries)
             {
-                log($"a notification is left out: {_url.Host.As("url_host")} has not taken it: "
+                log($"dropped a notification: delivery to {_url.Host.As("url_host")} failed: "
                     + $"{refusal.As("refusal")}");
                 break;
             }
-            await Task.Delay(Pause);
+            await Task.Delay(Backoff);
         }
         Interlocked.Decrement(ref _waiting);
     }
 
-    /// <summary>Why the notification was not taken; null if it was.</summary>
-    private async Task<string?> RefusalAsync(byte[] json)
+    /// <summary>Posts a notification once. Returns the error, or null on success.</summary>
+    private async Task<string?> TryPostAsync(byte[] json)
     {
         using var content = new ByteArrayContent(json);
         content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         using var timeout = new CancellationTokenSource(_timeout);
         try
         {
-            using var answer = await Client.PostAsync(_url, content, timeout.Token);
-            return answer.IsSuccessStatusCode ? null : $"{(int)answer.StatusCode} {answer.ReasonPhrase}";
+            using var response = await Client.PostAsync(_url, content, timeout.Token);
+            return response.IsSuccessStatusCode ? null : $"{(int)response.StatusCode} {response.ReasonPhrase}";
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
         {

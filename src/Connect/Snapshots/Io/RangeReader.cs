@@ -8,9 +8,9 @@ using Millrace.Connect.Runtime;
 namespace Millrace.Connect.Snapshots.Io;
 
 /// <summary>
-/// One of the readers of a snapshot: its connection, and the rows it reads as records. Owned by one task. Each range is
-/// a transaction of its own, so that DDL waits for a range at most. Rows are taken where they were received: a client
-/// that hands over one at a time costs more than all the rest.
+/// One reader of an initial snapshot: reads ranges on its own connection and converts the rows to records. Each range
+/// is a separate transaction, so that DDL waits for at most one range. Rows are parsed in the receive buffer, because a
+/// client's row-at-a-time API costs more than all other work. Owned by one task.
 /// </summary>
 internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
     SnapshotContext context, SourcePosition position) : IRecordWriter, IAsyncDisposable
@@ -44,7 +44,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
             throw Changed(range); // Dropped or renamed, as a whole or in part.
         }
 
-        // Queries obey the newest policies, whatever their snapshot shows.
+        // Queries apply the newest row security policies, regardless of their snapshot.
         if (range.Read.Access.OpenPolicies is { } policies
             && (await sql.QueryAsync(TableAccess.PoliciesSql($"{range.Table.Oid}"), cancellation))[0][0] != policies)
             throw Changed(range);
@@ -74,7 +74,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
                 if (type == 'Z')
                 {
                     _rows.Last = error is null ? held?.ToArray() : throw error;
-                    await HandOnAsync(range, cancellation);
+                    await FlushAsync(range, cancellation);
                     return;
                 }
                 if (type != 'd')
@@ -89,10 +89,10 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
                 }
                 held = MemoryMarshal.AsMemory(_converter?.Convert(body[..^1]) ?? body[..^1]);
                 if (_rows.Records.IsFull)
-                    await HandOnAsync(range, cancellation);
+                    await FlushAsync(range, cancellation);
             }
             if (held is { } kept)
-                held = kept.ToArray(); // The buffer is about to be used again.
+                held = kept.ToArray(); // The receive buffer is about to be reused.
             await sql.Input.FillAsync(cancellation);
         }
     }
@@ -106,7 +106,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
         return _publisher!.PublishUncountedAsync(range.Read.Schema, _row, _position, cancellation);
     }
 
-    private async ValueTask HandOnAsync(SnapshotRange range, CancellationToken cancellation)
+    private async ValueTask FlushAsync(SnapshotRange range, CancellationToken cancellation)
     {
         _publisher!.Count(_uncounted);
         _uncounted = 0;
@@ -116,8 +116,9 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
 
     private SnapshotRows NewRows(SnapshotRange range) => new(range.IsSmall ? new TransactionPart() : context.NewPart());
 
-    /// <summary>A table that was rewritten since, by TRUNCATE or some forms of ALTER TABLE, looks empty to the
-    /// snapshot.
+    /// <summary>
+    /// Begins a range's transaction and checks that the table has not been rewritten. After TRUNCATE or some forms of
+    /// ALTER TABLE, it would look empty to the snapshot.
     /// </summary>
     private async Task BeginAsync(SnapshotRange range, CancellationToken cancellation)
     {
@@ -135,5 +136,5 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
     }
 
     private static UnreadableTableException Changed(SnapshotRange range) => new("SKIPPED",
-        $"{range.Table.FullName} was changed since the snapshot", "it is read beside the stream");
+        $"{range.Table.FullName} was changed since the snapshot", "it will be read in an incremental snapshot");
 }

@@ -5,8 +5,8 @@ using Millrace.Protocol.Config;
 namespace Millrace.Connect.Snapshots.Io;
 
 /// <summary>
-/// Signals from a file, one on each line, which is looked for now and then. One look moves the file away and the next
-/// reads it: by then whoever was writing has ended, and who writes since has a new one. A thread of its own.
+/// Polls a file for signals, one per line, on its own thread. One poll renames the file and the next reads it, so that
+/// a writer has time to finish and later writers create a new file.
 /// </summary>
 internal sealed class SignalFile : IDisposable
 {
@@ -14,8 +14,8 @@ internal sealed class SignalFile : IDisposable
     private readonly Thread _thread;
 
     /// <param name="config">The connector's properties.</param>
-    /// <param name="signals">Gets them.</param>
-    /// <param name="log">Gets what is wrong with one, or with the file.</param>
+    /// <param name="signals">Receives the signals.</param>
+    /// <param name="log">Receives warnings about invalid signals and file errors.</param>
     public SignalFile(ConnectorConfig config, SignalQueue signals, Action<Notice> log)
     {
         var (file, interval) = (config.String("signal.file"), config.Int("signal.poll.interval.ms"));
@@ -58,14 +58,14 @@ internal sealed class SignalFile : IDisposable
                 if (Signal.Parse(line) is { } signal)
                     signals.Add(signal);
                 else
-                    log($"{file.As("file")} has a line that is no signal, line {(index + 1).As("line_number")}; write "
+                    log($"{file.As("file")} has an invalid signal on line {(index + 1).As("line_number")}; write "
                         + $"one JSON object with a \"type\" on each line, and each key once: {line.As("line")}");
             }
             File.Delete(taken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log($"signal.file can't be read: {e.Message.As("e_message")}");
+            log($"cannot read signal.file: {e.Message.As("e_message")}");
         }
     }
 }

@@ -7,8 +7,8 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Snapshots.Io;
 
 /// <summary>
-/// Signals from a topic: records with the connector's prefix as key. The next offset is stored with the connector's
-/// position, so that each signal counts once. A thread of its own.
+/// Consumes signals from a topic on its own thread: records whose key is the connector's topic.prefix. The next offset
+/// is stored with the connector's position, so that each signal is applied once.
 /// </summary>
 internal sealed class SignalTopic : IDisposable
 {
@@ -17,11 +17,11 @@ internal sealed class SignalTopic : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Thread _thread;
 
-    /// <param name="bootstrapServers">Where the topic is.</param>
+    /// <param name="bootstrapServers">The Kafka cluster's addresses.</param>
     /// <param name="config">The connector's properties.</param>
-    /// <param name="next">The offset of the next signal; null for those that come from now on.</param>
-    /// <param name="signals">Gets them.</param>
-    /// <param name="log">Gets what is wrong with one.</param>
+    /// <param name="next">The offset of the next signal; null to start at the topic's end.</param>
+    /// <param name="signals">Receives the signals.</param>
+    /// <param name="log">Receives warnings about invalid signals.</param>
     public SignalTopic(
         string bootstrapServers, ConnectorConfig config, long? next, SignalQueue signals, Action<Notice> log)
     {
@@ -68,8 +68,8 @@ internal sealed class SignalTopic : IDisposable
                 if (Signal.Parse(Encoding.UTF8.GetString(record.Message.Value ?? [])) is { } signal)
                     signals.Add(signal with { Offset = record.Offset.Value });
                 else
-                    log($"{topic.Topic.As("topic_topic")}@{record.Offset.As("record_offset")} is no signal; one looks "
-                        + $"like {{\"type\":\"execute-snapshot\","
+                    log($"{topic.Topic.As("topic_topic")}@{record.Offset.As("record_offset")} is not a valid signal; "
+                        + $"example: {{\"type\":\"execute-snapshot\","
                         + $"\"data\":{{\"data-collections\":[\"public.orders\"]}}}}");
             }
             catch (OperationCanceledException)
@@ -78,7 +78,7 @@ internal sealed class SignalTopic : IDisposable
             }
             catch (ConsumeException)
             {
-                _stop.Token.WaitHandle.WaitOne(1000); // The topic is not there yet.
+                _stop.Token.WaitHandle.WaitOne(1000); // The topic does not exist yet.
             }
         }
     }
@@ -91,7 +91,7 @@ internal sealed class SignalTopic : IDisposable
         }
         catch (KafkaException)
         {
-            return 0; // Whoever makes the topic makes it for signals that are still to come.
+            return 0; // The topic will be created later, so all of its signals are new.
         }
     }
 }

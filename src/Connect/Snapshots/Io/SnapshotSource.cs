@@ -10,33 +10,33 @@ using Npgsql;
 
 namespace Millrace.Connect.Snapshots.Io;
 
-/// <summary>The snapshot that all readers share, held open by a transaction of its own. Owned by one task.</summary>
+/// <summary>The database snapshot that all readers share, held open by a transaction. Owned by one task.</summary>
 internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig config) : IAsyncDisposable
 {
     private const string SessionSettings = "SET statement_timeout = 0; SET synchronize_seqscans = off; "
         + "SET idle_in_transaction_session_timeout = 0; ";
 
     private const int AttemptsPerNotice = 250;
-    private static readonly TimeSpan RunningPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(20);
     private readonly NpgsqlConnection _sql = new();
 
-    /// <summary>The name by which transactions take it on.</summary>
+    /// <summary>The snapshot's name for SET TRANSACTION SNAPSHOT.</summary>
     public string Name { get; private set; } = "";
 
-    /// <summary>Its position, transaction and time, for the source block of its rows.</summary>
+    /// <summary>The snapshot's LSN, transaction ID and time, for the source block of its rows.</summary>
     public SourcePosition Position { get; private set; }
 
-    /// <summary>No transaction older than this was running: the snapshot shows whatever such wrote.</summary>
+    /// <summary>The snapshot's xmin: all older transactions had ended, so the snapshot shows their changes.</summary>
     public uint Oldest { get; private set; }
 
-    /// <summary>Takes on the snapshot that a slot exported at its consistent point.</summary>
+    /// <summary>Imports the snapshot that a slot exported at its consistent point.</summary>
     public async Task OpenAsync(string exported, Lsn consistentPoint, CancellationToken cancellation)
     {
         await LogInAsync(cancellation);
         await BeginAsync(exported, consistentPoint, cancellation);
     }
 
-    /// <summary>Makes a snapshot of its own, one that shows every published transaction.</summary>
+    /// <summary>Takes a new snapshot, retrying until it shows every published transaction.</summary>
     public async Task OpenAsync(PublishedTransactions? published, Action<Notice> log, CancellationToken cancellation)
     {
         await LogInAsync(cancellation);
@@ -47,10 +47,10 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
             if (awaited.Count == 0)
                 return;
             if (attempt % AttemptsPerNotice == 1)
-                log($"the snapshot waits for transactions that began before: {string.Join(", ", awaited)} "
+                log($"the snapshot is waiting for older transactions: {string.Join(", ", awaited)} "
                     + "(pg_stat_activity.backend_xid)");
             await RunAsync("ROLLBACK", cancellation);
-            await Task.Delay(RunningPause, cancellation);
+            await Task.Delay(Backoff, cancellation);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
         return seen;
     }
 
-    /// <summary>Names the transaction before it, for the source block of its rows.</summary>
+    /// <summary>Sets the LSN of the preceding commit, for the source block of the snapshot's rows.</summary>
     public void Follows(Lsn lastCommit) => Position = Position with { LastCommitLsn = lastCommit.Value };
 
     /// <summary>A connection for another reader.</summary>
@@ -100,8 +100,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
         }
     }
 
-    /// <summary>The tables' sizes in pages, without their large values and with them, and the files they are in.
-    /// </summary>
+    /// <summary>Returns each table's size in pages, without and with TOAST, and its relfilenode.</summary>
     public async Task<Dictionary<uint, (long Pages, long AllPages, uint File)>> SizesAsync(
         IEnumerable<uint> tables, CancellationToken cancellation)
     {
@@ -125,7 +124,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
         return sizes;
     }
 
-    /// <summary>A table as the snapshot shows it; null if it was made since.</summary>
+    /// <summary>Returns a table's shape as of the snapshot; null if it was created later.</summary>
     public Task<TableShape?> ShapeAsync(uint table, CancellationToken cancellation) =>
         ShapeQuery.RunAsync(_sql, table, new Lsn(Position.Lsn), cancellation);
 

@@ -5,10 +5,10 @@ using Npgsql;
 
 namespace Millrace.Connect.Snapshots.Io;
 
-/// <summary>What a transaction on a table sees.</summary>
+/// <summary>A table as one transaction sees it.</summary>
 /// <param name="Read">How the table is queried.</param>
 /// <param name="Seen">The transactions whose changes are visible.</param>
-/// <param name="High">A position after all of those.</param>
+/// <param name="High">An LSN after the commits of all visible transactions.</param>
 internal sealed record TableView(TableRead Read, TransactionSnapshot Seen, Lsn High);
 
 /// <summary>
@@ -20,14 +20,16 @@ internal sealed class TableSession(
     PostgresEndpoint endpoint, string applicationName, TableFilter filter, TableSchemas schemas, string publication)
     : IAsyncDisposable
 {
-    /// <summary>Log pages begin with a header in which no record ends.</summary>
+    /// <summary>The WAL page size. Each page begins with a header in which no record ends.</summary>
     private const ulong LogPage = 8192;
 
     private const ulong LogPageHeader = 40;
 
     private const string PositionSql = $"{TransactionSnapshot.Sql}, pg_current_wal_insert_lsn()::text";
 
-    /// <summary>Changes with the table's columns, keys, privileges, policies, row filter or column list.</summary>
+    /// <summary>
+    /// A value that changes with the table's columns, keys, privileges, policies, row filter or column list.
+    /// </summary>
     private static readonly string VersionSql = $"""
         concat(c.xmin, ARRAY(SELECT xmin::text FROM pg_attribute WHERE attrelid = c.oid ORDER BY attnum),
             ARRAY(SELECT xmin::text FROM pg_index WHERE indrelid = c.oid ORDER BY indexrelid),
@@ -52,7 +54,7 @@ internal sealed class TableSession(
     /// <param name="name">The table as schema.table.</param>
     /// <param name="select">A SELECT that replaces the table.</param>
     /// <param name="read">Queries the table.</param>
-    /// <param name="cancellation">Cancels it.</param>
+    /// <param name="cancellation">Cancels the read.</param>
     /// <exception cref="UnreadableTableException">PostgreSQL refuses the queries, or would hide rows.</exception>
     public async Task<T?> ReadAsync<T>(
         string name, string? select, Func<TableView, Task<T>> read, CancellationToken cancellation) where T : class
@@ -82,7 +84,7 @@ internal sealed class TableSession(
         }
     }
 
-    /// <summary>What a query sees now, and a position after all of that.</summary>
+    /// <summary>Returns the current transaction snapshot and an LSN after every commit that it sees.</summary>
     public async Task<(TransactionSnapshot Seen, Lsn High)> PositionAsync(CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand($"SELECT {PositionSql}", Sql);

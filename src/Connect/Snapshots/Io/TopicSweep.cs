@@ -7,13 +7,13 @@ using Millrace.Connect.Verification.Io;
 namespace Millrace.Connect.Snapshots.Io;
 
 /// <summary>
-/// Finds the keys that a topic has and its table has not: of rows that were deleted while changes were missing. Topic
-/// and keys are those that the transforms make. A key that may be another table's is never among them.
+/// Finds keys that are in a topic but not in its table: rows deleted during a gap. Uses the topic and keys as they are
+/// after the transforms. Never returns a key that may belong to another table.
 /// </summary>
 internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers, ChunkReader reader)
 {
     private const int KeysPerPass = 2_000_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromMinutes(5);
     private readonly RecordPipeline _pipeline = new(config, _ => { });
 
     public Sweep Start(TableSnapshot table, CancellationToken cancellation) =>
@@ -22,8 +22,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
             Pipeline = new RecordPipeline(config, _ => { }),
         };
 
-    /// <summary>Reads the keys of the table and the whole topic; several times if there are too many for memory.
-    /// </summary>
+    /// <summary>Compares the table's keys with the whole topic, in several passes if they exceed memory.</summary>
     private async Task<SweptKeys> RunAsync(TableSnapshot table, CancellationToken cancellation)
     {
         var found = new SweptKeys();
@@ -50,7 +49,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
         return found;
     }
 
-    /// <summary>Null if the table is gone, or its records can't be found by their keys.</summary>
+    /// <summary>Locates the table's records; null if the table is gone or they cannot be found by key.</summary>
     private async Task<RecordOrigin?> OriginAsync(string table, SweptKeys found, CancellationToken cancellation)
     {
         var tables = await reader.ReadNamesAsync(cancellation);
@@ -71,13 +70,13 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
     {
         using var topic = new TopicFold(bootstrapServers, config, found.Topic);
         var live = new Dictionary<(UInt128 Digest, int Partition), long>();
-        topic.ReadTo(high, Patience, record =>
+        topic.ReadTo(high, CatchUpTimeout, record =>
         {
             if (record.Message.Key is not { } key || SweptKeys.Digest(key) is var digest && !isAbsent(digest))
                 return;
             var isRow = record.Message.Value is { } value ? origin.IsRow(value, record.Message.Headers) : false;
             if (isRow is null)
-                found.Obstacle ??= $"records of {found.Topic} do not say which table of which connector they are of";
+                found.Obstacle ??= $"records of {found.Topic} do not identify their connector and table";
             if (isRow == true)
                 live[(digest, record.Partition.Value)] = record.Offset.Value;
             else
@@ -85,7 +84,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
         }, cancellation);
         foreach (var ((digest, partition), offset) in live)
         {
-            // Where compaction has taken the record meanwhile, the next one is read in its place.
+            // If compaction has removed the record meanwhile, the consumer returns the next one instead.
             if (topic.KeyAt(partition, offset) is { } key && SweptKeys.Digest(key) == digest)
                 found.Keys.Add((digest, key, partition));
         }

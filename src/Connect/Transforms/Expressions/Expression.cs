@@ -1,6 +1,6 @@
 namespace Millrace.Connect.Transforms.Expressions;
 
-/// <summary>A parsed expression: without loops, so that it ends after as many steps as it has parts.</summary>
+/// <summary>A compiled expression. It has no loops, so its running time is bounded by its size.</summary>
 internal delegate object? Evaluation(ConnectRecord record);
 
 /// <summary>
@@ -9,10 +9,9 @@ internal delegate object? Evaluation(ConnectRecord record);
 /// </summary>
 internal sealed class Expression(Evaluation evaluation)
 {
-    /// <exception cref="ExpressionException">The record has no such field, or a value is not of the kind needed.
-    /// </exception>
+    /// <exception cref="ExpressionException">The record has no such field, or a value has the wrong type.</exception>
     public object? Evaluate(ConnectRecord record) => evaluation(record);
 }
 
-/// <summary>An expression that cannot be parsed, or not be applied to a record.</summary>
+/// <summary>An expression cannot be parsed or cannot be evaluated for a record.</summary>
 internal sealed class ExpressionException(string message) : Exception(message);

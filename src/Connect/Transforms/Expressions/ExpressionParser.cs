@@ -9,9 +9,9 @@ namespace Millrace.Connect.Transforms.Expressions;
 /// </summary>
 internal sealed class ExpressionParser
 {
-    private const int LongestText = 8192;
-    private const int MostParts = 1000;
-    private const int Deepest = 50;
+    private const int MaxLength = 8192;
+    private const int MaxParts = 1000;
+    private const int MaxDepth = 50;
 
     private static readonly string[] Comparisons = ["===", "!==", "==~", "==", "!=", "=~", "<=", ">=", "<", ">"];
 
@@ -22,11 +22,11 @@ internal sealed class ExpressionParser
 
     private ExpressionParser(string text) => _text = text;
 
-    /// <exception cref="ExpressionException">Says what was expected where.</exception>
+    /// <exception cref="ExpressionException">The text is invalid; the message says what was expected where.</exception>
     public static Expression Parse(string text)
     {
-        if (text.Length > LongestText)
-            throw new ExpressionException($"is longer than {LongestText} characters");
+        if (text.Length > MaxLength)
+            throw new ExpressionException($"is longer than {MaxLength} characters");
         var parser = new ExpressionParser(text);
         var evaluation = parser.Conditional();
         parser.Blanks();
@@ -35,8 +35,8 @@ internal sealed class ExpressionParser
 
     private Evaluation Conditional()
     {
-        if (++_depth > Deepest)
-            throw new ExpressionException($"is nested more than {Deepest} levels deep");
+        if (++_depth > MaxDepth)
+            throw new ExpressionException($"is nested more than {MaxDepth} levels deep");
         var condition = Or();
         if (Takes("?:"))
         {
@@ -210,7 +210,7 @@ internal sealed class ExpressionParser
             return Part(r => owner(r) is string text && pattern.IsMatch(text));
         }
         var method = Methods.Find(name, arguments.Count) ?? throw new ExpressionException(
-            $"has no method {name} with {arguments.Count} arguments; there are {Methods.Names}");
+            $"has no method {name} with {arguments.Count} arguments; available methods: {Methods.Names}");
         return Part(r => method(owner(r), arguments.Count > 0 ? arguments[0](r) : null));
     }
 
@@ -250,7 +250,7 @@ internal sealed class ExpressionParser
             return Part(r => items.ConvertAll(item => item(r)));
         }
         var name = Word();
-        return Part(Members.Variable(name) ?? throw new ExpressionException($"has no variable {name}; there are "
+        return Part(Members.Variable(name) ?? throw new ExpressionException($"has no variable {name}; available: "
             + Members.Variables));
     }
 
@@ -261,13 +261,13 @@ internal sealed class ExpressionParser
             || (Peek() == '.' && _at + 1 < _text.Length && char.IsAsciiDigit(_text[_at + 1])))
             _at++;
         if (!decimal.TryParse(_text.AsSpan(start, _at - start), CultureInfo.InvariantCulture, out var number))
-            throw new ExpressionException($"has a number that is too large or wrong at character {start + 1}");
+            throw new ExpressionException($"has a number that is too large or invalid at character {start + 1}");
         if (Peek() is 'L' or 'l')
             _at++;
         return Part(_ => number);
     }
 
-    /// <summary>Text between two equal marks, with Java's escapes except in /.../.</summary>
+    /// <summary>Parses a quoted string, with Java's escapes except in /.../.</summary>
     private string Quoted()
     {
         var mark = _text[_at++];
@@ -278,7 +278,7 @@ internal sealed class ExpressionParser
                 throw Expected($"the closing {mark}");
             var c = _text[_at++];
             if (c == '$' && mark == '"' && Peek() == '{')
-                throw new ExpressionException("has a placeholder in a text; join texts with + instead");
+                throw new ExpressionException("has a placeholder in a string; concatenate with + instead");
             if (c == '\\' && _at < _text.Length && (mark != '/' || Peek() == '/'))
                 c = _text[_at++] switch { 'n' => '\n', 't' => '\t', 'r' => '\r', var other => other };
             text.Append(c);
@@ -297,7 +297,7 @@ internal sealed class ExpressionParser
     }
 
     private Evaluation Part(Evaluation evaluation) =>
-        ++_parts <= MostParts ? evaluation : throw new ExpressionException($"has more than {MostParts} parts");
+        ++_parts <= MaxParts ? evaluation : throw new ExpressionException($"has more than {MaxParts} parts");
 
     private bool Takes(string sign)
     {

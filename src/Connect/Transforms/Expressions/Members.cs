@@ -6,7 +6,7 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Transforms.Expressions;
 
-/// <summary>The variables of expressions and what lies behind a dot: fields, headers, parts of schemas.</summary>
+/// <summary>Resolves the variables of expressions and member access: fields, headers and schema properties.</summary>
 internal static class Members
 {
     private static readonly Dictionary<string, Evaluation> Known = new(StringComparer.Ordinal)
@@ -30,8 +30,10 @@ internal static class Members
 
     public static Evaluation? Variable(string name) => Known.GetValueOrDefault(name);
 
-    /// <summary>A member of a value; null of null. A field that a struct does not have is an error, because a
-    /// misspelt condition would silently drop everything.</summary>
+    /// <summary>
+    /// Returns a member of a value; null if the value is null. A missing struct field is an error, because a misspelt
+    /// condition would otherwise silently drop everything.
+    /// </summary>
     public static object? Get(object? owner, object? name) => owner switch
     {
         null => null,

@@ -29,7 +29,7 @@ internal static class Methods
     public static Func<object?, object?, object?>? Find(string name, int arguments) =>
         Known.GetValueOrDefault((name, arguments));
 
-    /// <summary>Only expressions that match in linear time: without look-around and back references.</summary>
+    /// <summary>Compiles a regular expression that matches in linear time: no look-around or backreferences.</summary>
     public static Regex Pattern(string expression, bool whole)
     {
         try
@@ -47,7 +47,7 @@ internal static class Methods
     {
         null => null,
         string text => text,
-        _ => throw new ExpressionException($"'{Operators.Text(value)}' is no text"),
+        _ => throw new ExpressionException($"'{Operators.Text(value)}' is not a string"),
     };
 
     private static object? Size(object? owner, object? _) => owner switch

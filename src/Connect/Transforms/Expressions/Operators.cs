@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Millrace.Connect.Transforms.Expressions;
 
-/// <summary>What the operators of expressions do with values.</summary>
+/// <summary>Implements the operators of expressions.</summary>
 internal static class Operators
 {
-    private const int LongestText = 1 << 20;
+    private const int MaxStringLength = 1 << 20;
 
-    /// <summary>Null, false, zero and what is empty count as false.</summary>
+    /// <summary>Null, false, zero, an empty string and an empty list count as false.</summary>
     public static bool IsTrue(object? value) => value switch
     {
         null => false,
@@ -27,14 +27,14 @@ internal static class Operators
         _ => Equals(a, b),
     };
 
-    /// <summary>The order of two numbers or two texts; NaN, which no comparison accepts, if one is null.</summary>
+    /// <summary>Compares two numbers or two strings; NaN, which fails every comparison, if one is null.</summary>
     public static double Compare(object? a, object? b) => (a, b) switch
     {
         (null, _) or (_, null) => double.NaN,
         (decimal x, decimal y) => x.CompareTo(y),
         (string x, string y) => string.CompareOrdinal(x, y),
         (double or decimal, double or decimal) => Compared(Number(a), Number(b)),
-        _ => throw new ExpressionException($"'{a}' and '{b}' cannot be put in order"),
+        _ => throw new ExpressionException($"'{a}' and '{b}' cannot be compared"),
     };
 
     public static bool Contains(object? list, object? item) => list switch
@@ -43,7 +43,7 @@ internal static class Operators
         List<object?> items => items.Exists(other => AreEqual(other, item)),
         string text when item is string part => text.Contains(part, StringComparison.Ordinal),
         Dictionary<string, object?> map when item is string key => map.ContainsKey(key),
-        _ => throw new ExpressionException($"'{list}' is no list"),
+        _ => throw new ExpressionException($"'{list}' is not a list"),
     };
 
     public static object? Add(object? a, object? b)
@@ -51,8 +51,8 @@ internal static class Operators
         if (a is not string && b is not string)
             return Calculate('+', a, b);
         var text = Text(a) + Text(b);
-        return text.Length <= LongestText ? text
-            : throw new ExpressionException($"a text became longer than {LongestText} characters");
+        return text.Length <= MaxStringLength ? text
+            : throw new ExpressionException($"a string became longer than {MaxStringLength} characters");
     }
 
     public static object? Calculate(char sign, object? a, object? b)
@@ -87,6 +87,6 @@ internal static class Operators
     {
         double number => number,
         decimal number => (double)number,
-        _ => throw new ExpressionException($"'{value}' is no number"),
+        _ => throw new ExpressionException($"'{value}' is not a number"),
     };
 }

@@ -22,7 +22,7 @@ internal sealed class Cast : PartTransform
         {
             if (parts.Length > 2 || (parts.Length == 1 && spec.Count > 1)
                 || !Types.TryGetValue(parts[^1], out var type))
-                options.Refuse("spec", "must look like field:type,field2:type, or be one type for the whole; the types "
+                options.Refuse("spec", "must look like field:type,field2:type, or be a single type; the types "
                     + $"are {string.Join(", ", Types.Keys)}");
             else if (parts.Length == 1)
                 _whole = type;
@@ -69,7 +69,7 @@ internal sealed class Cast : PartTransform
         {
             throw Failure(record, $"{field.Name} ({field.Schema.Name ?? field.Schema.Type}) cannot be cast to {type}",
                 field.Schema.Name == "io.debezium.data.VariableScaleDecimal"
-                    ? "set decimal.handling.mode to double or string" : "correct spec or the row");
+                    ? "set decimal.handling.mode to double or string" : "correct the spec property or the row");
         }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class ExtractField(TransformOptions options) : PartTransform(opt
             var index = owner.IndexOf(name);
             if (index < 0 && (IsKey ? record.KeySchema : record.ValueSchema) is not null)
                 throw Failure(record, $"it has no field {name}",
-                    "correct field; a path such as after.id needs field.syntax.version=V2");
+                    "correct the field property; a path such as after.id needs field.syntax.version=V2");
             schema = index < 0 ? null : owner.Fields![index].Schema;
             // Kafka fails on a required field of a struct that is null, such as after.id of a delete.
             schema = row is null ? schema?.AsOptional() : schema;

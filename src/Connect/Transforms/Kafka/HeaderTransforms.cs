@@ -25,7 +25,9 @@ internal sealed class InsertHeader(TransformOptions options) : ITransform
 
     public ConnectRecord Locate(ConnectRecord row) => row;
 
-    /// <summary>Kafka infers the type from the text. Flags and integers get theirs here; the rest stays text.</summary>
+    /// <summary>
+    /// Builds the header. Kafka infers a type from the text; here only booleans and integers get one.
+    /// </summary>
     private static RecordHeader Literal(string name, string text)
     {
         if (text == "null")
@@ -52,7 +54,7 @@ internal sealed class HeaderFrom : PartTransform
         _fields = options.RequiredList("fields");
         _headers = options.RequiredList("headers");
         if (_fields.Count != _headers.Count)
-            options.Refuse("headers", "must name as many headers as fields names fields");
+            options.Refuse("headers", "must have as many entries as fields");
         options.Required("operation");
         _moves = options.Choice("operation", "copy", "copy", "move") == "move";
     }
@@ -65,7 +67,7 @@ internal sealed class HeaderFrom : PartTransform
         var row = StructOf(record, part);
         var headers = _fields.Zip(_headers, (field, name) => row.Schema.IndexOf(field) is var index and >= 0
             ? new RecordHeader(name, row.Schema.Fields![index].Schema, Read(row, index))
-            : throw Failure(record, $"it has no field {field}", "correct fields"));
+            : throw Failure(record, $"it has no field {field}", "correct the fields property"));
         return (_moves ? base.Apply(record) : record) with { Headers = [.. record.Headers, .. headers] };
     }
 

@@ -2,7 +2,7 @@ using Millrace.Connect.Data;
 
 namespace Millrace.Connect.Transforms.Kafka;
 
-/// <summary>Kafka Connect's HoistField: the key or value becomes the only field of a struct. So does null.</summary>
+/// <summary>Kafka Connect's HoistField: wraps the key or value, even a null one, in a one-field struct.</summary>
 internal sealed class HoistField(TransformOptions options) : PartTransform(options)
 {
     private static readonly Schema Unknown = Schema.String.AsOptional();

@@ -20,8 +20,7 @@ internal sealed class MaskField(TransformOptions options) : PartTransform(option
             _fields.Contains(fields[i].Name) && !field.IsNull ? Masked(fields[i].Schema) : field));
     }
 
-    /// <summary>Where Kafka fails, because the replacement does not fit the type, the field is masked without it.
-    /// </summary>
+    /// <summary>Returns the masked value. A replacement that does not fit the type is ignored; Kafka fails.</summary>
     private Value Masked(Schema schema)
     {
         if (_replacement is not null && schema.Type == "string")

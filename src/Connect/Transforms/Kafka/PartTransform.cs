@@ -23,7 +23,7 @@ internal abstract class PartTransform(TransformOptions options) : ITransform
     {
         var before = IsKey ? record.KeySchema : record.ValueSchema;
         var (schema, value) = Change(record, before, IsKey ? record.Key : record.Value);
-        // What has no schema gets none, although a struct always carries one for its field names.
+        // Schemaless data stays schemaless, although a struct always carries a schema for its field names.
         schema = before is null ? null : schema;
         return IsKey ? record with { KeySchema = schema, Key = value }
             : record with { ValueSchema = schema, Value = value };
@@ -53,7 +53,8 @@ internal abstract class PartTransform(TransformOptions options) : ITransform
             ? throw Failure(record, $"it would have two fields named {twice}", "choose another name") : made;
     }
 
-    /// <summary>Warns once if fields that the user wants hidden are columns inside a change event, out of reach.
+    /// <summary>
+    /// Warns once if the fields to hide are nested in a change event, where this transform cannot reach them.
     /// </summary>
     protected void WarnIfNested(ConnectRecord record, IReadOnlyList<string> fields)
     {

@@ -19,7 +19,7 @@ internal sealed class ValueToKey(TransformOptions options) : ITransform
         {
             Fields = [.. _fields.Select(name => s.IndexOf(name) is var index and >= 0 ? s.Fields![index]
                 : throw options.Failure(record, $"its value has no field {name}",
-                    "correct fields, or put ExtractNewRecordState before this transform"))],
+                    "correct the fields property, or put ExtractNewRecordState before this transform"))],
         });
         var key = new Struct(schema,
             [.. _fields.Select(name => _replaceNull ? row[name] : row.Values[row.Schema.IndexOf(name)])]);

@@ -13,13 +13,13 @@ namespace Millrace.Connect.Verification.Io;
 /// comparison of the connector's conversion with itself would not show a misplaced decimal point. Owned by one task.
 /// </summary>
 /// <param name="columns">The captured columns of type money.</param>
-/// <param name="first">Where a scanned row has the first cast.</param>
+/// <param name="first">The index of the first cast in a scanned row.</param>
 /// <param name="shift">The fraction digits of the session's currency less those of the database's.</param>
 internal sealed class MoneyCheck(List<TableColumn> columns, int first, int shift)
 {
     private readonly JsonOutput _output = new();
 
-    /// <summary>What the scan's select list is extended by.</summary>
+    /// <summary>The expressions to append to the scan's select list.</summary>
     public string Columns => string.Concat(
         columns.Select(c => $", trim_scale({TableRead.Column(c.Name)}::numeric * 1e{shift})"));
 
@@ -48,7 +48,7 @@ internal sealed class MoneyCheck(List<TableColumn> columns, int first, int shift
         }
     }
 
-    /// <summary>Says which amount of a scanned row the records have wrong; null if none.</summary>
+    /// <summary>Describes the first amount in a scanned row that records would have wrong; null if none.</summary>
     public string? Compare(Row row)
     {
         for (var i = 0; i < columns.Count; i++)

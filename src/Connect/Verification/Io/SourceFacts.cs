@@ -3,11 +3,11 @@ using Npgsql;
 
 namespace Millrace.Connect.Verification.Io;
 
-/// <summary>What the verification asks PostgreSQL by queries of its own, not by those that the connector relies on.
-/// </summary>
+/// <summary>Catalog queries for verification, written independently of the ones that the connector uses.</summary>
 internal sealed class SourceFacts(NpgsqlConnection sql)
 {
-    /// <summary>Each table with each table that holds rows of it, and the tables above that one by partitioning.
+    /// <summary>
+    /// Selects each table, every descendant that holds rows, and that descendant's partition ancestors.
     /// </summary>
     private const string HoldersSql = """
         WITH RECURSIVE family (top, member) AS (

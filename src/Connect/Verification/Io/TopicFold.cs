@@ -7,8 +7,8 @@ using Millrace.Connect.Runtime.Io;
 namespace Millrace.Connect.Verification.Io;
 
 /// <summary>
-/// Reads a table's topic, and the connector's positions beside it, which tell how much of the log the topic holds.
-/// Owned by one task; its calls block.
+/// Reads a table's topic together with the connector's stored positions, which show how much of the WAL the topic
+/// covers. Owned by one task; its calls block.
 /// </summary>
 internal sealed class TopicFold : IDisposable
 {
@@ -45,20 +45,20 @@ internal sealed class TopicFold : IDisposable
         _consumer.Assign(assigned);
     }
 
-    /// <summary>Reads on until the topic holds every transaction that was committed before a position.</summary>
-    /// <exception cref="TimeoutException">The connector stands still before that.</exception>
-    public void ReadTo(Lsn position, TimeSpan patience, Action<ConsumeResult<byte[]?, byte[]?>> apply,
+    /// <summary>Reads until every transaction committed before a position has been consumed.</summary>
+    /// <exception cref="TimeoutException">The connector makes no progress for the length of the timeout.</exception>
+    public void ReadTo(Lsn position, TimeSpan timeout, Action<ConsumeResult<byte[]?, byte[]?>> apply,
         CancellationToken cancellation)
     {
-        var limit = DateTime.UtcNow + patience;
+        var limit = DateTime.UtcNow + timeout;
         while (_position < position)
         {
             var before = _position;
             Consume(apply, cancellation);
             if (_position > before)
-                limit = DateTime.UtcNow + patience;
+                limit = DateTime.UtcNow + timeout;
             else if (DateTime.UtcNow > limit)
-                throw new TimeoutException($"the connector is at {_position} and does not come to {position}; is it "
+                throw new TimeoutException($"the connector is at {_position} and has not reached {position}; is it "
                     + "running?");
         }
         var targets = _consumer.Assignment.Where(p => p.Topic == _topic)
@@ -68,12 +68,12 @@ internal sealed class TopicFold : IDisposable
     }
 
     /// <summary>The key of a record; null if it is gone.</summary>
-    /// <exception cref="TimeoutException">The broker does not say.</exception>
+    /// <exception cref="TimeoutException">The broker does not return the record.</exception>
     public byte[]? KeyAt(int partition, long offset)
     {
         _consumer.Assign(new TopicPartitionOffset(_topic, partition, offset));
         var record = _consumer.Consume(Timeout)
-            ?? throw new TimeoutException($"the broker does not give offset {offset} of {_topic}-{partition}");
+            ?? throw new TimeoutException($"timed out fetching offset {offset} of {_topic}-{partition}");
         return record.IsPartitionEOF ? null : record.Message.Key;
     }
 
