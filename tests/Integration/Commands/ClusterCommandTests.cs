@@ -263,7 +263,7 @@ public sealed class ClusterCommandTests(Clusters clusters)
     }
 
     [Theory]
-    [InlineData("wrong", "refuses user guest")]
+    [InlineData("wrong", "rejected user guest")]
     [InlineData("secret", "authoriz")]
     public async Task WhoMayNotIsToldWithExitCode4(string password, string said)
     {
@@ -293,7 +293,7 @@ public sealed class ClusterCommandTests(Clusters clusters)
     {
         await using var server = await MillraceServer.Start();
         var (code, _, errors) = await new CommandLine(server.Http).Try("", "topic list");
-        Assert.Equal((3, $"No broker answers at {server.Http}: that port speaks HTTP; Kafka's clients use another, "
+        Assert.Equal((3, $"No broker answers at {server.Http}: that port speaks HTTP; use the Kafka port, "
             + "usually 9092.\n"), (code, errors));
 
         using var files = new CertificateFiles();
@@ -308,7 +308,7 @@ public sealed class ClusterCommandTests(Clusters clusters)
         }, Cancellation);
         (code, _, errors) = await new CommandLine($"{listener.LocalEndpoint}").Try("", "topic list");
         Assert.Equal(3, code);
-        Assert.Contains("wants TLS, set security.protocol=SSL", errors, StringComparison.Ordinal);
+        Assert.Contains("requires TLS, set security.protocol=SSL", errors, StringComparison.Ordinal);
         await listening;
     }
 

@@ -101,7 +101,7 @@ public sealed class BadInputTests(Servers servers)
         await using (var connector = new ConnectorUnderTest(properties, servers.Bootstrap))
         {
             run = connector.Run;
-            await connector.LoggedAsync("no Kafka broker answers");
+            await connector.LoggedAsync("cannot reach a Kafka broker");
         }
         await run;
     }

@@ -70,7 +70,7 @@ public sealed class GapTests(Servers servers)
     [InlineData("unwrapped", Unwrap + Route + "$2 k.type=ReplaceField$Key k.renames=id:k", "{\"k\":0}", null)]
     [InlineData("merged", Route + "a p.type=PartitionRouting p.partition.payload.fields=source.table "
         + "p.partition.topic.num=3", "{\"id\":0}", null)]
-    [InlineData("mixed", Unwrap + Route + "a", null, "do not say which table")]
+    [InlineData("mixed", Unwrap + Route + "a", null, "do not identify their connector and table")]
     [InlineData("kept", Unwrap + "u.delete.tombstone.handling.mode=drop " + Route + "$2", null, "transforms.u")]
     public async Task TransformedRowsAreDeletedOrItIsSaid(string name, string transforms, string? deleted, string? why)
     {
@@ -262,7 +262,7 @@ public sealed class GapTests(Servers servers)
             await using var command = new NpgsqlCommand("BEGIN; SELECT pg_current_xact_id()", writer);
             await command.ExecuteNonQueryAsync(TestContext.Current.CancellationToken);
             await using var interrupted = new ConnectorUnderTest(properties, servers.Bootstrap);
-            await interrupted.LoggedAsync("creating the slot waits");
+            await interrupted.LoggedAsync("slot creation is waiting");
         }
         await using var again = new ConnectorUnderTest(properties, servers.Bootstrap);
         await again.CaughtUpAsync(postgres, "postgres");

@@ -30,7 +30,7 @@ public sealed class ReselectTests(Servers servers)
             await connector.CaughtUpAsync(postgres, "reselect");
             await postgres.SqlAsync("reselect", "BEGIN; UPDATE t SET v = 3; DELETE FROM t; COMMIT");
             await connector.CaughtUpAsync(postgres, "reselect");
-            await connector.LoggedAsync("has no row any more");
+            await connector.LoggedAsync("no longer has a row");
         }
 
         var rows = TopicReader.Read(servers.Bootstrap, ["reselect.public.t"]).ConvertAll(r => r.Value ?? "");

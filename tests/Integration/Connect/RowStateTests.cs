@@ -54,7 +54,7 @@ public sealed class RowStateTests(Servers servers) : IDisposable
         var properties = Properties(postgres, "rows_later");
         properties["snapshot.mode"] = "no_data";
         await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
-        await connector.LoggedAsync("no rows of public.t are kept yet");
+        await connector.LoggedAsync("no rows of public.t are in the row state yet");
         await connector.StreamingAsync();
         await postgres.SqlAsync("postgres", "UPDATE t SET n = 2 WHERE id = 1");
         await connector.CaughtUpAsync(postgres, "postgres");

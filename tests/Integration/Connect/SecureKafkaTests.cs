@@ -39,11 +39,12 @@ public sealed class SecureKafkaTests(Servers servers)
         Assert.Equal(Enumerable.Range(0, 6).Select(id => $"{{\"id\":{id}}}"),
             TopicReader.Read(kafka.Bootstrap, ["secure.public.t"]).Select(r => r.Key));
 
-        await RefusedAsync("refuses user cdc", _scram, ("security.protocol", "SASL_SSL"), ("sasl.username", "cdc"),
+        await RefusedAsync("rejected user cdc", _scram, ("security.protocol", "SASL_SSL"), ("sasl.username", "cdc"),
             ("sasl.password", "wrong"), ("sasl.mechanism", "SCRAM-SHA-512"), ("ssl.ca.location", files.Authority));
-        await RefusedAsync("offers no PLAIN", _scram, ("security.protocol", "SASL_SSL"), ("sasl.username", "cdc"),
+        await RefusedAsync("does not support SASL mechanism PLAIN", _scram,
+            ("security.protocol", "SASL_SSL"), ("sasl.username", "cdc"),
             ("sasl.password", "secret"), ("ssl.ca.location", files.Authority));
-        await RefusedAsync("no TLS with the Kafka broker", _ssl, ("security.protocol", "SSL"));
+        await RefusedAsync("TLS handshake with Kafka broker", _ssl, ("security.protocol", "SSL"));
         await UnreachableAsync("set security.protocol=SSL", $"127.0.0.1:{_ssl}", "PLAINTEXT");
         await UnreachableAsync("set security.protocol=PLAINTEXT", kafka.Bootstrap, "SSL");
     }

@@ -322,7 +322,7 @@ public sealed class SnapshotTests(Servers servers)
             new ProducerConfig { BootstrapServers = servers.Bootstrap }).Build();
         await using (var connector = new ConnectorUnderTest(properties, servers.Bootstrap))
         {
-            await connector.LoggedAsync("signals are read from offset 0 on");
+            await connector.LoggedAsync("reading signals from offset 0");
             await connector.CaughtUpAsync(postgres, "postgres");
         }
         await SendAsync("another", Read);
@@ -331,13 +331,13 @@ public sealed class SnapshotTests(Servers servers)
         {
             await connector.LoggedAsync("incremental snapshot of public.t: SUCCEEDED");
             await SendAsync("by_topic", "no signal");
-            await connector.LoggedAsync("is no signal");
+            await connector.LoggedAsync("is not a valid signal");
             await SendAsync("by_topic", "{\"type\":\"log\",\"data\":{\"message\":\"heard at {}\"}}");
             await connector.LoggedAsync("heard at ");
             await File.AppendAllTextAsync(properties["signal.file"],
                 "no signal\n\n{\"id\":\"1\",\"type\":\"log\",\"data\":{\"message\":\"read at {}\"}}\n",
                 TestContext.Current.CancellationToken);
-            await connector.LoggedAsync("has a line that is no signal");
+            await connector.LoggedAsync("has an invalid signal on line");
             await connector.LoggedAsync("read at ");
         }
         Assert.Equal(10, TopicReader.Read(servers.Bootstrap, ["by_topic.public.t"]).Count);

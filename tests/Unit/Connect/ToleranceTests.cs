@@ -36,7 +36,7 @@ public sealed class ToleranceTests : IRecordWriter
         ];
         await Assert.ThrowsAsync<ConnectorException>(() => PublishAsync("2024-02-29", router));
         await PublishAsync("2024-02-29", [.. router, ("errors.tolerance", "all")]);
-        Assert.Contains("shop.public.t is left out", Assert.Single(_log), StringComparison.Ordinal);
+        Assert.Contains("skipped a record for shop.public.t", Assert.Single(_log), StringComparison.Ordinal);
         Assert.Equal(0, _written);
     }
 

@@ -58,7 +58,7 @@ internal sealed class WireProducer(KafkaEndpoint kafka, ConnectorConfig config, 
                 _brokers.Forget();
                 if (!isLogged)
                     log($"cannot reach a Kafka broker at {kafka.BootstrapServers.As("kafka_bootstrap_servers")} with "
-                        + $"security.protocol={config.String("security.protocol").As("config")}; retrying: "
+                        + $"security.protocol={config.String("security.protocol").As("config")}; trying again: "
                         + $"{e.Error.Reason.As("e_error_reason")}");
                 isLogged = true;
             }

@@ -104,7 +104,8 @@ public sealed class PreflightTests(Servers servers)
         Assert.Equal("preflight_command", paused[0].GetProperty("name").GetString());
         await RunAsync(0, "resume", "preflight_command", "--http", server.Http);
         await RunAsync(0, "snapshot", "preflight_command", "public.a", "--http", server.Http);
-        await RefusedAsync("does not capture public.b; 'millrace cdc add preflight_command public.b'", "snapshot", "b");
+        await RefusedAsync(
+            "does not capture public.b; run 'millrace cdc add preflight_command public.b'", "snapshot", "b");
         await RefusedAsync("there is no table public.typo in database", "snapshot", "typo");
         await RefusedAsync("there is no table public.typo in database", "add", "typo");
         await RunAsync(5, "status", "nobody", "--http", server.Http);

@@ -51,7 +51,7 @@ public sealed class StalledCommitTests(Servers servers)
                 connector.Send(new Signal("s", "execute-snapshot",
                     new JsonObject { ["type"] = snapshot, ["data-collections"] = new JsonArray("public.t") }));
             await connector.UntilAsync(() => connector.Status.ChangesCaptured > before
-                || connector.Log.Any(line => line.Contains("waits for transactions", StringComparison.Ordinal)));
+                || connector.Log.Any(line => line.Contains("waiting for older", StringComparison.Ordinal)));
             await postgres.SqlAsync(
                 "postgres", "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
             await stalled;

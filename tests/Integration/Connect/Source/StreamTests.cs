@@ -78,7 +78,7 @@ public sealed class StreamTests(Servers servers)
 
         properties["event.processing.failure.handling.mode"] = "warn";
         await using var warning = new ConnectorUnderTest(properties, servers.Bootstrap);
-        await warning.LoggedAsync("is left out");
+        await warning.LoggedAsync("skipped a change of public.t");
         await warning.CaughtUpAsync(servers.Postgres, Name);
         Assert.Equal(1, TopicReader.Count(servers.Bootstrap, $"{Name}.public.t")); // Not half of the change.
     }

@@ -64,7 +64,7 @@ public sealed class ExpressionTests
 
     [Theory]
     [InlineData("value.after.stauts == 'x'", "no field stauts")]
-    [InlineData("value.after.status > 5", "in order")]
+    [InlineData("value.after.status > 5", "cannot be compared")]
     [InlineData("1 / (value.after.qty - 10)", "1 / 0")]
     public void WhatARecordCannotAnswerIsAnError(string expression, string expected) => Assert.Contains(expected,
         Assert.Throws<ExpressionException>(() => Evaluated(expression)).Message, StringComparison.Ordinal);
