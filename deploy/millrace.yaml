@@ -1,10 +1,10 @@
-# How this server is set up. 'millrace config docs' explains every setting;
-# 'millrace config check --config /etc/millrace/millrace.yaml' finds what is wrong before a restart does.
+# The server's configuration. 'millrace config docs' explains every setting;
+# 'millrace config check --config /etc/millrace/millrace.yaml' validates this file.
 log.dirs: /var/lib/millrace
 listeners: 127.0.0.1:9092
 http.listeners: 127.0.0.1:8083
 
-# Connectors, each below its name with Debezium's properties. A password stands in a file of its own:
+# Connectors, each under its name with Debezium's properties. Keep the password in a separate file:
 # connectors:
 #   shop:
 #     topic.prefix: shop

@@ -1,4 +1,4 @@
-# What somebody should look at, and what to do then. "page" can't wait for the morning.
+# Alerts for Millrace. Severity "page" needs immediate action.
 groups:
   - name: millrace
     rules:
@@ -7,22 +7,22 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "See the end of its log, then start it again: what was acknowledged is on the disk."
+          summary: "{{ $labels.instance }} is not responding"
+          description: "Check the end of its log, then restart it. Records acknowledged with acks=all are on disk."
 
       - alert: MillraceDiskFailed
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0 or kafka_controller_kafkacontroller_offlinepartitionscount > 0
         labels: {severity: page}
         annotations:
           summary: "A disk of {{ $labels.instance }} has failed"
-          description: "Nothing is acknowledged that can't be stored. GET /readyz tells what has failed: mend the disk, then restart."
+          description: "The data directory is offline. GET /readyz names the failure; repair or replace the disk, then restart the server."
 
       - alert: MillraceDiskFull
         expr: millrace_logs_full > 0 or millrace_disk_free_bytes / millrace_disk_size_bytes < 0.05
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} has no room for records"
-          description: "Reading goes on. Delete topics, lower retention.ms or retention.bytes, or enlarge the volume; writing then goes on by itself."
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: "Reads continue. Delete topics, lower retention.ms or retention.bytes, or enlarge the volume; writes then resume automatically."
 
       - alert: MillraceDiskFillsUp
         expr: predict_linear(millrace_disk_free_bytes[6h], 86400) < 0 and millrace_disk_free_bytes / millrace_disk_size_bytes < 0.5
@@ -30,23 +30,23 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
-          description: "kafka_log_log_size tells which topics take the room."
+          description: "kafka_log_log_size shows which topics use the space."
 
       - alert: MillraceFlushesSlowly
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(millrace_log_flush_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "One flush in a hundred takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
-          description: "Producers with acks=all wait for it. Look for others who write to the same disk."
+          summary: "The p99 flush latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "Producers with acks=all wait for flushes. Look for other processes that write to the same disk."
 
       - alert: MillraceFailsRequests
         expr: sum by (instance, api, error) (rate(millrace_request_errors_total{error=~"UnknownServerError|KafkaStorageError|CorruptMessage"}[5m])) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} answers {{ $labels.api }} with {{ $labels.error }}"
-          description: "The log says why."
+          summary: "{{ $labels.instance }} returns {{ $labels.error }} for {{ $labels.api }}"
+          description: "The server log has the cause."
 
       - alert: MillraceMemoryForClientsRunsOut
         expr: >-
@@ -56,8 +56,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} soon disconnects clients"
-          description: "Raise queued.max.request.bytes, queued.max.response.bytes or the limit of open files, or find the client that does not take its answers (--trace-requests)."
+          summary: "{{ $labels.instance }} is close to a connection or buffer limit"
+          description: "Raise queued.max.request.bytes, queued.max.response.bytes or the open file limit, or find the client that does not read its responses (--trace-requests)."
 
       - alert: MillraceCoordinatorFillsUp
         expr: >-
@@ -67,8 +67,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} soon refuses new groups or transactional ids"
-          description: "Find the client that makes up a new name each time (millrace group list, millrace transaction list), or raise group.coordinator.max.groups or transaction.coordinator.max.ids."
+          summary: "{{ $labels.instance }} is close to its limit of groups or transactional ids"
+          description: "Find the client that uses a new name each time (millrace group list, millrace transaction list), or raise group.coordinator.max.groups or transaction.coordinator.max.ids."
 
       - alert: ConsumerGroupBehind
         expr: max by (instance, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
@@ -76,29 +76,29 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
-          description: "It reads more slowly than others write, or not at all."
+          description: "The group consumes more slowly than the topic is written, or has stopped."
 
       - alert: ConsumerGroupStuck
         expr: kafka_consumergroup_lag > 0 and delta(kafka_consumergroup_current_offset[10m]) == 0 and on (instance, consumergroup) kafka_consumergroup_members > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.consumergroup }} stands still in {{ $labels.topic }}-{{ $labels.partition }}"
-          description: "It has members, and has committed nothing for ten minutes although there are records: most often one that it can't process."
+          summary: "{{ $labels.consumergroup }} is stalled in {{ $labels.topic }}-{{ $labels.partition }}"
+          description: "The group has members and lag but has committed nothing for ten minutes. The usual cause is a record that it cannot process."
 
       - alert: TransactionHangs
         expr: millrace_transaction_oldest_seconds > 900
         labels: {severity: ticket}
         annotations:
           summary: "A transaction on {{ $labels.instance }} has been open for {{ $value | humanizeDuration }}"
-          description: "Consumers with read_committed wait behind it: kafka-transactions.sh find-hanging names it."
+          description: "The transaction blocks read_committed consumers. millrace transaction list shows it."
 
       - alert: ConnectorFailed
         expr: millrace_connector_state{state="FAILED"} == 1
         labels: {severity: page}
         annotations:
           summary: "Connector {{ $labels.connector }} has failed"
-          description: "millrace cdc status says why. Its slot makes the database keep its log until it runs again."
+          description: "millrace cdc status shows the cause. The replication slot retains WAL until the connector runs again."
 
       - alert: ConnectorBehind
         expr: millrace_connector_lag_seconds > 300
@@ -106,7 +106,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Connector {{ $labels.connector }} is {{ $value | humanizeDuration }} behind its database"
-          description: "millrace cdc status shows which topics wait."
+          description: "millrace cdc status shows the lag of each topic."
 
       - alert: ConnectorMissesChanges
         # The first of a kind is a new series, which has no increase.
@@ -114,7 +114,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Changes are missing in the topics of {{ $labels.connector }}: {{ $labels.gap }}"
-          description: "With gap.policy=resync the tables are read again; else that is for you to decide."
+          description: "With gap.policy=resync the connector takes a new snapshot of the tables. Otherwise see millrace cdc status."
 
       - alert: SlotFillsDatabaseDisk
         expr: >-
@@ -124,5 +124,5 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "The database keeps its log for {{ $labels.connector }}, and soon can't"
-          description: "millrace cdc status says what holds it: a connector that is behind, or a transaction that somebody has left open."
+          summary: "The replication slot of {{ $labels.connector }} retains too much WAL"
+          description: "millrace cdc status shows the cause: connector lag, or a long-running transaction."

@@ -241,7 +241,7 @@ internal static class PostgresProperties
     private static IEnumerable<Property> Flow() =>
     [
         new("max.batch.size", Int, "2048", "Without effect: the producer makes its own batches") { Min = 1 },
-        new("max.queue.size", Int, "100000", "Records in flight to the broker") { Min = 1 },
+        new("max.queue.size", Int, "100000", "Without effect: see max.queue.size.in.bytes") { Min = 1 },
         new("max.queue.size.in.bytes", Long, "16777216", "Bytes in flight; default if < 64 KiB") { Min = 0 },
         new("poll.interval.ms", Int, "500", "Without effect: changes are pushed by the server") { Min = 1 },
         new("heartbeat.interval.ms", Int, "0", "Interval of heartbeat records; 0 for none") { Min = 0 },

@@ -43,6 +43,9 @@ internal sealed class ConnectorFindings
             _current = [.. _current.RemoveAll(isOfCheck).Union(now).TakeLast(MaxFindings)];
         }
         foreach (var (name, problem, cure) in added)
-            log($"{name.As("finding")}: {problem.As("problem")}. To fix it: {cure.As("cure")}");
+        {
+            var prefix = name == "publication_lacks_operations" ? "left_out_" : ""; // its released JSON log keys
+            log($"{name.As("finding")}: {problem.As(prefix + "problem")}. To fix it: {cure.As(prefix + "cure")}");
+        }
     }
 }

@@ -35,7 +35,8 @@ internal static class PostgresErrors
                 + $"GRANT SELECT ON ALL TABLES IN SCHEMA <schema> TO {user};"),
             "55000" when text.Contains("wal_level", StringComparison.Ordinal) =>
                 ($"{WalLevel().Problem}: {text}", WalLevel().Remedy),
-            "55000" => ($"replication slot {slot} cannot be used: {text}",
+            "55000" when text.Contains("slot", StringComparison.OrdinalIgnoreCase)
+                || text.Contains(slot, StringComparison.Ordinal) => ($"replication slot {slot} cannot be used: {text}",
                 $"SELECT pg_drop_replication_slot('{slot}'); and start with snapshot.mode=when_needed to take a "
                     + "new snapshot"),
             "53400" => ($"no replication slot is free: {text}",

@@ -69,7 +69,7 @@ internal static class SqlSession
         }
         catch (PostgresException e)
         {
-            log($"{property.As("property")} was refused: {e.MessageText.As("e_message_text")}");
+            log($"{property.As("property")} was refused: {e.MessageText.As("e_message_text")} ({e.SqlState})");
         }
     }
 
