@@ -6,8 +6,8 @@ using Millrace.Web;
 namespace Millrace;
 
 /// <summary>A connector as it is stored.</summary>
-/// <param name="Properties">As they were given.</param>
-/// <param name="Target">Whether it shall run.</param>
+/// <param name="Properties">The properties as given, references unresolved.</param>
+/// <param name="Target">The target state: started, paused or stopped.</param>
 internal sealed record StoredConnector(IReadOnlyDictionary<string, string> Properties, TargetState Target)
 {
     /// <summary>It was stored by a version that took references to secrets as plain text.</summary>
@@ -15,8 +15,8 @@ internal sealed record StoredConnector(IReadOnlyDictionary<string, string> Prope
 }
 
 /// <summary>
-/// The connectors that were made while the server ran, in the compacted topic and the form of Kafka Connect's workers:
-/// connector-NAME has the properties, target-state-NAME whether it shall run.
+/// Stores the connectors created at run time in a compacted topic, in Kafka Connect's format: the key connector-NAME
+/// has the properties, target-state-NAME the target state.
 /// </summary>
 internal sealed class ConnectorConfigs(KafkaCluster cluster)
 {
@@ -65,7 +65,7 @@ internal sealed class ConnectorConfigs(KafkaCluster cluster)
         await WriteAsync(name, connector.Target);
     }
 
-    /// <summary>Workers before 3.5 know no STOPPED, and take state for state.v2.</summary>
+    /// <summary>Writes the target state. Workers before 3.5 lack STOPPED, and read state instead of state.v2.</summary>
     public Task WriteAsync(string name, TargetState target) => AppendAsync(Target + name,
         JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, string>
         {
@@ -100,7 +100,7 @@ internal sealed class ConnectorConfigs(KafkaCluster cluster)
         }
         catch (ClusterException there) when (there.Code == ErrorCode.TopicAlreadyExists)
         {
-            // Made with the first connector.
+            // The topic was created with the first connector.
         }
     }
 }

@@ -11,23 +11,23 @@ using ConnectorState = Millrace.Connect.Runtime.ConnectorState;
 namespace Millrace;
 
 /// <summary>
-/// The connectors of a server: those of its command line, and those that were made while it ran, which are in the topic
-/// of <see cref="ConnectorConfigs"/>. One that fails says why and stays failed; the broker and the others go on.
-/// Changes take turns.
+/// A server's connectors: those from files, and those created at run time and stored by <see cref="ConnectorConfigs"/>.
+/// A connector that fails reports the cause and stays failed; the broker and the others keep running.
+/// Changes are applied one at a time.
 /// </summary>
 internal sealed class Connectors : IConnectors, IAsyncDisposable
 {
     private const int MaxNameLength = 255;
-    private static readonly TimeSpan DropPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DropTimeout = TimeSpan.FromSeconds(20);
     private readonly string _bootstrap;
     private readonly ConfigProviders _providers;
     private readonly Lazy<KafkaCluster> _cluster;
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _changeLock = new(1);
     private readonly CancellationTokenSource _stop = new();
     private ImmutableSortedDictionary<string, HostedConnector> _all;
     private Task _reading = Task.CompletedTask;
 
-    /// <param name="configs">Those of the command line.</param>
+    /// <param name="configs">The connectors defined in files.</param>
     /// <param name="bootstrap">The broker of this server.</param>
     /// <param name="providers">Resolves references for the connectors that come over HTTP.</param>
     public Connectors(IEnumerable<ConnectorConfig> configs, string bootstrap, ConfigProviders providers)
@@ -50,7 +50,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         if (_all.GetValueOrDefault(connector) is not { } found)
             return NotFound(connector);
         if (found.Status.State is ConnectorState.Failed or ConnectorState.Stopped)
-            return (409, $"Connector {connector} does not run");
+            return (409, $"Connector {connector} is not running");
         if (Signal.Parse(signal) is not { } parsed)
             return (400, "A signal looks like {\"type\":\"execute-snapshot\","
                 + "\"data\":{\"data-collections\":[\"public.orders\"]}}");
@@ -58,7 +58,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
             : (refusal.IsUnknownTable ? 404 : 409, refusal.Reason);
     }
 
-    /// <param name="hasStored">Connectors were made while the server ran before.</param>
+    /// <param name="hasStored">Whether the topic of stored connectors exists.</param>
     public void Start(bool hasStored)
     {
         foreach (var connector in _all.Values)
@@ -126,17 +126,17 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         await found.StopAsync();
         if (dropSlot)
         {
-            using var patience = new CancellationTokenSource(DropPatience);
+            using var timeout = new CancellationTokenSource(DropTimeout);
             try
             {
-                await found.ForgetAsync(patience.Token);
+                await found.ForgetAsync(timeout.Token);
             }
             catch (Exception e)
             {
                 found.Start();
-                var why = patience.IsCancellationRequested ? "it takes too long" : e.Message;
-                return (500, $"The replication slot can't be dropped: {why}. Try again, or delete the connector and "
-                    + "leave the slot");
+                var why = timeout.IsCancellationRequested ? "the operation timed out" : e.Message;
+                return (500,
+                    $"Cannot drop the replication slot: {why}. Try again, or delete the connector and keep the slot");
             }
         }
 
@@ -192,23 +192,23 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
     {
         await _stop.CancelAsync();
         await _reading;
-        await _turn.WaitAsync();
+        await _changeLock.WaitAsync();
         await Task.WhenAll(_all.Values.Select(connector => connector.StopAsync()));
         if (_cluster.IsValueCreated)
             _cluster.Value.Dispose();
-        _turn.Dispose();
+        _changeLock.Dispose();
         _stop.Dispose();
     }
 
     private static (int, string) NotFound(string connector) => (404, $"Connector {connector} not found");
 
-    private static (int, string) IsInFile(string connector) => (409, $"Connector {connector} is in a file of the "
-        + "server's command line; change the file and start the server again");
+    private static (int, string) IsInFile(string connector) => (409, $"Connector {connector} is defined in a file on "
+        + "the server's command line; change the file and restart the server");
 
-    /// <summary>One after the other; what is wrong with a change is its answer.</summary>
+    /// <summary>Runs a change under the lock, and converts its failure into an HTTP status and message.</summary>
     private async Task<(int Code, string Message)?> ChangeAsync(Func<Task<(int Code, string Message)?>> change)
     {
-        await _turn.WaitAsync(_stop.Token);
+        await _changeLock.WaitAsync(_stop.Token);
         try
         {
             return await change();
@@ -223,7 +223,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         }
         finally
         {
-            _turn.Release();
+            _changeLock.Release();
         }
     }
 
@@ -231,31 +231,29 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
     {
         try
         {
-            if (await ChangeAsync(StartStoredInTurnAsync) is { } problem)
-                Log.Line($"the connectors in {IConnectors.Topic.As("i_connectors_topic")} can't be read: "
+            if (await ChangeAsync(StartStoredLockedAsync) is { } problem)
+                Log.Line($"Cannot read the stored connectors from {IConnectors.Topic.As("i_connectors_topic")}: "
                     + $"{problem.Message.As("problem_message")}");
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The server ends as soon as it has begun.
+            // The server was stopped during startup.
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            Log.Line($"the connectors in {IConnectors.Topic.As("i_connectors_topic")} are not started, for a record "
-                + $"there is none of Kafka "
-                + $"Connect's: {e.Message.As("e_message")}");
+            Log.Line($"Cannot start stored connectors: topic {IConnectors.Topic.As("i_connectors_topic")} has a "
+                + $"record that is not in Kafka Connect's format: {e.Message.As("e_message")}");
         }
     }
 
-    private async Task<(int Code, string Message)?> StartStoredInTurnAsync()
+    private async Task<(int Code, string Message)?> StartStoredLockedAsync()
     {
         foreach (var (name, stored) in await Stored.ReadAsync(_stop.Token))
         {
             if (_all.ContainsKey(name))
             {
-                Log.Line($"connector {name.As("name")} is in a file of the command line and in "
-                    + $"{IConnectors.Topic.As("i_connectors_topic")}: the file "
-                    + $"counts");
+                Log.Line($"connector {name.As("name")} is defined both in a file and in "
+                    + $"{IConnectors.Topic.As("i_connectors_topic")}: the file takes precedence");
                 continue;
             }
 

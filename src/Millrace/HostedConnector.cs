@@ -8,8 +8,8 @@ using Millrace.Web;
 namespace Millrace;
 
 /// <summary>
-/// A connector of this server: what it was told, and the one that runs, or rests if it shall not. Changed by
-/// <see cref="Connectors"/>, one change at a time; read by anyone.
+/// A connector in this server: its configuration, target state and current instance. Only <see cref="Connectors"/>
+/// changes it, one change at a time; any thread may read it.
 /// </summary>
 internal sealed class HostedConnector(
     string name, IReadOnlyDictionary<string, string> properties, string bootstrap)
@@ -17,14 +17,16 @@ internal sealed class HostedConnector(
     private PostgresConnector? _connector;
     private CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
-    private string? _mistake;
+    private string? _configError;
     private ResolvedConfig? _resolved;
 
     public string Name { get; } = name;
 
     public IReadOnlyDictionary<string, string> Properties { get; } = properties;
 
-    /// <summary>It is in the topic of connectors, and so can be changed; the others are in files.</summary>
+    /// <summary>
+    /// Whether the connector is stored in the config topic, and so can be changed. The others come from files.
+    /// </summary>
     public bool IsStored => Providers is not null;
 
     /// <summary>Resolves the references of a stored connector; those of a file were resolved when it was read.
@@ -37,13 +39,15 @@ internal sealed class HostedConnector(
     public TargetState Target { get; set; }
 
     public ConnectorStatus Status => _connector?.Status ?? new ConnectorStatus(
-        _mistake is null ? Connect.Runtime.ConnectorState.Stopped : Connect.Runtime.ConnectorState.Failed,
-        _mistake ?? "", 0, 0, "", null);
+        _configError is null ? Connect.Runtime.ConnectorState.Stopped : Connect.Runtime.ConnectorState.Failed,
+        _configError ?? "", 0, 0, "", null);
 
-    /// <summary>Starts it if it shall run. One that fails has said so in the log and in its state.</summary>
+    /// <summary>
+    /// Starts the connector if its target state is Started. A failure is logged and shown in its status.
+    /// </summary>
     public void Start()
     {
-        _mistake = null;
+        _configError = null;
         try
         {
             var connector = _connector = New();
@@ -57,16 +61,16 @@ internal sealed class HostedConnector(
         }
         catch (ConfigException wrong)
         {
-            // An older version took it, or a file that it names has gone.
-            _mistake = Target == TargetState.Started ? wrong.Message : null;
-            if (_mistake is not null)
-                Log.Line(Notice.Error($"connector {Name.As("connector")} cannot start: {_mistake.As("reason")}"));
+            // An older version accepted this configuration, or a file that it references is gone.
+            _configError = Target == TargetState.Started ? wrong.Message : null;
+            if (_configError is not null)
+                Log.Line(Notice.Error($"connector {Name.As("connector")} cannot start: {_configError.As("reason")}"));
         }
     }
 
     public async Task StopAsync()
     {
-        _mistake = null;
+        _configError = null;
         if (_connector is not { } connector)
             return;
         await _stop.CancelAsync();
@@ -76,11 +80,15 @@ internal sealed class HostedConnector(
         _connector = null;
     }
 
-    /// <summary>Why it does not do that; null if it does, or will when it comes to it.</summary>
+    /// <summary>
+    /// Sends a signal. Returns the reason if the connector rejects it; null if it is accepted or queued.
+    /// </summary>
     public async Task<SignalRefusal?> AskAsync(Signal signal) =>
         _connector is { } connector ? await connector.AskAsync(signal) : null;
 
-    /// <summary>After a stop: one of the same name will begin anew.</summary>
+    /// <summary>
+    /// Discards a stopped connector's state, so that a new connector with the same name starts from scratch.
+    /// </summary>
     public async Task ForgetAsync(CancellationToken cancellation)
     {
         await using var connector = New();

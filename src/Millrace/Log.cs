@@ -8,34 +8,34 @@ using Millrace.Web.Ui;
 
 namespace Millrace;
 
-/// <summary>The program's log: one line an event, on stderr.</summary>
+/// <summary>The program's log: one line per event, on stderr.</summary>
 internal static class Log
 {
-    private const int MostRecent = 1000;
+    private const int MaxRecentLines = 1000;
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
 
-    // Opened at the start: a process that is out of files must still be able to say so.
+    // Opened at startup, so that a process that runs out of file descriptors can still log it.
     private static readonly TextWriter Error = Console.Error;
-    private static readonly RecentLines Lines = new(MostRecent);
+    private static readonly RecentLines Lines = new(MaxRecentLines);
     private static readonly NoticeLimit Limit = new(Keep, TimeProvider.System);
 
-    /// <summary>Each line is an object of JSON: time, level, message, and the values in the message by name.</summary>
+    /// <summary>Whether each line is a JSON object: time, level, message, and the message's values by name.</summary>
     public static bool IsJson { get; set; }
 
-    /// <summary>What matters less is not written, except who changed what.</summary>
+    /// <summary>The lowest severity that is written. Audit notices are always written.</summary>
     public static NoticeLevel Level { get; set; } = NoticeLevel.Info;
 
-    /// <summary>What was written last, the oldest first; without traces of requests.</summary>
+    /// <summary>The most recent lines, oldest first, without request traces.</summary>
     public static IReadOnlyList<LogLine> Recent => Lines.All();
 
-    /// <summary>Writes the notice, unless there are many of its kind.</summary>
+    /// <summary>Writes the notice, subject to the rate limit for its kind.</summary>
     public static void Line(Notice notice)
     {
         if (IsWanted(notice))
             Limit.Pass(notice);
     }
 
-    /// <summary>Writes the notice, however many there are.</summary>
+    /// <summary>Writes the notice without rate limiting.</summary>
     public static void Write(Notice notice)
     {
         if (!IsWanted(notice))
@@ -47,7 +47,7 @@ internal static class Log
         }
         catch (IOException)
         {
-            // Whoever read the log is gone; the work goes on.
+            // The log's reader is gone, which must not stop the server.
         }
     }
 

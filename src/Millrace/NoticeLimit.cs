@@ -4,13 +4,13 @@ using Millrace.Protocol;
 namespace Millrace;
 
 /// <summary>
-/// Passes at most a few notices of a kind on each second, so that a client that sends garbage in a loop can't fill a
-/// disk with log, nor hide what else is told. What is left out is counted and told.
+/// Limits the notices of each kind per second, so that a client that sends garbage in a loop cannot fill the disk with
+/// log lines or drown out other messages. The number of suppressed notices is logged.
 /// </summary>
 internal sealed class NoticeLimit(Action<Notice> log, TimeProvider clock)
 {
-    private const int MostOfAKind = 20;
-    private const int MostKinds = 100;
+    private const int MaxPerKind = 20;
+    private const int MaxKinds = 100;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, int> _counts = [];
@@ -30,17 +30,17 @@ internal sealed class NoticeLimit(Action<Notice> log, TimeProvider clock)
         {
             if (clock.GetElapsedTime(_second) >= TimeSpan.FromSeconds(1))
             {
-                before = [.. _counts.Where(kind => kind.Value > MostOfAKind)];
+                before = [.. _counts.Where(kind => kind.Value > MaxPerKind)];
                 _counts.Clear();
                 _second = clock.GetTimestamp();
             }
 
-            var own = _counts.Count < MostKinds ? notice.Kind : "";
-            isLeftOut = ++CollectionsMarshal.GetValueRefOrAddDefault(_counts, own, out _) > MostOfAKind;
+            var own = _counts.Count < MaxKinds ? notice.Kind : "";
+            isLeftOut = ++CollectionsMarshal.GetValueRefOrAddDefault(_counts, own, out _) > MaxPerKind;
         }
 
         foreach (var (kind, count) in before)
-            log($"{count - MostOfAKind} more lines were left out that say: {kind.As("kind")}");
+            log($"Suppressed {count - MaxPerKind} more lines like: {kind.As("kind")}");
         if (!isLeftOut)
             log(notice);
     }

@@ -13,7 +13,7 @@ using Millrace.Commands.Topics;
 
 namespace Millrace;
 
-/// <summary>The program: one command line over everything.</summary>
+/// <summary>The entry point of the millrace command line.</summary>
 public static class Program
 {
     private static readonly string[] Commands =
@@ -42,7 +42,8 @@ public static class Program
         return parsed.Errors.Count > 0 ? ExitCode.Usage : invoked;
     }
 
-    /// <param name="only">One command, alone: to make the others would take a tenth of the start.</param>
+    /// <param name="only">Builds only this command; building all of them would take a tenth of the startup
+    /// time.</param>
     internal static RootCommand Root(string? only = null)
     {
         var root = new RootCommand("Millrace: Kafka-compatible event streaming with change data capture built in.");

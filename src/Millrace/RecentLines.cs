@@ -3,9 +3,10 @@ using Millrace.Web.Ui;
 
 namespace Millrace;
 
-/// <summary>The last lines of the log. Changes are kept apart, so that no other line pushes one out. Any thread.
+/// <summary>
+/// The capacity recent log lines. Audit lines have their own queue, so that other lines cannot evict them. Thread-safe.
 /// </summary>
-internal sealed class RecentLines(int most)
+internal sealed class RecentLines(int capacity)
 {
     private readonly ConcurrentQueue<Numbered> _changes = [];
     private readonly ConcurrentQueue<Numbered> _others = [];
@@ -15,14 +16,14 @@ internal sealed class RecentLines(int most)
     {
         var lines = line.IsChange ? _changes : _others;
         lines.Enqueue(new(Interlocked.Increment(ref _count), line));
-        if (lines.Count > most)
+        if (lines.Count > capacity)
             lines.TryDequeue(out _);
     }
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>All retained lines, oldest first.</summary>
     public IReadOnlyList<LogLine> All() =>
         [.. _changes.Concat(_others).OrderBy(kept => kept.Number).Select(kept => kept.Line)];
 
-    /// <summary>A class: code for it is there at the start.</summary>
+    /// <summary>A line with its sequence number. A class, because generics over it need no JIT at startup.</summary>
     private sealed record Numbered(long Number, LogLine Line);
 }

@@ -21,7 +21,7 @@ internal sealed class StopSignal : IDisposable
 
     public CancellationToken Token => _requested.Token;
 
-    /// <summary>Ends when a signal has come.</summary>
+    /// <summary>Completes when a signal is received.</summary>
     public Task Requested => Task.Delay(Timeout.Infinite, Token)
         .ContinueWith(_ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
 

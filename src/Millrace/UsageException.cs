@@ -1,5 +1,4 @@
 namespace Millrace;
 
-/// <summary>Arguments that can't be used as they are; the program ends with the exit code of a wrong command line.
-/// </summary>
+/// <summary>Invalid arguments or configuration; the program exits with the usage exit code.</summary>
 internal sealed class UsageException(string message) : Exception(message);

@@ -1,13 +1,13 @@
 namespace Millrace.Core.Configs;
 
-/// <summary>A setting that can't be used: which, why, and what to do about it.</summary>
+/// <summary>An invalid setting. The message names it and says what to do.</summary>
 public sealed class InvalidConfigException(string key, string? value, string remedy)
     : Exception($"{key}={value}: {remedy}")
 {
     public string Key { get; } = key;
 }
 
-/// <summary>The broker's settings as they were given at the start, over their defaults. Immutable.</summary>
+/// <summary>The broker's static settings: the values given at startup, over the defaults. Immutable.</summary>
 public sealed class BrokerSettings
 {
     private readonly Dictionary<string, string> _given = [];
@@ -26,17 +26,17 @@ public sealed class BrokerSettings
         GroupConfigs.Check(this);
     }
 
-    /// <summary>Null where the setting may have the value; otherwise what to do about it.</summary>
+    /// <summary>Validates a setting. Returns the error message, or null if the value is valid.</summary>
     public static string? WhatIsWrong(string key, string value)
     {
         if (BrokerConfigs.Find(key) is { } config)
             return config.WhatIsWrong(value);
         if (TopicConfigs.Find(key)?.BrokerSynonym is { } synonym)
-            return $"no such setting; it is a topic's, and the broker's is {synonym}";
+            return $"no such setting for a broker; it is a topic setting, use {synonym}";
         var nearest = NearestName.Of(
             key.ToLowerInvariant(), BrokerConfigs.All.Concat(KafkaConfigs.All).Select(each => each.Name),
             changes: key.Length / 3);
-        return nearest is null ? "no such setting" : $"no such setting; the nearest is {nearest}";
+        return nearest is null ? "no such setting" : $"no such setting. Did you mean {nearest}?";
     }
 
     /// <summary>The given settings that only Kafka has. DescribeConfigs returns them.</summary>
@@ -58,7 +58,7 @@ public sealed class BrokerSettings
     internal string Text(string key) => Find(key, out _)
         ?? throw new KeyNotFoundException($"{key} has no value and no default.");
 
-    /// <summary>The value in force and where it comes from; null where neither a value nor a default exists.</summary>
+    /// <summary>Returns the effective value and its source; null if the setting has no value and no default.</summary>
     internal string? Find(string key, out ConfigSource source)
     {
         if (_given.TryGetValue(key, out var text))
@@ -71,9 +71,7 @@ public sealed class BrokerSettings
         return BrokerConfigs.Find(key)?.Default;
     }
 
-    /// <summary>
-    /// What a topic's setting is where the topic says nothing: the broker's synonym, else the default.
-    /// </summary>
+    /// <summary>Returns the default of a topic setting: the broker synonym if set, else the built-in default.</summary>
     internal string TopicDefault(ConfigDefinition topic, out ConfigSource source)
     {
         source = ConfigSource.StaticBroker;

@@ -4,8 +4,8 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Configs;
 
 /// <summary>
-/// Which clients a subscription to client metrics is for (KIP-714): a pattern for each named key, which must hold for
-/// the whole of the client's value. Patterns take time in proportion to the text, whatever they are.
+/// Selects the clients of a client-metrics subscription (KIP-714). Each listed key has a pattern, which must match the
+/// client's whole value. Matching takes linear time for any pattern.
 /// </summary>
 internal sealed class ClientMatch
 {

@@ -13,10 +13,11 @@ internal static class ClientMetricsConfigs
 
     public static IReadOnlyList<ConfigDefinition> All { get; } =
     [
-        new(IntervalMs, ConfigType.Int, $"{DefaultIntervalMs}", "How often a client pushes.", Between(100, 3_600_000)),
+        new(IntervalMs, ConfigType.Int, $"{DefaultIntervalMs}",
+            "Interval between a client's metric pushes.", Between(100, 3_600_000)),
         new(Match, ConfigType.List, "",
-            "Which clients are meant: patterns for client_id, client_software_name and the like; all must hold."),
-        new(Metrics, ConfigType.List, "", "Prefixes of the names of metrics; * is all."),
+            "Selects clients by patterns for client_id, client_software_name and so on; all must match."),
+        new(Metrics, ConfigType.List, "", "Prefixes of the metric names to collect; * means all."),
     ];
 
     public static ConfigDefinition? Find(string name) => All.FirstOrDefault(config => config.Name == name);

@@ -32,10 +32,10 @@ internal enum ConfigSource : sbyte
 
 /// <summary>One setting, defined once: parsing, validation, DescribeConfigs and documentation derive from it.</summary>
 /// <param name="Name">Kafka's dotted name.</param>
-/// <param name="Type">What its text must be.</param>
-/// <param name="Default">The text of the value where none is given; null where Kafka has none.</param>
+/// <param name="Type">The type of the value.</param>
+/// <param name="Default">The default value as text; null if Kafka has none.</param>
 /// <param name="Documentation">One sentence for users.</param>
-/// <param name="Rule">What the value must keep besides its type.</param>
+/// <param name="Rule">A constraint on the value, in addition to its type.</param>
 internal sealed record ConfigDefinition(
     string Name, ConfigType Type, string? Default, string Documentation, ConfigRule? Rule = null)
 {
@@ -45,7 +45,7 @@ internal sealed record ConfigDefinition(
     /// <summary>The synonym counts in other units (hours for ms), so DescribeConfigs leaves it out.</summary>
     public bool IsSynonymInOtherUnits { get; init; }
 
-    /// <summary>Null when the text is a legal value; otherwise what it must be.</summary>
+    /// <summary>Validates a value. Returns the violated requirement, or null if the value is valid.</summary>
     public string? WhatIsWrong(string? text)
     {
         if (text is null)
@@ -53,9 +53,9 @@ internal sealed record ConfigDefinition(
         var problem = Type switch
         {
             ConfigType.Boolean => bool.TryParse(text, out _) ? null : "must be true or false",
-            ConfigType.Int => int.TryParse(text, out _) ? null : "must be a whole number of 32 bits",
-            ConfigType.Short => short.TryParse(text, out _) ? null : "must be a whole number of 16 bits",
-            ConfigType.Long => long.TryParse(text, out _) ? null : "must be a whole number of 64 bits",
+            ConfigType.Int => int.TryParse(text, out _) ? null : "must be a 32-bit integer",
+            ConfigType.Short => short.TryParse(text, out _) ? null : "must be a 16-bit integer",
+            ConfigType.Long => long.TryParse(text, out _) ? null : "must be a 64-bit integer",
             ConfigType.Double => double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out _)
                 ? null : "must be a number",
             _ => null,
@@ -64,15 +64,15 @@ internal sealed record ConfigDefinition(
     }
 }
 
-/// <summary>A bound on a setting's value.</summary>
+/// <summary>A constraint on a setting's value.</summary>
 internal sealed class ConfigRule
 {
     private readonly Func<string, bool> _holds;
-    private readonly string _demand;
+    private readonly string _requirement;
 
-    public ConfigRule(string demand, Func<string, bool> holds)
+    public ConfigRule(string requirement, Func<string, bool> holds)
     {
-        _demand = demand;
+        _requirement = requirement;
         _holds = holds;
     }
 
@@ -92,30 +92,30 @@ internal sealed class ConfigRule
     public static readonly ConfigRule OneDirectory = new(
         "must be one directory", text => text.Length > 0 && !text.Contains(','));
 
-    /// <summary>An address is shown to whoever asks for the settings.</summary>
+    /// <summary>Rejects credentials in a URL, because DescribeConfigs returns the URL to any client.</summary>
     public static readonly ConfigRule NoUserInfo = new(
-        "must not hold a user or password: give them as schema.registry.basic.auth.user.info",
+        "must not contain a user or password: give them as schema.registry.basic.auth.user.info",
         text => !text.Contains('@'));
 
-    public static ConfigRule AtLeast(double least) =>
-        new($"must be at least {least}", text => double.Parse(text) >= least);
+    public static ConfigRule AtLeast(double min) =>
+        new($"must be at least {min}", text => double.Parse(text) >= min);
 
-    public static ConfigRule Between(double least, double most) =>
-        new($"must lie between {least} and {most}", text => double.Parse(text) >= least && double.Parse(text) <= most);
+    public static ConfigRule Between(double min, double max) =>
+        new($"must be between {min} and {max}", text => double.Parse(text) >= min && double.Parse(text) <= max);
 
-    public static ConfigRule BetweenOr(double other, double least, double most) =>
-        new($"must be {other} or lie between {least} and {most}", text => double.Parse(text) is var value
-            && (value == other || (value >= least && value <= most)));
+    public static ConfigRule BetweenOr(double other, double min, double max) =>
+        new($"must be {other} or between {min} and {max}", text => double.Parse(text) is var value
+            && (value == other || (value >= min && value <= max)));
 
-    /// <summary>One of the words, by case; for a list each of its items; for a boolean whatever the case.</summary>
+    /// <summary>Requires one of the words: case-sensitive except for booleans, and for each item of a list.</summary>
     public static ConfigRule Among(params string[] words) =>
         new($"must be one of {string.Join(", ", words)}", words.Contains);
 
     public string? WhatIsWrong(ConfigDefinition config, string text) => config.Type switch
     {
-        ConfigType.List => ConfigText.IsBlank(text) || ConfigText.Parts(text).All(_holds) ? null : _demand,
-        ConfigType.Boolean => _holds(text.ToLowerInvariant()) ? null : _demand,
-        _ => _holds(text) ? null : _demand,
+        ConfigType.List => ConfigText.IsBlank(text) || ConfigText.Parts(text).All(_holds) ? null : _requirement,
+        ConfigType.Boolean => _holds(text.ToLowerInvariant()) ? null : _requirement,
+        _ => _holds(text) ? null : _requirement,
     };
 }
 
@@ -126,7 +126,7 @@ internal static class ConfigText
     public static string[] Items(string text) =>
         text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>What stands between the commas of a list, be it nothing.</summary>
+    /// <summary>The items of a list, trimmed, including empty ones.</summary>
     public static string[] Parts(string text) => text.Split(',', StringSplitOptions.TrimEntries);
 
     public static bool IsBlank(string text) => string.IsNullOrWhiteSpace(text);

@@ -45,7 +45,7 @@ internal static class ConnectionConfigs
     public static ConfigDefinition? FindOfListener(string name) => ListenerOf(name) is null ? null
         : new(name, ConfigType.Int, null, "The connection limit of one listener.", AtLeast(0));
 
-    /// <summary>Null if the text is no list of HOST:COUNT.</summary>
+    /// <summary>Parses a list of HOST:COUNT; null if the text is malformed.</summary>
     public static List<(string Host, int Max)>? ParseOverrides(string text)
     {
         var overrides = new List<(string, int)>();

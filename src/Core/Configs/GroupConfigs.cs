@@ -4,46 +4,46 @@ using static Millrace.Core.Configs.ConfigRule;
 namespace Millrace.Core.Configs;
 
 /// <summary>
-/// The settings that a group may have of its own (resource type GROUP), each defined once, and those of the broker
-/// about groups of the newer kinds, which give them their defaults and bounds.
+/// Defines the per-group settings (resource type GROUP), and the broker settings that supply their defaults and bounds
+/// for consumer, share and streams groups.
 /// </summary>
 internal static class GroupConfigs
 {
     public static IReadOnlyList<ConfigDefinition> All { get; } =
     [
         new("consumer.assignment.interval.ms", ConfigType.Int, "1000",
-            "Least time between two assignments of a consumer group.", AtLeast(0))
+            "Minimum interval between two assignments of a consumer group.", AtLeast(0))
         {
             BrokerSynonym = "group.consumer.assignment.interval.ms",
         },
         new("consumer.heartbeat.interval.ms", ConfigType.Int, "5000",
-            "How often a member of a consumer group is to be heard.", AtLeast(1))
+            "Heartbeat interval of consumer group members.", AtLeast(1))
         {
             BrokerSynonym = "group.consumer.heartbeat.interval.ms",
         },
         new("consumer.session.timeout.ms", ConfigType.Int, "45000",
-            "How long a member of a consumer group may be silent.", AtLeast(1))
+            "How long a consumer group member may send no heartbeat before it is removed.", AtLeast(1))
         {
             BrokerSynonym = "group.consumer.session.timeout.ms",
         },
         new("errors.deadletterqueue.copy.record.enable", ConfigType.Boolean, "false",
-            "Whether a dead letter has the record's key and value."),
+            "Whether a dead-letter record includes the original key and value."),
         new("errors.deadletterqueue.topic.name", ConfigType.String, "",
-            "The topic for records that a share group gave up; none if empty."),
+            "The dead-letter topic of a share group; empty means none."),
         new("share.assignment.interval.ms", ConfigType.Int, "1000",
-            "Least time between two assignments of a share group.", AtLeast(0))
+            "Minimum interval between two assignments of a share group.", AtLeast(0))
         {
             BrokerSynonym = "group.share.assignment.interval.ms",
         },
         new("share.auto.offset.reset", ConfigType.String, "latest",
             "Where a share group begins: latest, earliest or by_duration: and a duration.", OffsetReset),
         new("share.delivery.count.limit", ConfigType.Int, "5",
-            "How often a share group tries to deliver a record.", AtLeast(2))
+            "Maximum number of delivery attempts for a record in a share group.", AtLeast(2))
         {
             BrokerSynonym = "group.share.delivery.count.limit",
         },
         new("share.heartbeat.interval.ms", ConfigType.Int, "5000",
-            "How often a member of a share group is to be heard.", AtLeast(1))
+            "Heartbeat interval of share group members.", AtLeast(1))
         {
             BrokerSynonym = "group.share.heartbeat.interval.ms",
         },
@@ -56,19 +56,19 @@ internal static class GroupConfigs
             BrokerSynonym = "group.share.partition.max.record.locks",
         },
         new("share.record.lock.duration.ms", ConfigType.Int, "30000",
-            "How long a record is a consumer's before it is delivered again.", AtLeast(1000))
+            "How long a consumer holds a record's acquisition lock before the record is redelivered.", AtLeast(1000))
         {
             BrokerSynonym = "group.share.record.lock.duration.ms",
         },
         new("share.renew.acknowledge.enable", ConfigType.Boolean, "true",
             "Whether consumers may renew the lock of a record."),
         new("share.session.timeout.ms", ConfigType.Int, "45000",
-            "How long a member of a share group may be silent.", AtLeast(1))
+            "How long a share group member may send no heartbeat before it is removed.", AtLeast(1))
         {
             BrokerSynonym = "group.share.session.timeout.ms",
         },
         new("streams.assignment.interval.ms", ConfigType.Int, "1000",
-            "Least time between two assignments of a streams group.", AtLeast(0))
+            "Minimum interval between two assignments of a streams group.", AtLeast(0))
         {
             BrokerSynonym = "group.streams.assignment.interval.ms",
         },
@@ -77,7 +77,7 @@ internal static class GroupConfigs
             BrokerSynonym = "group.streams.assignors",
         },
         new("streams.heartbeat.interval.ms", ConfigType.Int, "5000",
-            "How often a member of a streams group is to be heard.", AtLeast(1))
+            "Heartbeat interval of streams group members.", AtLeast(1))
         {
             BrokerSynonym = "group.streams.heartbeat.interval.ms",
         },
@@ -96,27 +96,30 @@ internal static class GroupConfigs
             BrokerSynonym = "group.streams.rack.aware.assignment.tags",
         },
         new("streams.session.timeout.ms", ConfigType.Int, "45000",
-            "How long a member of a streams group may be silent.", AtLeast(1))
+            "How long a streams group member may send no heartbeat before it is removed.", AtLeast(1))
         {
             BrokerSynonym = "group.streams.session.timeout.ms",
         },
     ];
 
-    /// <summary>The broker's settings that only it has.</summary>
+    /// <summary>Broker settings for groups that have no per-group counterpart.</summary>
     public static IReadOnlyList<ConfigDefinition> OfBroker { get; } =
     [
         new("group.consumer.assignors", ConfigType.List, "uniform,range",
-            "The assignors of consumer groups, the first being the one for those that want none.",
+            "The server-side assignors of consumer groups; the first is the default.",
             Among("uniform", "range")),
-        new("group.consumer.max.size", ConfigType.Int, "2147483647", "Most members of a consumer group.", AtLeast(1)),
+        new("group.consumer.max.size", ConfigType.Int, "2147483647",
+            "Maximum number of members in a consumer group.", AtLeast(1)),
         new("group.consumer.migration.policy", ConfigType.String, "bidirectional",
-            "Whether classic groups in use may become consumer groups, and go back.",
+            "Whether non-empty classic groups may be upgraded to consumer groups, and downgraded again.",
             Among("bidirectional", "upgrade", "downgrade", "disabled")),
         new("group.consumer.regex.refresh.interval.ms", ConfigType.Int, "600000",
-            "Taken for Kafka's sake: topics that patterns match are looked for when there are others.",
+            "Accepted for compatibility: subscription patterns are matched again whenever the topics change.",
             AtLeast(10000)),
-        new("group.share.max.size", ConfigType.Int, "200", "Most members of a share group.", Between(1, 1000)),
-        new("group.streams.max.size", ConfigType.Int, "2147483647", "Most members of a streams group.", AtLeast(1)),
+        new("group.share.max.size", ConfigType.Int, "200",
+            "Maximum number of members in a share group.", Between(1, 1000)),
+        new("group.streams.max.size", ConfigType.Int, "2147483647",
+            "Maximum number of members in a streams group.", AtLeast(1)),
         .. Bounds("consumer.session.timeout.ms", "45000", "60000"),
         .. Bounds("consumer.heartbeat.interval.ms", "5000", "15000"),
         .. Bounds("consumer.assignment.interval.ms", "0", "15000"),
@@ -130,34 +133,34 @@ internal static class GroupConfigs
         .. Bounds("streams.heartbeat.interval.ms", "5000", "15000"),
         .. Bounds("streams.assignment.interval.ms", "0", "15000"),
         new("group.streams.max.standby.replicas", ConfigType.Int, "2",
-            "Most standby tasks that a group may ask for.", AtLeast(0)),
+            "Maximum number of standby replicas that a group may configure.", AtLeast(0)),
     ];
 
     private static readonly Dictionary<string, ConfigDefinition> ByName = All.ToDictionary(config => config.Name);
 
     public static ConfigDefinition? Find(string name) => ByName.GetValueOrDefault(name);
 
-    /// <summary>Null when a group may have this value; otherwise what it must be.</summary>
+    /// <summary>Validates a group's value. Returns the violated requirement, or null if the value is valid.</summary>
     public static string? WhatIsWrong(ConfigDefinition config, string value, BrokerSettings settings)
     {
         if (config.WhatIsWrong(value) is { } problem)
             return problem;
-        var (least, most) = Bounds(config, settings);
-        return least is null && most is null ? null
-            : int.Parse(value) is var number && number >= (least ?? 0) && number <= (most ?? int.MaxValue) ? null
-            : $"must lie between {least ?? 0} and {most}";
+        var (min, max) = Bounds(config, settings);
+        return min is null && max is null ? null
+            : int.Parse(value) is var number && number >= (min ?? 0) && number <= (max ?? int.MaxValue) ? null
+            : $"must be between {min ?? 0} and {max}";
     }
 
     /// <summary>Throws for two settings of the broker that contradict each other, as Kafka does.</summary>
-    /// <exception cref="InvalidConfigException">It names the two.</exception>
+    /// <exception cref="InvalidConfigException">Two settings conflict; the message names both.</exception>
     public static void Check(BrokerSettings settings)
     {
-        void MustNotExceed(string key, string most, bool mayEqual = true)
+        void MustNotExceed(string key, string max, bool mayEqual = true)
         {
-            var (value, bound) = (settings.Int(key), settings.Int(most));
+            var (value, bound) = (settings.Int(key), settings.Int(max));
             if (value > bound || (value == bound && !mayEqual))
                 throw new InvalidConfigException(
-                    key, $"{value}", $"must {(mayEqual ? "not exceed" : "be below")} {most}={bound}");
+                    key, $"{value}", $"must {(mayEqual ? "not exceed" : "be below")} {max}={bound}");
         }
 
         MustNotExceed("group.min.session.timeout.ms", "group.max.session.timeout.ms");
@@ -174,8 +177,8 @@ internal static class GroupConfigs
     }
 
     /// <summary>
-    /// The number in force for a group: its own, brought within the broker's bounds, else the cluster's for this
-    /// broker or for all, else the broker's.
+    /// Returns a group's effective value: its own, clamped to the broker's bounds; else the dynamic value for this
+    /// broker or the cluster; else the static value.
     /// </summary>
     public static int Int(string name, string groupId, BrokerSettings settings, ConfigsImage cluster)
     {
@@ -184,31 +187,33 @@ internal static class GroupConfigs
         var value = int.Parse(EffectiveConfigs.Of(config, settings, cluster, own).Value!);
         if (!own.ContainsKey(name))
             return value;
-        var (least, most) = Bounds(config, settings);
-        return Math.Clamp(value, least ?? value, Math.Max(least ?? value, most ?? value));
+        var (min, max) = Bounds(config, settings);
+        return Math.Clamp(value, min ?? value, Math.Max(min ?? value, max ?? value));
     }
 
-    /// <summary>The text in force for a group.</summary>
+    /// <summary>Returns a group's effective value as text.</summary>
     public static string Text(string name, string groupId, BrokerSettings settings, ConfigsImage cluster) =>
         EffectiveConfigs.Of(ByName[name], settings, cluster, cluster.Of(ConfigResource.Group, groupId)).Value!;
 
-    private static (int? Least, int? Most) Bounds(ConfigDefinition config, BrokerSettings settings)
+    private static (int? Min, int? Max) Bounds(ConfigDefinition config, BrokerSettings settings)
     {
         if (config.Name == "streams.num.standby.replicas")
             return (null, settings.Int("group.streams.max.standby.replicas"));
-        var least = BoundOf(config.Name, "min");
-        return BrokerConfigs.Find(least) is null
+        var min = BoundOf(config.Name, "min");
+        return BrokerConfigs.Find(min) is null
             ? (null, null)
-            : (settings.Int(least), settings.Int(BoundOf(config.Name, "max")));
+            : (settings.Int(min), settings.Int(BoundOf(config.Name, "max")));
     }
 
-    private static IEnumerable<ConfigDefinition> Bounds(string config, string least, string most) =>
+    private static IEnumerable<ConfigDefinition> Bounds(string config, string min, string max) =>
     [
-        new(BoundOf(config, "min"), ConfigType.Int, least, $"Least {config} that a group may have.", AtLeast(0)),
-        new(BoundOf(config, "max"), ConfigType.Int, most, $"Most {config} that a group may have.", AtLeast(0)),
+        new(BoundOf(config, "min"), ConfigType.Int, min, $"Minimum {config} that a group may have.", AtLeast(0)),
+        new(BoundOf(config, "max"), ConfigType.Int, max, $"Maximum {config} that a group may have.", AtLeast(0)),
     ];
 
-    /// <summary>As consumer.session.timeout.ms is bounded by group.consumer.min.session.timeout.ms.</summary>
+    /// <summary>
+    /// The name of a setting's bound, such as group.consumer.min.session.timeout.ms for consumer.session.timeout.ms.
+    /// </summary>
     private static string BoundOf(string config, string which)
     {
         var kind = config.IndexOf('.');

@@ -6,7 +6,7 @@ namespace Millrace.Core.Configs;
 /// <summary>Durations as Kafka's settings write them.</summary>
 internal static partial class Iso8601
 {
-    /// <summary>PnDTnHnMn.nS, of which at least one part is there; in whole milliseconds.</summary>
+    /// <summary>Parses PnDTnHnMn.nS, with at least one part, into whole milliseconds.</summary>
     public static bool TryParseDuration(string text, out long milliseconds)
     {
         milliseconds = 0;

@@ -1,11 +1,10 @@
 namespace Millrace.Core.Configs;
 
-/// <summary>What somebody who misspelt a name probably meant.</summary>
+/// <summary>Suggests the intended name for a misspelt one.</summary>
 internal static class NearestName
 {
     /// <summary>
-    /// The known name that the fewest changes of a letter lead to; null if that takes more than
-    /// <paramref name="changes"/>.
+    /// The known name with the smallest edit distance; null if that exceeds <paramref name="changes"/>.
     /// </summary>
     public static string? Of(string name, IEnumerable<string> known, int changes)
     {

@@ -8,13 +8,13 @@ internal static class TopicConfigs
     public static IReadOnlyList<ConfigDefinition> All { get; } =
     [
         new("cleanup.policy", ConfigType.List, "delete",
-            "What becomes of old segments: delete them, compact them to the last value of each key, or both.",
+            "How old segments are cleaned up: delete, compact (keep the last value of each key), or both.",
             Among("delete", "compact"))
         {
             BrokerSynonym = "log.cleanup.policy",
         },
         new("compression.gzip.level", ConfigType.Int, "-1",
-            "Level of gzip when the broker compresses; -1 is the library's own choice.", BetweenOr(-1, 1, 9))
+            "Level of gzip when the broker compresses; -1 is the library's default.", BetweenOr(-1, 1, 9))
         {
             BrokerSynonym = "compression.gzip.level",
         },
@@ -35,7 +35,7 @@ internal static class TopicConfigs
             BrokerSynonym = "compression.zstd.level",
         },
         new("delete.retention.ms", ConfigType.Long, "86400000",
-            "How long a tombstone outlives the compaction that first kept it.", AtLeast(0))
+            "How long a tombstone is retained after the first compaction that includes it.", AtLeast(0))
         {
             BrokerSynonym = "log.cleaner.delete.retention.ms",
         },
@@ -47,12 +47,12 @@ internal static class TopicConfigs
             BrokerSynonym = "log.segment.delete.delay.ms",
         },
         new("flush.messages", ConfigType.Long, "9223372036854775807",
-            "Records after which the log is forced to stable storage.", AtLeast(1))
+            "Number of records after which the log is flushed (fsync).", AtLeast(1))
         {
             BrokerSynonym = "log.flush.interval.messages",
         },
         new("flush.ms", ConfigType.Long, "9223372036854775807",
-            "Time after which a record is forced to stable storage.", AtLeast(0))
+            "Time after which a record is flushed (fsync).", AtLeast(0))
         {
             BrokerSynonym = "log.flush.interval.ms",
             IsSynonymInOtherUnits = true,
@@ -65,7 +65,7 @@ internal static class TopicConfigs
             BrokerSynonym = "log.index.interval.bytes",
         },
         new("leader.replication.throttled.replicas", ConfigType.List, "",
-            "Replicas whose serving is throttled: pairs partition:broker, or *.", ThrottledReplicas),
+            "Replicas that are throttled on the leader side: pairs partition:broker, or *.", ThrottledReplicas),
         new("local.retention.bytes", ConfigType.Long, "-2",
             "Bytes kept locally when older segments are in remote storage; -2 follows retention.bytes.",
             AtLeast(-2))
@@ -84,37 +84,38 @@ internal static class TopicConfigs
             BrokerSynonym = "log.cleaner.max.compaction.lag.ms",
         },
         new("max.decompressed.message.bytes", ConfigType.Int, "2147483639",
-            "Largest size that the records of one batch may take when decompressed.", AtLeast(1))
+            "Maximum decompressed size of one batch's records.", AtLeast(1))
         {
             BrokerSynonym = "max.decompressed.message.bytes",
         },
         new("max.message.bytes", ConfigType.Int, "1048588",
-            "Largest record batch that is accepted, as it stands on the wire.", AtLeast(0))
+            "Maximum size of a record batch, as sent (compressed).", AtLeast(0))
         {
             BrokerSynonym = "message.max.bytes",
         },
         new("message.timestamp.after.max.ms", ConfigType.Long, "3600000",
-            "How far a record's time may lie ahead of the broker's clock.", AtLeast(0))
+            "How far a record's timestamp may be ahead of the broker's clock.", AtLeast(0))
         {
             BrokerSynonym = "log.message.timestamp.after.max.ms",
         },
         new("message.timestamp.before.max.ms", ConfigType.Long, "9223372036854775807",
-            "How far a record's time may lie behind the broker's clock.", AtLeast(0))
+            "How far a record's timestamp may be behind the broker's clock.", AtLeast(0))
         {
             BrokerSynonym = "log.message.timestamp.before.max.ms",
         },
         new("message.timestamp.type", ConfigType.String, "CreateTime",
-            "Whose time a record carries: its creation or its append.", Among("CreateTime", "LogAppendTime"))
+            "Whether a record's timestamp is the producer's create time or the broker's append time.",
+            Among("CreateTime", "LogAppendTime"))
         {
             BrokerSynonym = "log.message.timestamp.type",
         },
         new("min.cleanable.dirty.ratio", ConfigType.Double, "0.5",
-            "Share of the log that must be uncompacted before compaction begins.", Between(0, 1))
+            "Fraction of the log that must be uncompacted before compaction begins.", Between(0, 1))
         {
             BrokerSynonym = "log.cleaner.min.cleanable.ratio",
         },
         new("min.compaction.lag.ms", ConfigType.Long, "0",
-            "Time for which a record is safe from compaction.", AtLeast(0))
+            "Minimum time for which a record stays uncompacted.", AtLeast(0))
         {
             BrokerSynonym = "log.cleaner.min.compaction.lag.ms",
         },
@@ -124,7 +125,7 @@ internal static class TopicConfigs
             BrokerSynonym = "min.insync.replicas",
         },
         new("preallocate", ConfigType.Boolean, "false",
-            "Whether a new segment gets its disk space at once.")
+            "Whether disk space is preallocated for a new segment.")
         {
             BrokerSynonym = "log.preallocate",
         },
@@ -141,7 +142,7 @@ internal static class TopicConfigs
         new("remote.log.copy.disable", ConfigType.Boolean, "false",
             "Stops copying segments to remote storage."),
         new("remote.log.delete.on.disable", ConfigType.Boolean, "false",
-            "Deletes what is in remote storage when it is switched off."),
+            "Deletes the remote segments when remote storage is disabled."),
         new("remote.storage.enable", ConfigType.Boolean, "false",
             "Keeps old segments in remote storage, which this broker does not have.", Among("false")),
         new("retention.bytes", ConfigType.Long, "-1",
@@ -156,23 +157,23 @@ internal static class TopicConfigs
             IsSynonymInOtherUnits = true,
         },
         new("segment.bytes", ConfigType.Int, "1073741824",
-            "Size at which a segment is closed and the next begun.", AtLeast(1048576))
+            "Size at which a new segment is rolled.", AtLeast(1048576))
         {
             BrokerSynonym = "log.segment.bytes",
         },
         new("segment.index.bytes", ConfigType.Int, "10485760",
-            "Largest size of a segment's offset index.", AtLeast(4))
+            "Maximum size of a segment's offset index.", AtLeast(4))
         {
             BrokerSynonym = "log.index.size.max.bytes",
         },
         new("segment.jitter.ms", ConfigType.Long, "0",
-            "Largest random time by which segment.ms is shortened.", AtLeast(0))
+            "Maximum random jitter subtracted from segment.ms.", AtLeast(0))
         {
             BrokerSynonym = "log.roll.jitter.ms",
             IsSynonymInOtherUnits = true,
         },
         new("segment.ms", ConfigType.Long, "604800000",
-            "Age at which a segment is closed and the next begun.", AtLeast(1))
+            "Age at which a new segment is rolled.", AtLeast(1))
         {
             BrokerSynonym = "log.roll.ms",
             IsSynonymInOtherUnits = true,

@@ -6,10 +6,10 @@ using Millrace.Protocol;
 namespace Millrace.Commands;
 
 /// <summary>
-/// A command that asks a cluster or changes it, any one that speaks Kafka's protocol. What it finds out is an
-/// <see cref="Answer"/>; a failure is one line on stderr and an exit code.
+/// A command that queries or changes any Kafka-compatible cluster. It writes its result to an <see cref="Answer"/>; a
+/// failure is one line on stderr and an exit code.
 /// </summary>
-/// <param name="name">As it is typed.</param>
+/// <param name="name">The command's name.</param>
 /// <param name="description">One sentence.</param>
 /// <param name="examples">Whole command lines for --help.</param>
 internal sealed class ClusterCommand(string name, string description, params string[] examples)
@@ -21,7 +21,7 @@ internal sealed class ClusterCommand(string name, string description, params str
         return ExitCode.Success;
     });
 
-    /// <param name="work">Ends with an exit code.</param>
+    /// <param name="work">Runs the command and returns its exit code.</param>
     public ClusterCommand Runs(Func<ClusterRun, Task<int>> work)
     {
         var output = Options.OfType<Option<AnswerForm>>().FirstOrDefault();
@@ -42,22 +42,23 @@ internal sealed class ClusterCommand(string name, string description, params str
 internal sealed record ClusterRun(
     ParseResult Arguments, KafkaCluster Cluster, Answer Answer, CancellationToken Cancelled)
 {
-    /// <summary>For commands that choose what they change: without it they only show it.</summary>
-    public static Option<bool> Execute() => new("--execute") { Description = "Do it; without this it is only shown." };
+    /// <summary>The --execute option, for commands that are a dry run by default.</summary>
+    public static Option<bool> Execute() => new("--execute") { Description =
+        "Apply the changes; the default is a dry run." };
 
     public T? Get<T>(Option<T> option) => Arguments.GetValue(option);
 
-    /// <summary>An argument that can't be left out.</summary>
+    /// <summary>The value of a required argument.</summary>
     public T Get<T>(Argument<T> argument) => Arguments.GetValue(argument)!;
 
-    /// <summary>For commands that delete or change: a name that does not exist is no failure.</summary>
+    /// <summary>The --if-exists option, which makes a missing resource a success.</summary>
     public static Option<bool> IfExists() => new("--if-exists") { Description = "Succeed if it does not exist." };
 
     /// <summary>Does the work for one name after the other. If one fails, those before it are still reported.</summary>
     /// <param name="what">The result in one word, such as created.</param>
-    /// <param name="names">What is worked on.</param>
-    /// <param name="work">Does it for one name.</param>
-    /// <param name="tolerated">An error that is reported as "exists" or "absent", and is no failure.</param>
+    /// <param name="names">The names to process.</param>
+    /// <param name="work">Processes one name.</param>
+    /// <param name="tolerated">An error that is reported as "exists" or "absent" instead of failing.</param>
     public async Task EachAsync(
         string what, IReadOnlyCollection<string> names, Func<string, Task> work, ErrorCode? tolerated = null)
     {
@@ -87,6 +88,6 @@ internal sealed record ClusterRun(
     public void TellIfDry(Option<bool> execute)
     {
         if (!Get(execute))
-            Console.Error.WriteLine("Nothing was changed: --execute does it.");
+            Console.Error.WriteLine("Nothing was changed: add --execute to apply.");
     }
 }

@@ -5,10 +5,12 @@ using Millrace.Commands.Answers;
 
 namespace Millrace.Commands;
 
-/// <summary>Arguments and options that name what is in a cluster. The shell completes them by asking it.</summary>
+/// <summary>
+/// Arguments that name topics, groups and other resources. Shell completion queries the cluster for them.
+/// </summary>
 internal static class ClusterNames
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CompletionTimeout = TimeSpan.FromSeconds(1);
 
     public static Argument<string> Topic() => Completed(
         new Argument<string>("topic") { Description = "The topic's name." }, Topics);
@@ -32,24 +34,26 @@ internal static class ClusterNames
     private static async Task<IEnumerable<string>> Groups(KafkaCluster cluster, CancellationToken cancelled) =>
         (await cluster.Groups.ListAsync(cancelled)).Select(group => group.Id);
 
-    /// <summary>An argument whose values the cluster knows.</summary>
+    /// <summary>Adds shell completion with names from the cluster.</summary>
     public static Argument<T> Completed<T>(
         Argument<T> argument, Func<KafkaCluster, CancellationToken, Task<IEnumerable<string>>> names)
     {
-        argument.HelpName = argument.Name; // or --help would ask the cluster for names to show
-        argument.CompletionSources.Add(context => Ask(context, names));
+        argument.HelpName = argument.Name; // otherwise --help would query the cluster for names to show
+        argument.CompletionSources.Add(context => Fetch(context, names));
         return argument;
     }
 
-    /// <summary>Who presses the tab key is told nothing of a cluster that does not answer.</summary>
-    private static IEnumerable<string> Ask(
+    /// <summary>
+    /// Fetches completions. Errors are ignored, so that an unreachable cluster does not disturb the shell.
+    /// </summary>
+    private static IEnumerable<string> Fetch(
         CompletionContext context, Func<KafkaCluster, CancellationToken, Task<IEnumerable<string>>> names)
     {
         try
         {
             using var cluster = ClusterOptions.Connect(context.ParseResult);
-            using var patience = new CancellationTokenSource(Patience);
-            return names(cluster, patience.Token).GetAwaiter().GetResult()
+            using var timeout = new CancellationTokenSource(CompletionTimeout);
+            return names(cluster, timeout.Token).GetAwaiter().GetResult()
                 .Where(name => name.StartsWith(context.WordToComplete, StringComparison.Ordinal)
                     && TerminalText.IsSafe(name)); // the shell would print the others as they are
         }

@@ -7,26 +7,26 @@ using Millrace.Connect.Config;
 namespace Millrace.Commands;
 
 /// <summary>
-/// How a command reaches its cluster. Options go before environment variables, those before the profile, and that
-/// before the default address.
+/// The options that connect a command to its cluster. Precedence: options, environment variables, the profile, the
+/// default address.
 /// </summary>
 internal static class ClusterOptions
 {
     private const string Servers = "bootstrap.servers";
     private const string Registry = "schema.registry.url";
     private const string Local = "127.0.0.1:9092";
-    private const string OrdinaryProfile = "default";
+    private const string DefaultProfile = "default";
 
     private static readonly Option<string?> Bootstrap = new("--bootstrap", "-b")
     {
-        Description = "Brokers of the cluster; 127.0.0.1:9092 if nothing else says so. [$MILLRACE_BOOTSTRAP]",
+        Description = "Bootstrap servers of the cluster; 127.0.0.1:9092 by default. [$MILLRACE_BOOTSTRAP]",
         HelpName = "HOST:PORT,...",
     };
 
     /// <summary>For commands that read records.</summary>
     public static readonly Option<string?> SchemaRegistry = new("--schema-registry")
     {
-        Description = "Where the schemas of Avro, Protobuf and JSON Schema are, to show records as JSON. "
+        Description = "The schema registry, to show Avro, Protobuf and JSON Schema records as JSON. "
             + "[$MILLRACE_SCHEMA_REGISTRY_URL]",
         HelpName = "URL",
     };
@@ -34,7 +34,7 @@ internal static class ClusterOptions
     private static readonly Option<string?> Profile = new("--profile")
     {
         Description = "Client properties kept as ~/.config/millrace/NAME.properties; "
-            + $"'{OrdinaryProfile}' if it is there. [$MILLRACE_PROFILE]",
+            + $"'{DefaultProfile}' if it exists. [$MILLRACE_PROFILE]",
         HelpName = "NAME",
         CompletionSources = { _ => Profiles().Select(name => new CompletionItem(name)) },
     };
@@ -56,8 +56,8 @@ internal static class ClusterOptions
             Environment.SpecialFolder.ApplicationData, Environment.SpecialFolderOption.DoNotVerify),
         "millrace");
 
-    /// <param name="command">One that asks a cluster.</param>
-    /// <param name="withProperties">Single properties too.</param>
+    /// <param name="command">A command that connects to a cluster.</param>
+    /// <param name="withProperties">Whether to add --property too.</param>
     public static void AddTo(Command command, bool withProperties = true)
     {
         foreach (var option in new Option[] { Bootstrap, Profile, ClientConfig })
@@ -70,8 +70,10 @@ internal static class ClusterOptions
     public static KafkaCluster Connect(ParseResult result) =>
         Given(result).Check(properties => new KafkaCluster(properties.GetValueOrDefault(Servers, Local), properties));
 
-    /// <summary>The properties of a connector. Brokers that an option names go before its own; where nothing names any,
-    /// they are those of the other commands.</summary>
+    /// <summary>
+    /// Builds a connector's configuration. --bootstrap overrides the connector's bootstrap.servers; if neither is set,
+    /// the servers are chosen as for any other command.
+    /// </summary>
     /// <exception cref="UsageException">There is no such profile, or a property cannot be used.</exception>
     public static ConnectorConfig Connector(ParseResult result, GivenProperties properties)
     {
@@ -81,7 +83,7 @@ internal static class ClusterOptions
         return properties.Check(own => ConnectorConfig.Of(ConnectorConfig.WithCluster(client, own)));
     }
 
-    /// <summary>What a client of the cluster is set up with, <c>bootstrap.servers</c> always among it.</summary>
+    /// <summary>The client properties, which always include <c>bootstrap.servers</c>.</summary>
     /// <exception cref="UsageException">There is no such profile, or a file cannot be read.</exception>
     public static Dictionary<string, string> Read(ParseResult result) =>
         Given(result).Check(properties => new Dictionary<string, string>(properties));
@@ -110,8 +112,8 @@ internal static class ClusterOptions
             return Load(file);
         if (Variable("MILLRACE_PROFILE") is { } profile)
             return OfProfile(profile);
-        var ordinary = PathOf(OrdinaryProfile);
-        return File.Exists(ordinary) ? Load(ordinary) : new GivenProperties();
+        var defaultPath = PathOf(DefaultProfile);
+        return File.Exists(defaultPath) ? Load(defaultPath) : new GivenProperties();
     }
 
     private static GivenProperties OfProfile(string name) => File.Exists(PathOf(name))

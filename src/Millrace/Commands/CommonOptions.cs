@@ -10,7 +10,7 @@ namespace Millrace.Commands;
 /// <summary>Options that several commands share.</summary>
 internal static class CommonOptions
 {
-    /// <summary>For answers that programs read.</summary>
+    /// <summary>Serializer options for machine-readable output.</summary>
     public static readonly JsonSerializerOptions Json = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -19,7 +19,7 @@ internal static class CommonOptions
         WriteIndented = true,
     };
 
-    /// <summary>One of some words; the first is the default.</summary>
+    /// <summary>An option with a fixed set of values; the first is the default.</summary>
     public static Option<string> Among(string name, string alias, string description, params string[] values)
     {
         var option = new Option<string>(name, alias)

@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace Millrace.Commands;
 
 /// <summary>
-/// <c>millrace completion bash|zsh|fish</c>: prints a script with which the shell asks this program for what fits.
+/// <c>millrace completion bash|zsh|fish</c>: prints a shell completion script that calls this program.
 /// </summary>
 internal static class CompletionCommand
 {
@@ -20,7 +20,7 @@ internal static class CompletionCommand
         """;
 
     private const string Zsh = """
-        # In ~/.zshrc, behind compinit: source <(millrace completion zsh)
+        # In ~/.zshrc, after compinit: source <(millrace completion zsh)
         _millrace() {
           local line="${(j: :)words[1,CURRENT]}"
           local -a found=("${(@f)$("${words[1]}" "[suggest:${#line}]" "$line" 2>/dev/null)}")
@@ -43,8 +43,7 @@ internal static class CompletionCommand
         var shell = new Argument<string>("shell") { Description = "bash, zsh or fish." }
             .AcceptOnlyFromAmong("bash", "zsh", "fish");
         var command = new DocumentedCommand(
-            "completion", "Print a script for the shell, which then completes commands, options, and the names of "
-            + "topics and groups.",
+            "completion", "Print a shell completion script for commands, options, and the names of topics and groups.",
             "source <(millrace completion bash)")
         {
             shell,

@@ -7,25 +7,25 @@ namespace Millrace.Commands;
 /// <summary><c>millrace demo</c>: database changes flow into Kafka consumers and survive crashes.</summary>
 internal static class DemoCommand
 {
-    /// <summary>Stopped by SIGINT or SIGTERM before it had compared anything: neither a success nor a loss.</summary>
+    /// <summary>Exit code after SIGINT or SIGTERM before the comparison: neither success nor data loss.</summary>
     private const int Stopped = 130;
 
     public static Command Create()
     {
         var seconds = new Option<int>("--seconds", "-s")
         {
-            Description = "How long the application takes orders, at least; from 10 on.",
+            Description = "Minimum time for which the application takes orders; 10 or more.",
             DefaultValueFactory = _ => 45,
         };
         var rate = new Option<int>("--rate", "-r")
         {
-            Description = "Transactions a second.",
+            Description = "Transactions per second.",
             DefaultValueFactory = _ => 200,
         };
-        var keep = new Option<bool>("--keep") { Description = "Leave the directory with databases, logs and copies." };
+        var keep = new Option<bool>("--keep") { Description = "Keep the directory with databases, logs and copies." };
         var postgres = new Option<string?>("--postgres")
         {
-            Description = "Directory of a PostgreSQL server's programs; found or installed if not given.",
+            Description = "Directory of the PostgreSQL server binaries; found or installed if not given.",
             HelpName = "DIR",
         };
         var command = new DocumentedCommand(
@@ -60,7 +60,7 @@ internal static class DemoCommand
         command.Hidden = true;
         command.SetAction(result =>
         {
-            using var deaf = new StopSignal(); // a signal of the terminal is for the demo, which then ends this
+            using var ignoredSignals = new StopSignal(); // ignore terminal signals: the demo handles them and stops this service
             using var stop = new CancellationTokenSource();
             _ = Task.Run(() =>
             {

@@ -5,21 +5,21 @@ internal static class ExitCode
 {
     public const int Success = 0;
 
-    /// <summary>The work could not be done, or found something wrong.</summary>
+    /// <summary>The command failed, or a check found a problem.</summary>
     public const int Failure = 1;
 
-    /// <summary>The command line or the configuration can't be used as it is.</summary>
+    /// <summary>The command line or the configuration is invalid.</summary>
     public const int Usage = 2;
 
-    /// <summary>No broker answers.</summary>
+    /// <summary>No broker is reachable.</summary>
     public const int Unreachable = 3;
 
-    /// <summary>The user could not log in, or may not do it.</summary>
+    /// <summary>Authentication or authorization failed.</summary>
     public const int NotAllowed = 4;
 
     /// <summary>There is no such topic, group, user ...</summary>
     public const int NotFound = 5;
 
-    /// <summary>It is there already.</summary>
+    /// <summary>The resource already exists.</summary>
     public const int Exists = 6;
 }

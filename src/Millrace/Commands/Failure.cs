@@ -5,12 +5,12 @@ using ErrorCode = Millrace.Protocol.ErrorCode;
 
 namespace Millrace.Commands;
 
-/// <summary>What went wrong, as the program's user is told: one line on stderr and an exit code.</summary>
+/// <summary>Reports a failure to the user as one line on stderr and an exit code.</summary>
 internal static class Failure
 {
     private const int BrokenPipe = 32;
 
-    /// <param name="message">One mistake a line.</param>
+    /// <param name="message">One error per line.</param>
     public static int Usage(string message)
     {
         foreach (var line in message.Split('\n'))
@@ -34,18 +34,18 @@ internal static class Failure
 
     private static int Report(Exception failure) => failure switch
     {
-        IOException { HResult: BrokenPipe } => ExitCode.Success, // who read the output has enough
+        IOException { HResult: BrokenPipe } => ExitCode.Success, // the reader closed the pipe, as head does
         UsageException or ConfigException => Usage(failure.Message),
-        ClusterUnreachableException { HasRemedy: true } => Tell($"{failure.Message}.", ExitCode.Unreachable),
-        ClusterUnreachableException => Tell(
+        ClusterUnreachableException { HasRemedy: true } => Print($"{failure.Message}.", ExitCode.Unreachable),
+        ClusterUnreachableException => Print(
             $"{failure.Message}. Start a broker with 'millrace server', or give --bootstrap.", ExitCode.Unreachable),
-        ClusterException refused => Tell(refused.Message, CodeOf(refused.Code)),
+        ClusterException refused => Print(refused.Message, CodeOf(refused.Code)),
         KafkaException away when away.Error.Code is Confluent.Kafka.ErrorCode.Local_Transport
-            or Confluent.Kafka.ErrorCode.Local_AllBrokersDown => Tell(
-            $"No broker answers: {away.Error.Reason}. Start one with 'millrace server', or give --bootstrap.",
+            or Confluent.Kafka.ErrorCode.Local_AllBrokersDown => Print(
+            $"No broker is reachable: {away.Error.Reason}. Start one with 'millrace server', or give --bootstrap.",
             ExitCode.Unreachable),
-        KafkaException client => Tell(client.Error.Reason, CodeOf((ErrorCode)(short)client.Error.Code)),
-        _ => Tell(failure.Message, ExitCode.Failure),
+        KafkaException client => Print(client.Error.Reason, CodeOf((ErrorCode)(short)client.Error.Code)),
+        _ => Print(failure.Message, ExitCode.Failure),
     };
 
     private static int CodeOf(ErrorCode code) => code switch
@@ -60,7 +60,7 @@ internal static class Failure
         _ => ExitCode.Failure,
     };
 
-    private static int Tell(string message, int code)
+    private static int Print(string message, int code)
     {
         Console.Error.WriteLine(message);
         return code;

@@ -5,26 +5,25 @@ using System.CommandLine.Invocation;
 namespace Millrace.Commands;
 
 /// <summary>
-/// What --help shows: arguments and options, and below them the examples of the command; where it only has others below
-/// it, the first example of each.
+/// Adds examples to --help: the command's own, or for a command group the first example of each subcommand.
 /// </summary>
 internal sealed class HelpText(HelpAction help) : SynchronousCommandLineAction
 {
-    private const int Widest = 120;
+    private const int MaxWidth = 120;
 
     public override bool ClearsParseErrors => true;
 
     public static void Extend(RootCommand root)
     {
         var option = root.Options.OfType<HelpOption>().Single();
-        foreach (var other in new[] { "-?", "/?", "/h" }) // of another system
+        foreach (var other in new[] { "-?", "/?", "/h" }) // Windows conventions
             option.Aliases.Remove(other);
         option.Action = new HelpText((HelpAction)option.Action!);
     }
 
     public override int Invoke(ParseResult parseResult)
     {
-        help.MaxWidth = Math.Min(help.MaxWidth, Widest);
+        help.MaxWidth = Math.Min(help.MaxWidth, MaxWidth);
         var code = help.Invoke(parseResult);
         var output = parseResult.InvocationConfiguration.Output;
         output.WriteLine("Examples:");

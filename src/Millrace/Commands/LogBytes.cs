@@ -8,7 +8,7 @@ namespace Millrace.Commands;
 /// <summary>How keys and values are shown.</summary>
 internal enum LogBytesFormat
 {
-    /// <summary>As text where they are printable UTF-8, else in base64 behind <c>base64:</c>.</summary>
+    /// <summary>As text if printable UTF-8, else in base64 with the prefix <c>base64:</c>.</summary>
     Auto,
     Text,
     Base64,

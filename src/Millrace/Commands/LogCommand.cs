@@ -10,25 +10,25 @@ internal static class LogCommand
 {
     /// <param name="stdout">Where documents and dumps go.</param>
     public static Command Create(Func<Stream> stdout) => new(
-        "log", "Look into the files of a data directory, of Millrace or Kafka.")
+        "log", "Inspect the files of a Millrace or Kafka data directory.")
     {
         LogDumpCommand.Create(stdout),
         LogVerifyCommand.Create(stdout),
     };
 }
 
-/// <summary>A data directory, a partition's folder or a file, as it stands on the command line.</summary>
-/// <param name="Disk">The data directory, or what holds the partition's folder.</param>
-/// <param name="Folder">Of a partition; null where it is the whole directory.</param>
-/// <param name="File">The name of a file in the folder, or in the directory; null where it is all.</param>
-/// <param name="IsInUse">A process holds the directory.</param>
+/// <summary>A data directory, partition folder or file given on the command line.</summary>
+/// <param name="Disk">The data directory, or the parent of the partition's folder.</param>
+/// <param name="Folder">The partition's folder; null for the whole directory.</param>
+/// <param name="File">The name of one file in the folder or directory; null for all files.</param>
+/// <param name="IsInUse">Whether a process has locked the directory.</param>
 internal sealed record LogLocation(IDisk Disk, string? Folder, string? File, bool IsInUse)
 {
-    private const string Expected = "give a data directory, a partition's folder or a file of these.";
+    private const string Expected = "give a data directory, a partition's folder or a file in one.";
 
     public string? FilePath => File is null ? null : Folder is null ? File : $"{Folder}/{File}";
 
-    /// <summary>Null, with what is wrong, where there is nothing at the path, or nothing of a log.</summary>
+    /// <summary>Resolves a path. Returns null and an error message if it does not exist or is not log data.</summary>
     public static LogLocation? Find(string path, out string problem)
     {
         problem = "";
@@ -47,14 +47,14 @@ internal sealed record LogLocation(IDisk Disk, string? Folder, string? File, boo
         }
 
         var name = Path.GetFileName(full);
-        var isPartition = LogFileName.TryParseFolder(name, out _) || IsGivenUp(name)
+        var isPartition = LogFileName.TryParseFolder(name, out _) || HasRetiredSuffix(name)
             || Directory.EnumerateFiles(full, "*.log")
                 .Any(log => LogFileName.Parse(Path.GetFileName(log)).Kind == LogFileKind.Log);
         var folder = isPartition && Path.GetDirectoryName(full) is not null ? name : null;
         var root = folder is null ? full : Path.GetDirectoryName(full)!;
         if (file is null ? folder is null && !IsDataDirectory(full) : !IsOfALog(file))
         {
-            problem = $"{path} is {(file is null ? "no data directory" : "no file of a log")}: {Expected}";
+            problem = $"{path} is {(file is null ? "not a data directory" : "not a log file")}: {Expected}";
             return null;
         }
 
@@ -75,6 +75,6 @@ internal sealed record LogLocation(IDisk Disk, string? Folder, string? File, boo
     private static bool IsOfADirectory(string file) =>
         file is "meta.properties" || file.EndsWith("-checkpoint", StringComparison.Ordinal);
 
-    private static bool IsGivenUp(string name) => name.EndsWith("-delete", StringComparison.Ordinal)
+    private static bool HasRetiredSuffix(string name) => name.EndsWith("-delete", StringComparison.Ordinal)
         || name.EndsWith("-stray", StringComparison.Ordinal) || name.EndsWith("-future", StringComparison.Ordinal);
 }

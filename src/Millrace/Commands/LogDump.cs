@@ -5,13 +5,13 @@ using Millrace.Core.Log.Verification;
 namespace Millrace.Commands;
 
 /// <summary>What a dump shows.</summary>
-/// <param name="Records">The records too, not the batches alone.</param>
-/// <param name="From">The first offset that is wanted.</param>
-/// <param name="To">The last one.</param>
+/// <param name="Records">Whether to show records as well as batches.</param>
+/// <param name="From">The first offset to show.</param>
+/// <param name="To">The last offset to show.</param>
 /// <param name="Bytes">How keys and values are shown.</param>
 internal sealed record LogDumpOptions(bool Records, long From, long To, LogBytesFormat Bytes)
 {
-    /// <summary>Only what has offsets is wanted, and of it not all.</summary>
+    /// <summary>Whether the dump is limited to an offset range, which excludes files without offsets.</summary>
     public bool IsRange => From > 0 || To < long.MaxValue;
 }
 

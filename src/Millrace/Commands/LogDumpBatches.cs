@@ -7,7 +7,7 @@ using Millrace.Protocol.Records.Compression;
 
 namespace Millrace.Commands;
 
-/// <summary>Dumps a file of batches, over its damage, and the records in them.</summary>
+/// <summary>Dumps the batches and records of a file, reporting and skipping corrupt parts.</summary>
 internal sealed class LogDumpBatches(LogDumpOptions options, LogDumpOutput output)
 {
     private static readonly string[] ControlTypes =

@@ -29,8 +29,8 @@ internal static class LogDumpCommand
         });
         var output = Answer.Option(AnswerForm.Table, AnswerForm.Json, AnswerForm.Yaml);
         var command = new DocumentedCommand("dump",
-            "Print what stands in log files, indexes, snapshots and checkpoints. Damage is named and passed over. Exit "
-            + "code 0: all was read; 1: DIR can't be read; 2: it is none of a log.",
+            "Print the contents of log files, indexes, snapshots and checkpoints. Corrupt data is reported and "
+            + "skipped. Exit code 0: all was read; 1: DIR cannot be read; 2: DIR is not log data.",
             "millrace log dump data/orders-0", "millrace log dump data/orders-0 --records --from 100 --to 120 -o json")
         {
             path, records, from, to, bytes, output,

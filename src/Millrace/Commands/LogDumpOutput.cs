@@ -5,13 +5,13 @@ using System.Text.Json;
 
 namespace Millrace.Commands;
 
-/// <summary>Takes what a dump reads: files, in each of them entries, in each of them fields.</summary>
+/// <summary>Receives a dump as a sequence of files, their entries, and the entries' fields.</summary>
 internal abstract class LogDumpOutput : IDisposable
 {
     private string? _hidden;
 
     /// <param name="path">In the data directory, or in the partition's folder.</param>
-    /// <param name="isHiddenIfEmpty">Nothing is shown of it where it has no entry.</param>
+    /// <param name="isHiddenIfEmpty">Whether to omit the file if it has no entries.</param>
     public void BeginFile(string path, bool isHiddenIfEmpty)
     {
         _hidden = path;
@@ -60,7 +60,7 @@ internal abstract class LogDumpOutput : IDisposable
     }
 }
 
-/// <summary>A line an entry, like Kafka's own dump; a record begins with a bar.</summary>
+/// <summary>Writes one line per entry, like Kafka's dump tool; a record's line begins with a bar.</summary>
 internal sealed class LogDumpText(TextWriter output) : LogDumpOutput
 {
     private readonly StringBuilder _line = new();

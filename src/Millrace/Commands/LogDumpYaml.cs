@@ -52,7 +52,7 @@ internal sealed class LogDumpYaml(TextWriter output) : LogDumpOutput
 
     protected override void Begin(string kind) => _entry = new JsonObject { ["kind"] = kind };
 
-    /// <summary>An item of a list.</summary>
+    /// <summary>Writes one item of a YAML list.</summary>
     private void Write(JsonObject item, string indent)
     {
         using var text = new StringWriter();

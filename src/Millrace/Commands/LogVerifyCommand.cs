@@ -8,7 +8,7 @@ namespace Millrace.Commands;
 internal static class LogVerifyCommand
 {
     /// <param name="stdout">Where documents go.</param>
-    /// <param name="typed">The command as it is typed.</param>
+    /// <param name="typed">The command's words on the command line.</param>
     public static Command Create(Func<Stream> stdout, string typed = "log verify")
     {
         var path = new Argument<string>("DIR")
@@ -17,9 +17,9 @@ internal static class LogVerifyCommand
         };
         var output = Answer.Option();
         var command = new DocumentedCommand(typed.Split(' ')[1],
-            "Check every file of a data directory against the others and name what is wrong. Nothing is changed, and a "
-            + "directory in use may be read. Exit code 0: no errors; 1: errors were found, or DIR can't be read; 2: it "
-            + "is none of a log.",
+            "Check the files of a data directory for corruption and consistency. Nothing is changed, and the directory "
+            + "may be in use. Exit code 0: no errors; 1: errors were found, or DIR cannot be read; 2: DIR is not log "
+            + "data.",
             $"millrace {typed} /var/lib/millrace", $"millrace {typed} data/orders-0 -o json")
         {
             path, output,
@@ -57,7 +57,9 @@ internal static class LogVerifyCommand
         return errors > 0 ? ExitCode.Failure : ExitCode.Success;
     }
 
-    /// <summary>For a file of one segment the others need not be read.</summary>
+    /// <summary>
+    /// The base offset of the file's segment, so that other segments are skipped; -1 for all segments.
+    /// </summary>
     private static long OnlySegment(string? file) =>
         file is not null && LogFileName.Parse(file) is
         {
@@ -67,7 +69,7 @@ internal static class LogVerifyCommand
             : -1;
 }
 
-/// <summary>Takes what a verification finds, as it comes.</summary>
+/// <summary>Receives a verification's findings as they occur.</summary>
 internal interface IVerificationReport : IDisposable
 {
     void Finding(Finding finding);

@@ -3,7 +3,8 @@ using Millrace.Core.Log.Verification;
 
 namespace Millrace.Commands;
 
-/// <summary>For programs: findings and summary as one document, or the names of the files that something is said of.
+/// <summary>
+/// Machine-readable report: findings and summary as one document, or the names of the files with findings.
 /// </summary>
 internal sealed class LogVerifyDocument(AnswerForm form, TextWriter output) : IVerificationReport
 {
@@ -13,7 +14,7 @@ internal sealed class LogVerifyDocument(AnswerForm form, TextWriter output) : IV
 
     public void Progress(VerificationSummary summary)
     {
-        // A program reads this: it waits for the end.
+        // Machine-readable output is written only at the end.
     }
 
     public void Summary(VerificationSummary summary, Findings findings)

@@ -5,7 +5,7 @@ using Millrace.Core.Log.Verification;
 
 namespace Millrace.Commands;
 
-/// <summary>For people: a finding a paragraph, a table at the end, and on a terminal a line of progress.</summary>
+/// <summary>Human-readable report: the findings, a summary table, and a progress line on a terminal.</summary>
 internal sealed class LogVerifyText(string path) : IVerificationReport
 {
     private readonly Stopwatch _clock = Stopwatch.StartNew();

@@ -42,7 +42,7 @@ internal static class ServerCommand
         return command;
     }
 
-    /// <summary>The broker comes first: nothing of HTTP or of connectors is loaded before it serves.</summary>
+    /// <summary>Starts the broker first, so that it serves before any HTTP or connector code is loaded.</summary>
     private static int Serve(ServerSettings settings)
     {
         var (listeners, http, data) = (settings.Listeners, settings.Http, settings.Broker.Text("log.dirs"));
@@ -107,7 +107,7 @@ internal static class ServerCommand
             foreach (var listener in node.Listeners.Skip(1))
                 Log.Line(Notice.Info($"listening on {listener.Name.As("listener")}://{listener.Address.As("at")}"));
             Console.WriteLine($"ready kafka={node.Address} http={web.Address}");
-            var systemd = new SystemdNotifier(); // silent where another started the process
+            var systemd = new SystemdNotifier(); // does nothing unless systemd started the process
             systemd.Notify(ServiceState.Ready);
             await stop.Requested;
             systemd.Notify(ServiceState.Stopping);
@@ -117,7 +117,7 @@ internal static class ServerCommand
         return ExitCode.Success;
     }
 
-    /// <summary>Apart, for what it needs is loaded with it.</summary>
+    /// <summary>Not inlined, so that the exporter's assemblies load only when it is used.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static IDisposable Export(Node node, Connectors connectors) =>
         OtlpExport.Start(() => MetricCatalogue.Read(node, connectors));

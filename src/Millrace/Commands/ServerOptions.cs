@@ -5,8 +5,7 @@ using Millrace.Core.Configs;
 namespace Millrace.Commands;
 
 /// <summary>
-/// The options that set up a server. Each that is a setting stands before <c>--set</c>, that before the environment,
-/// and that before the file.
+/// The options that configure a server. Precedence: a setting's own option, <c>--set</c>, the environment, the file.
 /// </summary>
 internal sealed class ServerOptions
 {
@@ -18,7 +17,7 @@ internal sealed class ServerOptions
 
     private readonly Option<string[]> _set = new("--set")
     {
-        Description = "Any setting; 'millrace config docs' has them all. Repeatable.",
+        Description = "Any setting; 'millrace config docs' lists them. Repeatable.",
         HelpName = "key=value",
     };
 
@@ -49,8 +48,7 @@ internal sealed class ServerOptions
         command.Add(_connectors);
     }
 
-    /// <exception cref="UsageException">Something that was given can't be used: every problem that was found.
-    /// </exception>
+    /// <exception cref="UsageException">The settings are invalid; the message lists every problem.</exception>
     public ServerSettings Read(ParseResult result)
     {
         var report = new SettingsReport();
@@ -59,7 +57,7 @@ internal sealed class ServerOptions
         return settings;
     }
 
-    /// <summary>What was given, the weakest first.</summary>
+    /// <summary>The given values, lowest precedence first.</summary>
     private List<GivenValue> Given(ParseResult result, SettingsReport report)
     {
         var given = new List<GivenValue>();
@@ -82,13 +80,13 @@ internal sealed class ServerOptions
         var config = BrokerConfigs.Find(key)!;
         return new NamedSetting(key, new Option<string?>(name, aliases)
         {
-            Description = $"{config.Documentation} The setting {key}.",
+            Description = $"{config.Documentation} Sets {key}.",
             HelpName = value,
             DefaultValueFactory = _ => config.Default,
             Arity = config.Type == ConfigType.Boolean ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
         });
     }
 
-    /// <summary>A setting with an option of its own. A class: code for it is there at the start.</summary>
+    /// <summary>A setting with its own option. A class, because generics over it need no JIT at startup.</summary>
     private sealed record NamedSetting(string Key, Option<string?> Option);
 }

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Millrace.Commands;
 
-/// <summary>Words the mistakes of a command line. The parser's own messages would repeat misplaced passwords.</summary>
+/// <summary>Formats command-line errors. The parser's own messages would repeat misplaced passwords.</summary>
 internal static partial class UsageErrors
 {
     /// <summary>The message; null if there is no mistake, or if the parser should report it with its help.</summary>

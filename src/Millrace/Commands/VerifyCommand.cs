@@ -4,7 +4,7 @@ using Millrace.Commands.Topics;
 
 namespace Millrace.Commands;
 
-/// <summary><c>millrace verify topic|cdc|log</c>: what these nouns have as their <c>verify</c>, in one place.</summary>
+/// <summary><c>millrace verify topic|cdc|log</c>: aliases of the three <c>verify</c> subcommands.</summary>
 internal static class VerifyCommand
 {
     /// <param name="stdout">Where documents go.</param>

@@ -14,12 +14,12 @@ internal static class EnvironmentSettings
     public const string Bitnami = "KAFKA_CFG_";
     public const string Own = "MILLRACE_";
 
-    /// <summary>The weakest first.</summary>
+    /// <summary>Variable prefixes, lowest precedence first.</summary>
     private static readonly string[] Prefixes = ["CLUSTER_ID", "KAFKA_", Bitnami, Own];
     private static readonly string[] OfClients = ["MILLRACE_BOOTSTRAP", "MILLRACE_CLIENT_CONFIG", "MILLRACE_PROFILE"];
 
     /// <summary>
-    /// The variables that are settings, the weakest first. One that nearly is a setting is included, to be refused as
+    /// The variables that are settings, lowest precedence first. Near misses are included, so that they are rejected as
     /// misspelt.
     /// </summary>
     public static IEnumerable<GivenValue> Read(IDictionary environment) =>
@@ -55,7 +55,7 @@ internal static class EnvironmentSettings
     private static string WhyIgnored(string variable) => variable.Split('_') switch
     {
         ["MILLRACE", ..] => "there is no such setting",
-        var words when words.Contains("LOG4J") => "logging.level and logging.format set up the log",
+        var words when words.Contains("LOG4J") => "logging.level and logging.format configure logging",
         var words when words.Contains("JMX") => "metrics are at GET /metrics",
         [.., "OPTS"] => "it is for a Java process",
         ["KAFKA", "CREATE", "TOPICS"] => "create topics with 'millrace topic create'",

@@ -12,7 +12,7 @@ internal sealed class GivenSettings
     private readonly Dictionary<string, GivenValue> _resolved = [];
     private readonly SettingsReport _report;
 
-    /// <param name="given">The weakest first.</param>
+    /// <param name="given">The values, lowest precedence first.</param>
     /// <param name="report">Receives the problems and warnings.</param>
     public GivenSettings(IReadOnlyList<GivenValue> given, SettingsReport report)
     {
@@ -40,7 +40,7 @@ internal sealed class GivenSettings
     /// <summary>Each setting once, as it was written.</summary>
     public Dictionary<string, GivenValue> Chosen { get; }
 
-    /// <summary>The same with references resolved, without the connectors' properties.</summary>
+    /// <summary>The chosen settings with references resolved, without the connectors' properties.</summary>
     public IReadOnlyDictionary<string, GivenValue> Resolved => _resolved;
 
     /// <summary>The valid values of Millrace's settings.</summary>

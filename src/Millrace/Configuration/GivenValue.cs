@@ -15,7 +15,7 @@ internal sealed record GivenValue(string Key, string Text, string Origin)
     /// <summary>The white space that followed the value in a .properties file.</summary>
     public string Trimmed { get; init; } = "";
 
-    /// <summary>The value for people to see: a reference as it stands, but no secret.</summary>
+    /// <summary>The value for display: a reference is shown as written, a secret is masked.</summary>
     public string Shown => IsSecret && !IsReference ? Secrets.Hidden : Secrets.Shown(Key, Text);
 
     /// <summary>The key without the salt that the name of a hash rule has in it.</summary>

@@ -3,25 +3,25 @@ using Millrace.Core.Configs;
 namespace Millrace.Configuration;
 
 /// <summary>
-/// Settings that Kafka has and this server has not. Most may stand in a file and do nothing, which is told. Those by
-/// which Kafka keeps somebody out, or something safe, are refused: who relies on one must learn that it is not there.
+/// Kafka settings that Millrace does not implement. Most are accepted with a warning. Those that restrict access or
+/// protect data are rejected, so that an operator does not rely on a protection that is missing.
 /// </summary>
 internal static class KafkaOnlySettings
 {
-    private const string Threads = "num.network.threads says how many threads serve clients";
+    private const string Threads = "num.network.threads sets the number of threads that serve clients";
     private const string OneNode = "there is one node";
     private const string Metadata = "the metadata log is small: snapshots replace it";
-    private const string InternalTopics = "internal topics are stored as any other";
+    private const string InternalTopics = "internal topics are stored like any other topic";
     private const string Java = "it is for a Java process";
-    private const string Security = "there is no listener with TLS or logins yet";
+    private const string Security = "TLS and SASL listeners are not supported";
     private const string Metrics = "metrics are at GET /metrics";
     private const string Remote = "there is no remote storage";
     private const string Removed = "Kafka 4 has no such setting either";
     private const string Address = "listeners and advertised.listeners give the addresses";
     private const string OfClient = "it is a client's setting; message.max.bytes limits the size of a batch";
-    private const string Waiting = "a request that waits ends by itself";
+    private const string Waiting = "a delayed request expires on its own timer";
 
-    /// <summary>Names with why they do nothing; one that ends in a dot stands for all that begin so.</summary>
+    /// <summary>Settings without effect, each with the reason. A name that ends in a dot is a prefix.</summary>
     public static readonly IReadOnlyList<(string Name, string Reason)> Ignored =
     [
         ("add.partitions.to.txn.", "a transaction's partitions are verified in this process"),
@@ -56,14 +56,14 @@ internal static class KafkaOnlySettings
         ("follower.fetch.last.tiered.offset.enable", Remote),
         ("follower.replication.throttled.rate", OneNode),
         ("group.consumer.assignor.offload.enable", Threads),
-        ("group.coordinator.append.linger.ms", "what waits for the disk is written together"),
+        ("group.coordinator.append.linger.ms", "pending writes are flushed together"),
         ("group.coordinator.background.threads", Threads),
         ("group.coordinator.cached.buffer.max.bytes", "buffers are shared"),
         ("group.coordinator.new.enable", Removed),
         ("group.coordinator.rebalance.protocols", "groups of every protocol are served"),
         ("group.coordinator.threads", Threads),
         ("group.share.assignor.offload.enable", Threads),
-        ("group.share.assignors", "share groups have the one assignor that Kafka has"),
+        ("group.share.assignors", "share groups always use the simple assignor"),
         ("group.share.dlq.manager.class.name", Java),
         ("group.share.enable", "groups of every protocol are served"),
         ("group.share.initialize.retry.interval.ms", "a share group's state is in this process"),
@@ -89,11 +89,11 @@ internal static class KafkaOnlySettings
         ("log.cleanup.interval.mins", Removed),
         ("log.dir.failure.timeout.ms", OneNode),
         ("log.flush.offset.checkpoint.interval.ms", "checkpoints are written each second"),
-        ("log.flush.scheduler.interval.ms", "log.flush.interval.ms says when a record is forced to stable storage"),
+        ("log.flush.scheduler.interval.ms", "log.flush.interval.ms sets when records are flushed"),
         ("log.flush.start.offset.checkpoint.interval.ms", "checkpoints are written each second"),
-        ("log.initial.task.delay.ms", "old segments are looked for by log.retention.check.interval.ms"),
+        ("log.initial.task.delay.ms", "log.retention.check.interval.ms schedules retention checks"),
         ("log.message.downconversion.enable", Removed),
-        ("log.message.format.version", "records have the one format that Kafka 4 has"),
+        ("log.message.format.version", "records always use Kafka 4's format (v2)"),
         ("log.message.timestamp.difference.max.ms",
             "log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms replace it"),
         ("max.partition.fetch.bytes", OfClient),
@@ -106,14 +106,14 @@ internal static class KafkaOnlySettings
         ("num.io.threads", Threads),
         ("num.recovery.threads.per.data.dir", "a log is recovered when it is first used"),
         ("num.replica.", OneNode),
-        ("offsets.commit.", "a commit is answered when it is on stable storage"),
+        ("offsets.commit.", "a commit is acknowledged once it is on stable storage"),
         ("offsets.load.buffer.size", InternalTopics),
         ("offsets.topic.compression.codec", InternalTopics),
         ("offsets.topic.segment.bytes", InternalTopics),
         ("password.encoder.", Removed),
         ("port", Address),
         ("principal.builder.class", Java),
-        ("producer.id.expiration.check.interval.ms", "log.retention.check.interval.ms says how often"),
+        ("producer.id.expiration.check.interval.ms", "log.retention.check.interval.ms sets the interval"),
         ("producer.purgatory.purge.interval.requests", Waiting),
         ("queued.max.requests", "queued.max.request.bytes bounds the memory for requests"),
         ("quota.consumer.default", Removed),
@@ -128,8 +128,8 @@ internal static class KafkaOnlySettings
         ("sasl.", Security),
         ("security.inter.broker.protocol", OneNode),
         ("security.providers", Java),
-        ("server.max.startup.time.ms", "a start takes as long as it needs"),
-        ("share.coordinator.", "a share group's state is written as any other record"),
+        ("server.max.startup.time.ms", "startup has no time limit"),
+        ("share.coordinator.", "a share group's state is written like any other record"),
         ("share.fetch.purgatory.purge.interval.requests", Waiting),
         ("socket.connection.setup.", OneNode),
         ("socket.listen.backlog.size", "1,024 connections may wait to be accepted"),
@@ -139,31 +139,35 @@ internal static class KafkaOnlySettings
         ("transaction.state.log.load.buffer.size", InternalTopics),
         ("transaction.state.log.segment.bytes", InternalTopics),
         ("unclean.leader.election.interval.ms", OneNode),
-        ("unstable.", "what Kafka has not released is not served"),
+        ("unstable.", "Kafka's unreleased APIs and features are not supported"),
         ("zookeeper.", "there is no ZooKeeper"),
     ];
 
-    /// <summary>Names with what tells values that ask for nothing, and why others are refused.</summary>
+    /// <summary>
+    /// Rejected settings, each with a test for harmless values and the reason for rejecting the others.
+    /// </summary>
     public static readonly IReadOnlyList<(string Name, Func<string, bool> IsHarmless, string Reason)> Refused =
     [
-        ("alter.config.policy.class.name", IsEmpty, "it names Java code, and nothing would keep its policy"),
-        ("authorizer.class.name", IsEmpty, "there is no authorizer yet: whoever connects may do everything"),
-        ("client.quota.callback.class", IsEmpty, "it names Java code, and nobody would be held back"),
+        ("alter.config.policy.class.name", IsEmpty,
+            "Java plugins are not supported, so the policy would not be enforced"),
+        ("authorizer.class.name", IsEmpty, "there is no authorizer: every client may do everything"),
+        ("client.quota.callback.class", IsEmpty, "Java plugins are not supported, so its quotas would not be enforced"),
         ("controller.quorum.bootstrap.servers", IsOne, "there is one node"),
         ("controller.quorum.voters", IsOne, "there is one node"),
-        ("create.topic.policy.class.name", IsEmpty, "it names Java code, and nothing would keep its policy"),
+        ("create.topic.policy.class.name", IsEmpty,
+            "Java plugins are not supported, so the policy would not be enforced"),
         ("metadata.log.dir", IsEmpty, "the metadata log is in log.dirs: move the folder __cluster_metadata-0 there"),
         ("process.roles", roles => ConfigText.Items(roles).Contains("broker"),
             "this server is broker and controller in one"),
         ("remote.log.storage.system.enable", IsOff,
-            "there is no remote storage: what should go there would be deleted"),
+            "there is no remote storage: segments meant for it would be deleted"),
         ("transaction.two.phase.commit.enable", IsOff, "there is no two-phase commit"),
     ];
 
     public static bool Knows(string name) =>
         WhyIgnored(name) is not null || Refused.Any(known => known.Name == name);
 
-    /// <summary>Why the setting does nothing here; null if it is none of these.</summary>
+    /// <summary>Why the setting has no effect; null if it is not an ignored setting.</summary>
     public static string? WhyIgnored(string name) => Ignored.FirstOrDefault(known => known.Name.EndsWith('.')
         ? name.StartsWith(known.Name, StringComparison.Ordinal)
         : name == known.Name).Reason
@@ -171,7 +175,7 @@ internal static class KafkaOnlySettings
             ? WhyIgnored(general.Name) ?? "settings apply to all listeners: give them without listener.name.NAME."
             : null);
 
-    /// <summary>Why the value can't be taken; null if it can, or is none of these.</summary>
+    /// <summary>Why the value is rejected; null if it is harmless or the setting is not a rejected one.</summary>
     public static string? WhyRefused(string name, string value) =>
         Refused.FirstOrDefault(known => known.Name == name) is { Name: not null } refused
             && !refused.IsHarmless(value)

@@ -3,10 +3,10 @@ using System.Net.Sockets;
 
 namespace Millrace.Configuration;
 
-/// <summary>An address of this machine, as people write it.</summary>
+/// <summary>Parses a local HOST:PORT address.</summary>
 internal static class ListenAddress
 {
-    /// <summary>Null, with what must be done, where the text is no address.</summary>
+    /// <summary>Returns null and an error message if the text is not a valid address.</summary>
     public static IPEndPoint? Parse(string text, out string problem)
     {
         problem = "give it as HOST:PORT with a port up to 65535";
@@ -23,7 +23,7 @@ internal static class ListenAddress
         }
         catch (SocketException)
         {
-            problem = $"'{host}' is not known to this machine; give an address of it";
+            problem = $"cannot resolve '{host}'; give an address of this machine";
             return null;
         }
     }

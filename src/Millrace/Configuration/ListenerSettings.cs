@@ -106,7 +106,7 @@ internal sealed class ListenerSettings
             var missing = $"{name} has no security protocol: add {name}:{Plaintext} to {Protocols}";
             if (protocol is not Plaintext && Has(_clients, name))
             {
-                Refuse(Listeners, protocol is null ? missing : $"{protocol} is not there yet, only {Plaintext}: "
+                Refuse(Listeners, protocol is null ? missing : $"{protocol} is not supported, only {Plaintext}: "
                     + $"remove the listener {name}, or make it {Plaintext} and let only trusted clients reach it");
             }
             else if (_given.ContainsKey(Protocols) && !map.ContainsKey(name))
@@ -125,7 +125,8 @@ internal sealed class ListenerSettings
             if (entry.Port is null)
                 report(Advertised, "must be HOST:PORT or a list of NAME://HOST:PORT");
             else if (IsWildcard(entry.Host))
-                report(Advertised, $"no client can come to {entry.Host}: name this machine, or leave it out");
+                report(Advertised,
+                    $"clients cannot connect to {entry.Host}: give this machine's name, or leave it out");
             else if (entry.HasName && !Has(_all, entry.Name) && !_controllers.Contains(entry.Name))
                 RefuseIfSeveral(Advertised, $"{entry.Name} is not in {Listeners}: add it there, or correct the name");
         }
@@ -134,7 +135,7 @@ internal sealed class ListenerSettings
         foreach (var listener in unadvertised)
         {
             if (_advertised.Count == 0 && _clients.Count > 1 && IsWildcard(listener.Host))
-                Refuse(Listeners, $"no client can come to {listener.Host}: add {listener.Name} to {Advertised}");
+                Refuse(Listeners, $"clients cannot connect to {listener.Host}: add {listener.Name} to {Advertised}");
             else if (_advertised.Count > 0 && (_clients.Count == 1 || listener.Name == InterBrokerName))
                 Refuse(Advertised, $"has no address for {listener.Name}: add {listener.Name}://HOST:PORT");
             else if (_advertised.Count > 0)

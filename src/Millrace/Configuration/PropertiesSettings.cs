@@ -3,8 +3,8 @@ using Millrace.Protocol.Config;
 namespace Millrace.Configuration;
 
 /// <summary>
-/// The values of a .properties file. Reports the lines that Java's rules read otherwise than people expect. No message
-/// has a value in it.
+/// Reads a .properties file, and reports lines that Java's rules parse in a surprising way. No message contains a
+/// value.
 /// </summary>
 internal static class PropertiesSettings
 {

@@ -5,7 +5,7 @@ using Millrace.Core.Configs;
 
 namespace Millrace.Configuration;
 
-/// <summary>How a server is set up: what was given, checked, over the defaults. Immutable.</summary>
+/// <summary>A server's validated configuration: the given values over the defaults. Immutable.</summary>
 internal sealed class ServerSettings
 {
     private readonly SettingsReport _report;
@@ -20,12 +20,12 @@ internal sealed class ServerSettings
         Broker = OfBroker();
         Http = Address("http.listeners");
         Listeners = ListenerSettings.Read(_settings.Resolved, Http, report);
-        CheckPlaces();
+        CheckDataDirectory();
         CheckProviders();
         Connectors = ServerConnectors.Read(_given.Values, connectorFiles, report);
     }
 
-    /// <summary>Names of the settings that do something, for whoever misspelt one.</summary>
+    /// <summary>The names of the implemented settings, used to suggest corrections.</summary>
     public static IEnumerable<string> Names => BrokerConfigs.All.Select(config => config.Name);
 
     public BrokerSettings Broker { get; }
@@ -39,7 +39,7 @@ internal sealed class ServerSettings
 
     public IReadOnlyList<ConnectorConfig> Connectors { get; }
 
-    /// <summary>What was given, each setting once.</summary>
+    /// <summary>The given values, one per setting.</summary>
     public IReadOnlyCollection<GivenValue> Given => _given.Values;
 
     /// <summary>Warnings, and the settings without effect: a line for each reason.</summary>
@@ -50,10 +50,10 @@ internal sealed class ServerSettings
         where keys.Key is not null
         select $"{string.Join(", ", keys)}: no effect, {keys.Key}");
 
-    /// <param name="given">What was given; what comes later goes before the same key earlier.</param>
+    /// <param name="given">The given values; a later one overrides an earlier one with the same key.</param>
     /// <param name="connectorFiles">Files of a connector's properties.</param>
-    /// <param name="report">What was found while <paramref name="given"/> was read.</param>
-    /// <exception cref="UsageException">It can't be used: every problem that was found.</exception>
+    /// <param name="report">The problems and warnings from reading <paramref name="given"/>.</param>
+    /// <exception cref="UsageException">The settings are invalid; the message lists every problem.</exception>
     public static ServerSettings Of(
         IEnumerable<GivenValue> given, IEnumerable<string> connectorFiles, SettingsReport? report = null)
     {
@@ -89,8 +89,8 @@ internal sealed class ServerSettings
         return new IPEndPoint(IPAddress.Loopback, 0);
     }
 
-    /// <summary>What is well written, and yet no server can work with.</summary>
-    private void CheckPlaces()
+    /// <summary>Rejects a data directory path that names a file.</summary>
+    private void CheckDataDirectory()
     {
         if (Broker.Text("log.dirs") is var data && File.Exists(data))
             _report.Problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "

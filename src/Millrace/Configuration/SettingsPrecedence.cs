@@ -16,7 +16,7 @@ internal static class SettingsPrecedence
         ["log.roll.jitter.ms", "log.roll.jitter.hours"],
     ];
 
-    /// <param name="given">The weakest first.</param>
+    /// <param name="given">The values, lowest precedence first.</param>
     /// <param name="report">Receives the warnings and problems.</param>
     public static Dictionary<string, GivenValue> Choose(IReadOnlyList<GivenValue> given, SettingsReport report)
     {

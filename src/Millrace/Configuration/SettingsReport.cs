@@ -3,10 +3,10 @@ namespace Millrace.Configuration;
 /// <summary>Collects what is wrong or doubtful in settings, so that one run reports all of it.</summary>
 internal sealed class SettingsReport
 {
-    /// <summary>Messages about what cannot be used.</summary>
+    /// <summary>Errors, which prevent the settings from being used.</summary>
     public List<string> Problems { get; } = [];
 
-    /// <summary>Messages about what is used otherwise than its author may expect, or not at all.</summary>
+    /// <summary>Warnings about settings that are ignored or may not do what their author expects.</summary>
     public List<string> Warnings { get; } = [];
 
     public void Refuse(GivenValue value, string problem) =>

@@ -122,7 +122,7 @@ internal sealed class YamlSettings(string path, string text)
                 if (!settings.TryAdd(setting.Key, setting))
                 {
                     throw Wrong(setting.Line,
-                        $"{setting.Key} is there already, in line {settings[setting.Key].Line}: keep one of them");
+                        $"{setting.Key} is already set in line {settings[setting.Key].Line}: keep one of them");
                 }
             }
         }

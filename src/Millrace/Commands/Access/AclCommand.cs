@@ -4,17 +4,18 @@ using Millrace.Admin;
 
 namespace Millrace.Commands.Access;
 
-/// <summary><c>millrace acl list|create|delete</c>: who may do what, in the words of Kafka's own tool.</summary>
+/// <summary><c>millrace acl list|create|delete</c>: manages ACLs, with the option names of Kafka's tool.</summary>
 internal static class AclCommand
 {
     private static readonly Option<string?> Topic = Name("--topic", "A topic; * for all.");
     private static readonly Option<string?> Group = Name("--group", "A group; * for all.");
-    private static readonly Option<string?> TransactionalId = Name("--transactional-id", "A producer; * for all.");
+    private static readonly Option<string?> TransactionalId = Name("--transactional-id",
+        "A transactional id; * for all.");
     private static readonly Option<bool> Cluster = new("--cluster") { Description = "The cluster itself." };
 
     private static readonly Option<bool> Prefixed = new("--prefixed")
     {
-        Description = "The name stands for all that begin with it.",
+        Description = "Treat the resource name as a prefix.",
     };
 
     private static readonly Option<string[]> Operations = new("--operation")
@@ -26,18 +27,18 @@ internal static class AclCommand
 
     private static readonly Option<string?> Host = new("--host")
     {
-        Description = "The address from which it counts; any if not given.",
+        Description = "The client address that the entry applies to; any by default.",
         HelpName = "IP",
     };
 
-    public static Command Create() => new("acl", "Access control: who may do what.")
+    public static Command Create() => new("acl", "Manage access control lists (ACLs).")
     {
         ListAcls(), CreateAcls(), DeleteAcls(),
     };
 
     private static ClusterCommand ListAcls()
     {
-        var principal = Principal("--principal", "Only of this user, as User:NAME.");
+        var principal = Principal("--principal", "Only entries of this principal, as User:NAME.");
         return new ClusterCommand("list", "List access control entries.",
             "millrace acl list", "millrace acl list --principal User:ann")
         {
@@ -48,9 +49,9 @@ internal static class AclCommand
 
     private static ClusterCommand CreateAcls()
     {
-        var allow = Principal("--allow", "Who may, as User:NAME; User:* for everybody.");
-        var deny = Principal("--deny", "Who may not, whatever else allows it.");
-        return new ClusterCommand("create", "Allow or deny somebody something.",
+        var allow = Principal("--allow", "The principal to allow, as User:NAME; User:* for all.");
+        var deny = Principal("--deny", "The principal to deny; overrides any entry that allows.");
+        return new ClusterCommand("create", "Create access control entries.",
             "millrace acl create --allow User:ann --operation read --topic orders",
             "millrace acl create --allow User:billing --operation all --group billing- --prefixed")
         {
@@ -64,9 +65,9 @@ internal static class AclCommand
                 _ => throw new UsageException("Give --allow or --deny, once."),
             };
             var (type, name) = Resource(run)
-                ?? throw new UsageException("Say for what: --topic, --group, --transactional-id or --cluster.");
+                ?? throw new UsageException("Specify a resource: --topic, --group, --transactional-id or --cluster.");
             var operations = run.Get(Operations) is { Length: > 0 } given ? given.Select(Operation)
-                : throw new UsageException("Say what: --operation read, write, ... or all.");
+                : throw new UsageException("Specify an operation: --operation read, write, ... or all.");
             List<Acl> acls = [.. operations.Select(operation => new Acl(type, name,
                 run.Get(Prefixed) ? AclPatternType.Prefixed : AclPatternType.Literal, principal, run.Get(Host) ?? "*",
                 operation, permission))];
@@ -77,10 +78,10 @@ internal static class AclCommand
 
     private static ClusterCommand DeleteAcls()
     {
-        var principal = Principal("--principal", "Only of this user, as User:NAME.");
+        var principal = Principal("--principal", "Only entries of this principal, as User:NAME.");
         var execute = ClusterRun.Execute();
         return new ClusterCommand("delete",
-            "Delete the access control entries that match. Shows them, unless --execute is given.",
+            "Delete the matching access control entries. A dry run unless --execute is given.",
             "millrace acl delete --principal User:ann --topic orders --execute")
         {
             principal, Topic, Group, TransactionalId, Cluster, Prefixed, Operations, Host, execute,
@@ -88,7 +89,8 @@ internal static class AclCommand
         {
             var filter = Filter(run, run.Get(principal));
             if (filter == new AclFilter())
-                throw new UsageException("That would be every entry: say which, by --principal, --topic ...");
+                throw new UsageException(
+                    "This would delete every entry. Give a filter, such as --principal or --topic.");
             var acls = run.Get(execute) ? await run.Cluster.Acls.DeleteAsync(filter, run.Cancelled)
                 : await run.Cluster.Acls.ListAsync(filter, run.Cancelled);
             run.Answer.Show(acls.Select(Row));
@@ -115,7 +117,7 @@ internal static class AclCommand
         };
     }
 
-    /// <summary>Null where none is named.</summary>
+    /// <summary>The resource that the options name; null if they name none.</summary>
     private static (AclResourceType Type, string Name)? Resource(ClusterRun run)
     {
         (AclResourceType Type, string? Name)[] named =

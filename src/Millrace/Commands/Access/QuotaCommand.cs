@@ -4,14 +4,14 @@ using Millrace.Admin;
 
 namespace Millrace.Commands.Access;
 
-/// <summary><c>millrace quota list|set|delete</c>: how much clients may do.</summary>
+/// <summary><c>millrace quota list|set|delete</c>: manages client quotas.</summary>
 internal static class QuotaCommand
 {
-    private static readonly Option<string?> User = Entity("--user", "A user; * for each that has none of its own.");
-    private static readonly Option<string?> Client = Entity("--client-id", "A client.id; * for each that has none.");
-    private static readonly Option<string?> Ip = Entity("--ip", "An address; * for each that has none.");
+    private static readonly Option<string?> User = Entity("--user", "A user; * for the default quota of users.");
+    private static readonly Option<string?> Client = Entity("--client-id", "A client.id; * for the default quota.");
+    private static readonly Option<string?> Ip = Entity("--ip", "An IP address; * for the default quota.");
 
-    public static Command Create() => new("quota", "Limits of clients: bytes a second, time, connections.")
+    public static Command Create() => new("quota", "Manage client quotas: byte rates, request time, connection rate.")
     {
         ListQuotas(), SetQuota(), DeleteQuota(),
     };
@@ -33,7 +33,7 @@ internal static class QuotaCommand
                 + "an address connection_creation_rate.",
             Arity = ArgumentArity.OneOrMore,
         };
-        return new ClusterCommand("set", "Limit a user, a client or an address.",
+        return new ClusterCommand("set", "Set quotas for a user, a client id or an IP address.",
             "millrace quota set --client-id billing producer_byte_rate=1048576",
             "millrace quota set --client-id '*' consumer_byte_rate=10485760")
         {
@@ -44,8 +44,8 @@ internal static class QuotaCommand
 
     private static ClusterCommand DeleteQuota()
     {
-        var limits = new Argument<string[]>("limit") { Description = "Which.", Arity = ArgumentArity.OneOrMore };
-        return new ClusterCommand("delete", "Take limits away.",
+        var limits = new Argument<string[]>("limit") { Description = "Quota names.", Arity = ArgumentArity.OneOrMore };
+        return new ClusterCommand("delete", "Delete quotas.",
             "millrace quota delete --client-id billing producer_byte_rate")
         {
             limits, User, Client, Ip,
@@ -56,7 +56,7 @@ internal static class QuotaCommand
     {
         var entity = new QuotaEntity(Given(run.Get(User)), Given(run.Get(Client)), Given(run.Get(Ip)));
         if (entity == new QuotaEntity())
-            throw new UsageException("Say whom: --user, --client-id, both of them, or --ip.");
+            throw new UsageException("Specify --user, --client-id, both of them, or --ip.");
         await run.Cluster.Quotas.AlterAsync(entity, changes, run.Cancelled);
         run.Answer.Did(done, changes.Keys);
     }

@@ -14,10 +14,10 @@ internal static class UserCommand
         ["scram-sha-256"] = ScramMechanism.ScramSha256,
     };
 
-    private static readonly Argument<string> User = new("user") { Description = "The name." };
+    private static readonly Argument<string> User = new("user") { Description = "The user name." };
 
     private static readonly Option<string> Mechanism = CommonOptions.Among(
-        "--mechanism", "-m", "How the user logs in.", [.. Mechanisms.Keys]);
+        "--mechanism", "-m", "The SCRAM mechanism.", [.. Mechanisms.Keys]);
 
     public static Command Create() => new("user", "Users that log in with a password (SCRAM).")
     {
@@ -34,7 +34,7 @@ internal static class UserCommand
 
     private static ClusterCommand SetPassword()
     {
-        return new ClusterCommand("set", "Make a user, or change its password, which is asked for or read from stdin.",
+        return new ClusterCommand("set", "Create a user or change its password, from a prompt or stdin.",
             "millrace user set ann < password.txt")
         {
             User, Mechanism,
@@ -47,14 +47,14 @@ internal static class UserCommand
             await run.Cluster.Users.SetPasswordAsync(
                 run.Get(User), password, Mechanisms[run.Get(Mechanism)!], cancellation: run.Cancelled);
             run.Answer.Did("set", run.Get(User));
-            if (!await IsAskedForAsync(run))
+            if (!await RequiresLoginAsync(run))
                 await Console.Error.WriteLineAsync(
-                    "No listener asks for a login: whoever reaches the cluster needs no password.");
+                    "No listener requires authentication: any client that reaches the cluster needs no password.");
         });
     }
 
-    /// <summary>Whether a listener wants to know who comes. Kafka names the protocol of each in a map.</summary>
-    private static async Task<bool> IsAskedForAsync(ClusterRun run)
+    /// <summary>Whether any listener uses SASL, according to listener.security.protocol.map.</summary>
+    private static async Task<bool> RequiresLoginAsync(ClusterRun run)
     {
         try
         {
@@ -70,7 +70,7 @@ internal static class UserCommand
         }
         catch (ClusterException)
         {
-            return true; // who may set a password need not be allowed to see the settings
+            return true; // a principal that may set passwords may lack permission to describe configs
         }
     }
 

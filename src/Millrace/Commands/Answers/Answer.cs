@@ -4,10 +4,10 @@ using System.Text.Json.Nodes;
 
 namespace Millrace.Commands.Answers;
 
-/// <summary>In which form an answer is written.</summary>
+/// <summary>The output format of a command.</summary>
 internal enum AnswerForm
 {
-    /// <summary>For people.</summary>
+    /// <summary>Human-readable text.</summary>
     Table,
     Json,
     Yaml,
@@ -16,17 +16,17 @@ internal enum AnswerForm
     Name,
 }
 
-/// <summary>What a command found out. It is one document, whose first field is its name, in every form.</summary>
+/// <summary>Writes a command's result: one document in every format, whose first field is its name.</summary>
 internal sealed class Answer(AnswerForm form, TextWriter output)
 {
-    /// <param name="forms">Those that the command has; all if none is named.</param>
+    /// <param name="forms">The formats that the command supports; all if empty.</param>
     public static Option<AnswerForm> Option(params AnswerForm[] forms)
     {
         var names = (forms.Length > 0 ? forms : Enum.GetValues<AnswerForm>())
             .ToDictionary(form => form.ToString().ToLowerInvariant());
         var option = new Option<AnswerForm>("--output", "-o")
         {
-            Description = "How the answer is written.",
+            Description = "The output format.",
             HelpName = string.Join('|', names.Keys),
             CustomParser = result =>
             {
@@ -42,7 +42,7 @@ internal sealed class Answer(AnswerForm form, TextWriter output)
     }
 
     /// <param name="document">A row, or a list of rows.</param>
-    /// <param name="table">Writes it for people, if a table would not do.</param>
+    /// <param name="table">Writes the human-readable form instead of the default table.</param>
     public void Show<T>(T document, Action<TextWriter>? table = null)
     {
         if (form == AnswerForm.Table && table is not null)
@@ -70,15 +70,16 @@ internal sealed class Answer(AnswerForm form, TextWriter output)
         }
     }
 
-    /// <summary>The value on one line. Clients choose names: what would steer a terminal, or be two lines, is escaped.
+    /// <summary>
+    /// The value on one line. Clients choose names, so control characters and line breaks are escaped.
     /// </summary>
     public static string? Line(JsonNode? value) =>
         value?.ToString() is { } text && !TerminalText.IsSafe(text) ? value.ToJsonString() : value?.ToString();
 
-    /// <summary>Reports that something was done to each of the names, in one word such as created.</summary>
+    /// <summary>Reports the same one-word result, such as created, for each name.</summary>
     public void Did(string what, params IEnumerable<string> names) => Did([.. names.Select(name => (name, what))]);
 
-    /// <summary>Reports what became of each name.</summary>
+    /// <summary>Reports the result for each name.</summary>
     public void Did(List<(string Name, string Result)> done) => Show(
         done.ConvertAll(row => new { row.Name, row.Result }),
         table => done.ForEach(row => table.WriteLine($"{row.Result} {row.Name}")));

@@ -2,7 +2,7 @@ using Millrace.Connect.Checks;
 
 namespace Millrace.Commands.Answers;
 
-/// <summary>Findings for people, each with its cure.</summary>
+/// <summary>Prints findings as text, each with its fix.</summary>
 internal static class FindingText
 {
     public static void Write(TextWriter output, IEnumerable<Finding> findings)
@@ -10,7 +10,7 @@ internal static class FindingText
         foreach (var finding in findings.OrderBy(finding => finding.Severity))
         {
             output.WriteLine($"{finding.Severity,-5} {finding.Name}: {finding.Problem}");
-            output.WriteLine($"      Cure: {finding.Cure}");
+            output.WriteLine($"      Fix: {finding.Cure}");
             output.WriteLine();
         }
     }

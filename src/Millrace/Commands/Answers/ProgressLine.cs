@@ -2,10 +2,8 @@ using System.Diagnostics;
 
 namespace Millrace.Commands.Answers;
 
-/// <summary>
-/// How far long work is: one line of a terminal's stderr, which changes and is gone in the end. From any thread.
-/// </summary>
-/// <param name="terminal">Null where nobody looks: nothing is written.</param>
+/// <summary>A progress line on a terminal's stderr, updated in place and erased at the end. Thread-safe.</summary>
+/// <param name="terminal">Null if stderr is not a terminal; nothing is written then.</param>
 internal sealed class ProgressLine(TextWriter? terminal) : IDisposable
 {
     private const int Width = 79;
@@ -22,13 +20,13 @@ internal sealed class ProgressLine(TextWriter? terminal) : IDisposable
     {
     }
 
-    /// <summary>Whether there is somebody to tell, and the last line has stood for a while.</summary>
+    /// <summary>Whether there is a terminal and the update interval has elapsed.</summary>
     public bool IsDue => terminal is not null && Stopwatch.GetElapsedTime(_shown) >= Interval;
 
-    /// <summary>Does work that says nothing itself; what is told is how long it takes.</summary>
-    /// <param name="what">The work.</param>
-    /// <param name="expected">How long it should take; null if nobody knows.</param>
-    /// <param name="work">Does it.</param>
+    /// <summary>Runs work that reports no progress of its own, and shows the elapsed time.</summary>
+    /// <param name="what">The label of the work.</param>
+    /// <param name="expected">The expected duration; null if unknown.</param>
+    /// <param name="work">The work to run.</param>
     public static T During<T>(string what, TimeSpan? expected, Func<T> work)
     {
         using var line = new ProgressLine();
@@ -53,7 +51,7 @@ internal sealed class ProgressLine(TextWriter? terminal) : IDisposable
         }
     }
 
-    /// <summary>Makes room for what is written next.</summary>
+    /// <summary>Erases the progress line, so that other output can follow.</summary>
     public void Clear()
     {
         lock (_lock)

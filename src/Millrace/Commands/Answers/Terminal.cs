@@ -6,7 +6,7 @@ internal static class Terminal
     private static TextWriter? _output;
     private static TextWriter? _error;
 
-    /// <summary>Colour is for people who did not refuse it (no-color.org).</summary>
+    /// <summary>Whether to use colour: only on a terminal, and not with NO_COLOR (no-color.org).</summary>
     public static bool IsColoured => !Console.IsOutputRedirected
         && Environment.GetEnvironmentVariable("NO_COLOR") is null or ""
         && Environment.GetEnvironmentVariable("TERM") is not ("dumb" or null);

@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 namespace Millrace.Commands.Answers;
 
 /// <summary>
-/// A document for people: a list of rows as a table, a row as its fields, a line each, with tables in it below them.
-/// Fields that end in _bytes are sizes.
+/// Prints a document as text: a list as a table; an object as one line per field, followed by its nested tables. Fields
+/// that end in _bytes are formatted as sizes.
 /// </summary>
 internal sealed class TextTable(TextWriter output)
 {

@@ -6,7 +6,7 @@ using YamlDotNet.Serialization;
 
 namespace Millrace.Commands.Answers;
 
-/// <summary>A JSON document as YAML, its numbers digit by digit.</summary>
+/// <summary>Writes a JSON document as YAML, keeping the exact digits of numbers.</summary>
 internal static class YamlText
 {
     private static readonly ISerializer Serializer = new SerializerBuilder().DisableAliases().Build();
@@ -17,7 +17,7 @@ internal static class YamlText
 
     private static YamlNode Node(JsonElement value) => value.ValueKind switch
     {
-        // YAML has each name once: the last counts, as for most who read JSON.
+        // YAML keys must be unique. The last duplicate wins, as in most JSON parsers.
         JsonValueKind.Object => new YamlMappingNode(value.EnumerateObject().GroupBy(field => field.Name)
             .Select(same => new KeyValuePair<YamlNode, YamlNode>(Text(same.Key), Node(same.Last().Value)))),
         JsonValueKind.Array => new YamlSequenceNode(value.EnumerateArray().Select(Node)),
@@ -25,7 +25,7 @@ internal static class YamlText
         _ => new YamlScalarNode(value.GetRawText()),
     };
 
-    /// <summary>In quotes wherever a reader, be it one of YAML 1.1, might see a number, a time or a truth.</summary>
+    /// <summary>Quotes any string that a parser, including YAML 1.1, might read as a number, time or boolean.</summary>
     private static YamlScalarNode Text(string text) => new(text)
     {
         Style = text is [var first, ..] && (char.IsLetter(first) || first == '/') && TerminalText.IsSafe(text)

@@ -10,7 +10,7 @@ using Millrace.Protocol;
 namespace Millrace.Commands.Cdc;
 
 /// <summary>
-/// <c>millrace cdc postgres --KEY VALUE ...</c>: a connector on its own, writing to any Kafka cluster.
+/// <c>millrace cdc postgres --KEY VALUE ...</c>: runs a standalone connector that writes to any Kafka cluster.
 /// </summary>
 internal static class CdcCommand
 {
@@ -38,7 +38,7 @@ internal static class CdcCommand
         };
         var hostNames = new Option<string?>("--http-name")
         {
-            Description = "Names by which a browser may open that port, besides localhost and any address.",
+            Description = "Host names at which a browser may open the HTTP port, besides localhost and IP addresses.",
             HelpName = "HOST,HOST",
         };
         var command = new DocumentedCommand(
@@ -81,7 +81,7 @@ internal static class CdcCommand
         }
     }
 
-    /// <summary>A method of its own, so that nothing of ASP.NET is loaded without --http.</summary>
+    /// <summary>Not inlined, so that ASP.NET is not loaded without --http.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static async Task<IAsyncDisposable> ServeAsync(
         string http, string hostNames, string name, PostgresConnector connector)

@@ -6,7 +6,8 @@ using Millrace.Connect.Checks;
 namespace Millrace.Commands.Cdc;
 
 /// <summary>
-/// <c>millrace cdc preflight [CONNECTOR] --KEY VALUE ...</c>: whether a connector would start, and what to do if not.
+/// <c>millrace cdc preflight [CONNECTOR] --KEY VALUE ...</c>: checks whether a connector would start, and prints the
+/// fixes if not.
 /// </summary>
 internal static class CdcPreflightCommand
 {
@@ -21,7 +22,7 @@ internal static class CdcPreflightCommand
         var options = new ConnectorOptions();
         var command = new DocumentedCommand(
             "preflight", "Check everything that a connector needs of its database, without changing anything, and "
-            + "print what cures each finding. The exit code is 0 if it would start, 1 if not. Takes the options of "
+            + "print the fix for each finding. The exit code is 0 if it would start, 1 if not. Takes the options of "
             + "'millrace cdc postgres' too.",
             "millrace cdc preflight shop.properties")
         {
@@ -43,7 +44,7 @@ internal static class CdcPreflightCommand
                 {
                     FindingText.Write(text, findings);
                     text.WriteLine(isReady ? "The connector would start." : "The connector would not start: "
-                        + $"{findings.Count(finding => finding.Severity != Severity.Hint)} to cure.");
+                        + $"{findings.Count(finding => finding.Severity != Severity.Hint)} to fix.");
                 });
             return isReady ? ExitCode.Success : ExitCode.Failure;
         }));

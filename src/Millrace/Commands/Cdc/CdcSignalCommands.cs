@@ -7,17 +7,17 @@ using Millrace.Commands.Answers;
 namespace Millrace.Commands.Cdc;
 
 /// <summary>
-/// <c>millrace cdc snapshot|add|stop|pause|resume</c>: signals to a connector that runs in a server, by its HTTP port.
+/// <c>millrace cdc snapshot|add|stop|pause|resume</c>: sends signals over HTTP to a connector in a server.
 /// </summary>
 internal static class CdcSignalCommands
 {
     public static IEnumerable<Command> Create() =>
     [
         Snapshot(),
-        Tables("add", "Capture more tables and read what is in them, while the connector streams.", "add-table"),
-        Tables("stop", "Stop reading tables; all if none is named.", "stop-snapshot"),
-        Simple("pause", "Pause the reading of tables beside the stream.", "pause-snapshot"),
-        Simple("resume", "Go on with it.", "resume-snapshot"),
+        Tables("add", "Add tables to a running connector and snapshot their existing rows.", "add-table"),
+        Tables("stop", "Stop the incremental snapshot of the given tables, or of all.", "stop-snapshot"),
+        Simple("pause", "Pause the incremental snapshot.", "pause-snapshot"),
+        Simple("resume", "Resume the incremental snapshot.", "resume-snapshot"),
     ];
 
     private static Command Snapshot()
@@ -25,7 +25,7 @@ internal static class CdcSignalCommands
         var tables = TablesArgument(ArgumentArity.OneOrMore);
         var filter = new Option<string?>("--filter")
         {
-            Description = "A condition in SQL for the rows; with --blocking a whole SELECT.",
+            Description = "A SQL condition that selects the rows; with --blocking, a complete SELECT.",
             HelpName = "SQL",
         };
         var surrogate = new Option<string?>("--surrogate-key")
@@ -35,9 +35,9 @@ internal static class CdcSignalCommands
         };
         var blocking = new Option<bool>("--blocking")
         {
-            Description = "Halt the stream and read the tables at once, with snapshot.max.threads readers.",
+            Description = "Take a blocking snapshot: pause streaming and read with snapshot.max.threads readers.",
         };
-        var command = Simple("snapshot", "Read tables again, beside the stream.", (result) =>
+        var command = Simple("snapshot", "Take an incremental snapshot of tables, while streaming.", (result) =>
         {
             var data = Data(result.GetValue(tables)!);
             data["type"] = result.GetValue(blocking) ? "blocking" : "incremental";
@@ -58,6 +58,9 @@ internal static class CdcSignalCommands
     private static Command Tables(string name, string description, string signal)
     {
         var tables = TablesArgument(name == "stop" ? ArgumentArity.ZeroOrMore : ArgumentArity.OneOrMore);
+        if (name == "add")
+            tables.Description = "Exact table names, as "
+                + "schema.table.";
         var command = Simple(name, description, result => Signal(signal, Data(result.GetValue(tables)!)),
             " public.orders");
         command.Arguments.Add(tables);
@@ -98,7 +101,8 @@ internal static class CdcSignalCommands
                 $"http://{http}/connectors/{Uri.EscapeDataString(connector)}/signals", signal, cancelled);
             if (!response.IsSuccessStatusCode)
                 return await ServerHttp.RefusedAsync(response, cancelled);
-            Console.Error.WriteLine("How far it is: 'millrace cdc status'. Whether it succeeds: the server's log.");
+            Console.Error.WriteLine(
+                "Signal sent. See 'millrace cdc status' for progress and the server's log for the result.");
             return ExitCode.Success;
         }
         catch (HttpRequestException away)

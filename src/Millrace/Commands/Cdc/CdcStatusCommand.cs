@@ -7,8 +7,7 @@ using Millrace.Commands.Answers;
 namespace Millrace.Commands.Cdc;
 
 /// <summary>
-/// <c>millrace cdc status [CONNECTOR]</c>: what the connectors of a server do and how far behind they are, by its HTTP
-/// port.
+/// <c>millrace cdc status [CONNECTOR]</c>: shows the state and lag of a server's connectors, over HTTP.
 /// </summary>
 internal static class CdcStatusCommand
 {
@@ -22,8 +21,7 @@ internal static class CdcStatusCommand
         var http = ServerHttp.Option();
         var output = Answer.Option();
         var command = new DocumentedCommand(
-            "status", "Show the state of connectors, and how far they are behind, table by table. The exit code is 1 "
-            + "if one has failed.",
+            "status", "Show the state of connectors and their lag per table. The exit code is 1 if one has failed.",
             "millrace cdc status", "millrace cdc status shop -o json")
         {
             connector, http, output,
@@ -63,7 +61,7 @@ internal static class CdcStatusCommand
     private static void Print(JsonArray states)
     {
         if (states.Count == 0)
-            Console.WriteLine("The server has no connectors; give it one with 'millrace server --connector FILE'.");
+            Console.WriteLine("The server has no connectors; add one with 'millrace server --connector FILE'.");
         foreach (var state in states)
         {
             Console.WriteLine($"{state!["name"]}: {state["connector"]!["state"]}");
@@ -79,9 +77,9 @@ internal static class CdcStatusCommand
                 Line("position", $"{source["position"]}, {Size(source["lag_bytes"])} and "
                     + $"{Seconds(source["lag_seconds"])} behind the database");
                 Line("last commit", source["last_commit"]);
-                Line("log kept", $"{Size(source["retained_wal_bytes"])} for slot {source["slot"]} "
+                Line("WAL retained", $"{Size(source["retained_wal_bytes"])} for slot {source["slot"]} "
                     + $"({source["wal_status"]})"
-                    + (source["safe_wal_bytes"] is { } safe ? $", {Size(safe)} more until it is given up" : ""));
+                    + (source["safe_wal_bytes"] is { } safe ? $", {Size(safe)} more until it is invalidated" : ""));
                 Line("held by", source["pinned_by"]);
             }
             var topics = state["topics"]!.AsArray();
@@ -109,7 +107,7 @@ internal static class CdcStatusCommand
             Console.WriteLine($"  {(i == 0 ? name : ""),-12} {text.ReplaceLineEndings(" | ")}");
     }
 
-    /// <summary>A topic that is not of a table stands for itself.</summary>
+    /// <summary>The table's name, or the topic's if the topic has no table.</summary>
     private static string Name(JsonNode topic) => TerminalText.Line(Text(topic["table"] ?? topic["topic"]));
 
     private static string Text(JsonNode? value) => value?.ToString() ?? "";

@@ -10,7 +10,7 @@ namespace Millrace.Commands.Cdc;
 /// <summary><c>millrace cdc verify CONNECTOR</c>: compares a connector's topics with its tables.</summary>
 internal static class CdcVerifyCommand
 {
-    /// <param name="typed">The command as it is typed.</param>
+    /// <param name="typed">The command's words on the command line.</param>
     public static Command Create(string typed = "cdc verify")
     {
         var connector = new Argument<string>("connector") { Description = GivenConnector.Description };
@@ -78,7 +78,7 @@ internal static class CdcVerifyCommand
             {
                 it.Table.Table, it.Table.Rows, Differences = it.Keys, it.Table.Problem, it.Table.Note,
             }),
-            _ => { }); // told as they came
+            _ => { }); // already printed, table by table
         return verified.Sum(it => it.Table.Wrong) == 0 ? ExitCode.Success : ExitCode.Failure;
 
         void Print(string text)

@@ -4,18 +4,20 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Commands.Cdc;
 
-/// <summary>Every property of a connector as an option, and a file of them.</summary>
+/// <summary>
+/// One command-line option per connector property, plus options for a file and for arbitrary properties.
+/// </summary>
 internal sealed class ConnectorOptions
 {
     private readonly Option<string?> _file = new("--properties")
     {
-        Description = "A .properties or JSON file of Debezium's properties; options of the command line go before it.",
+        Description = "A .properties or JSON file of Debezium's properties; command-line options override it.",
         HelpName = "FILE",
     };
 
     private readonly Option<string[]> _own = new("--property")
     {
-        Description = "Any property, also one whose name holds a name of yours: transforms.unwrap.type=...",
+        Description = "Any property, including those with user-defined names: transforms.unwrap.type=...",
         HelpName = "KEY=VALUE",
     };
 
@@ -29,8 +31,8 @@ internal sealed class ConnectorOptions
     }
 
     /// <param name="result">The command line; it names the Kafka cluster where the properties do not.</param>
-    /// <param name="defaults">What is neither there nor in the file.</param>
-    /// <exception cref="ConfigException">Something in it is wrong.</exception>
+    /// <param name="defaults">Values for properties that neither the command line nor the file sets.</param>
+    /// <exception cref="ConfigException">A property is invalid.</exception>
     /// <exception cref="UsageException">There is no such profile.</exception>
     public ConnectorConfig Config(ParseResult result, IReadOnlyDictionary<string, string> defaults)
     {

@@ -6,20 +6,20 @@ using Millrace.Protocol;
 
 namespace Millrace.Commands.Cdc;
 
-/// <summary>The connector that a command is about, wherever its properties are kept.</summary>
+/// <summary>Loads the properties of the connector that a command names, from a file or from the cluster.</summary>
 internal static class GivenConnector
 {
     public const string Description =
-        "A connector's .properties or JSON file; or its name, if it was made in the console, by REST or in --config.";
+        "A connector's .properties or JSON file; or its name, if defined in the console, over REST or in --config.";
 
     public static Option<string?> ServerFile { get; } = new("--config")
     {
-        Description = "The server's file of settings, for a connector that stands there.",
+        Description = "The server's configuration file, for a connector that is defined in it.",
         HelpName = "FILE",
     };
 
     /// <exception cref="UsageException">There is no such connector, or its file cannot be read.</exception>
-    /// <exception cref="ClusterException">The cluster can't be asked for it.</exception>
+    /// <exception cref="ClusterException">The stored connectors cannot be read from the cluster.</exception>
     public static async Task<GivenProperties> PropertiesAsync(
         ParseResult result, string given, CancellationToken cancelled)
     {
@@ -37,8 +37,8 @@ internal static class GivenConnector
         if (File.Exists(given) || given.Contains('/') || SettingsFormats.OfName(given) is not null)
             return new GivenProperties().WithConnectorFile(given);
         var stored = (await StoredAsync(result, cancelled)).GetValueOrDefault(given)
-            ?? throw new UsageException($"{given} is no file, and no connector of the console, of REST or in "
-                + "--config. Give its file of properties, or the server's with --config.");
+            ?? throw new UsageException($"{given} is not a file, nor a connector defined in the console, over REST or "
+                + "in --config. Give its properties file, or the server's file with --config.");
         return new(Resolved(stored, server));
     }
 

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 
 namespace Millrace.Commands.Cdc;
 
-/// <summary>How commands about the connectors of a server reach it, and what is told when that fails.</summary>
+/// <summary>The --http option and the error reporting of commands that call a server's REST API.</summary>
 internal static class ServerHttp
 {
     public static Option<IPEndPoint> Option() =>
@@ -14,27 +14,27 @@ internal static class ServerHttp
     public static int Unreachable(IPEndPoint http, HttpRequestException why)
     {
         Console.Error.WriteLine(why.StatusCode is null
-            ? $"No server answers at {http}: {why.Message}. Give its address with --http."
-            : $"What answers at {http} is no Millrace server: {why.Message} Give its address with --http.");
+            ? $"Cannot connect to a server at {http}: {why.Message}. Give its address with --http."
+            : $"The server at {http} is not a Millrace server: {why.Message} Give its address with --http.");
         return ExitCode.Unreachable;
     }
 
-    /// <summary>Tells what the server says; the exit code.</summary>
+    /// <summary>Prints the server's error message and returns the exit code.</summary>
     public static async Task<int> RefusedAsync(HttpResponseMessage response, CancellationToken cancelled)
     {
         Console.Error.WriteLine(Message(await response.Content.ReadAsStringAsync(cancelled)) ?? response.ReasonPhrase);
         return response.StatusCode == HttpStatusCode.NotFound ? ExitCode.NotFound : ExitCode.Failure;
     }
 
-    private static string? Message(string answer)
+    private static string? Message(string body)
     {
         try
         {
-            return (JsonNode.Parse(answer) as JsonObject)?["message"]?.ToString();
+            return (JsonNode.Parse(body) as JsonObject)?["message"]?.ToString();
         }
         catch (JsonException)
         {
-            return null; // of another server
+            return null; // not a Millrace server
         }
     }
 }

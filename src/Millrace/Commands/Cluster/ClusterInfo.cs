@@ -12,7 +12,7 @@ internal static class ClusterInfo
             .Runs(async run => run.Answer.Show(await run.Cluster.DescribeAsync(run.Cancelled)));
 
     private static ClusterCommand Disks() =>
-        new ClusterCommand("disks", "Show the data directories of every broker: room, partitions, errors.",
+        new ClusterCommand("disks", "Show the data directories of every broker: disk space, partitions, errors.",
             "millrace cluster disks -o json")
         .Runs(async run => run.Answer.Show(
             (await run.Cluster.LogDirectoriesAsync(run.Cancelled)).Select(directory => new

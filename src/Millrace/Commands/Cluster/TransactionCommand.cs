@@ -7,10 +7,10 @@ namespace Millrace.Commands.Cluster;
 /// <summary><c>millrace transaction VERB</c>.</summary>
 internal static class TransactionCommand
 {
-    private static readonly TimeSpan OrdinaryAge = TimeSpan.FromMinutes(15); // the most that brokers allow by default
+    private static readonly TimeSpan DefaultAge = TimeSpan.FromMinutes(15); // default transaction.max.timeout.ms
 
     public static Command Create() => new(
-        "transaction", "Transactions: which there are, what they hold up, and how to end one that nobody will.")
+        "transaction", "List and describe transactions; find and abort hanging ones.")
     {
         ListTransactions(),
         DescribeTransaction(),
@@ -51,8 +51,8 @@ internal static class TransactionCommand
     private static ClusterCommand Producers()
     {
         var topic = ClusterNames.Topic();
-        var partition = new Argument<int>("partition") { Description = "Its number." };
-        return new ClusterCommand("producers", "Show who has written to a partition, and open transactions.",
+        var partition = new Argument<int>("partition") { Description = "The partition number." };
+        return new ClusterCommand("producers", "Show a partition's producers and open transactions.",
             "millrace transaction producers orders 0")
         {
             topic, partition,
@@ -63,15 +63,15 @@ internal static class TransactionCommand
     private static ClusterCommand Hanging()
     {
         var age = PositionText.Duration(
-            "--open-for", "Leave out transactions that were written to since then; 15m if not given.");
+            "--open-for", "Skip transactions that were written to within this time; 15m by default.");
         return new ClusterCommand("find-hanging",
-            "Find open transactions that nobody will end, and that hold up readers. The exit code is 1 "
+            "Find hanging transactions, which block read_committed consumers. The exit code is 1 "
             + "if there is one.", "millrace transaction find-hanging")
         {
             age,
         }.Runs(async run =>
         {
-            var found = await run.Cluster.Transactions.HangingAsync(null, run.Get(age) ?? OrdinaryAge, run.Cancelled);
+            var found = await run.Cluster.Transactions.HangingAsync(null, run.Get(age) ?? DefaultAge, run.Cancelled);
             run.Answer.Show(found.Select(Row));
             return found.Count == 0 ? ExitCode.Success : ExitCode.Failure;
         });
@@ -80,13 +80,13 @@ internal static class TransactionCommand
     private static ClusterCommand Abort()
     {
         var topic = ClusterNames.Topic();
-        var partition = new Argument<int>("partition") { Description = "Its number." };
+        var partition = new Argument<int>("partition") { Description = "The partition number." };
         var start = new Option<long>("--start-offset")
         {
-            Description = "Where the transaction begins, as find-hanging shows it.",
+            Description = "The transaction's first offset, as shown by find-hanging.",
             Required = true,
         };
-        return new ClusterCommand("abort", "End a hanging transaction in a partition; its records are never shown.",
+        return new ClusterCommand("abort", "Abort a hanging transaction in a partition.",
             "millrace transaction abort orders 0 --start-offset 1234")
         {
             topic, partition, start,

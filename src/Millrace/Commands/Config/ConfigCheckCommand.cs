@@ -3,7 +3,7 @@ using Millrace.Commands.Answers;
 
 namespace Millrace.Commands.Config;
 
-/// <summary><c>millrace config check</c>: what <c>millrace server</c> would say of the same options.</summary>
+/// <summary><c>millrace config check</c>: validates settings as <c>millrace server</c> would.</summary>
 internal static class ConfigCheckCommand
 {
     public static Command Create()
@@ -11,7 +11,7 @@ internal static class ConfigCheckCommand
         var options = new ServerOptions();
         var output = Answer.Option();
         var command = new DocumentedCommand(
-            "check", "Find what is wrong with settings. Takes the options of 'millrace server', and starts nothing.",
+            "check", "Validate settings without starting a server. Takes the options of 'millrace server'.",
             "millrace config check --config millrace.yaml")
         {
             output,

@@ -4,14 +4,14 @@ using Millrace.Core.Configs;
 
 namespace Millrace.Commands.Config;
 
-/// <summary><c>millrace config docs</c>: every setting of a server, as it stands in docs/configuration.md.</summary>
+/// <summary><c>millrace config docs</c>: prints the settings reference that docs/configuration.md includes.</summary>
 internal static class ConfigDocsCommand
 {
     public static Command Create()
     {
         var text = new Argument<string>("TEXT")
         {
-            Description = "Only settings that have this in their names.",
+            Description = "Only settings whose names contain this text.",
             DefaultValueFactory = _ => "",
         };
         var command = new DocumentedCommand(
@@ -25,14 +25,14 @@ internal static class ConfigDocsCommand
 
     public static void Write(TextWriter output, string text = "")
     {
-        Table(output, text, "## Settings", "By Kafka's names; those that give topics and groups their defaults are "
-            + "among them.", "| Setting | Default | What it is |",
+        Table(output, text, "## Settings", "Settings have Kafka's names. The list includes the defaults for topics "
+            + "and groups.", "| Setting | Default | What it is |",
             BrokerConfigs.All.Select(config => (config.Name, $"{config.Default} | {config.Documentation}")));
-        Table(output, text, "## Settings of Kafka that are refused", "They may be given if they ask for nothing, as "
-            + "Kafka's defaults do.", "| Setting | Why |",
+        Table(output, text, "## Settings of Kafka that are refused", "These are accepted only with a value that "
+            + "leaves the feature off, such as Kafka's default.", "| Setting | Why |",
             KafkaOnlySettings.Refused.Select(refused => (refused.Name, refused.Reason)));
-        Table(output, text, "## Settings of Kafka that do nothing here", "They may be given, and the start tells. A "
-            + "name that ends in a dot stands for all that begin so.", "| Settings | Why |",
+        Table(output, text, "## Settings of Kafka that do nothing here", "These are accepted, with a warning at "
+            + "startup. A name that ends in a dot is a prefix.", "| Settings | Why |",
             KafkaOnlySettings.Ignored.GroupBy(ignored => ignored.Reason, ignored => ignored.Name)
                 .Select(names => (string.Join("`, `", names), names.Key)));
     }

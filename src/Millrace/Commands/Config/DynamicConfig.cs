@@ -3,7 +3,9 @@ using Millrace.Admin;
 
 namespace Millrace.Commands.Config;
 
-/// <summary><c>millrace config get|set|delete RESOURCE</c>: settings that a running cluster keeps.</summary>
+/// <summary>
+/// <c>millrace config get|set|delete RESOURCE</c>: manages the dynamic settings of a running cluster.
+/// </summary>
 internal static class DynamicConfig
 {
     private static readonly Dictionary<string, ConfigResourceType> Types = new()
@@ -18,7 +20,7 @@ internal static class DynamicConfig
     private static readonly Argument<ConfigResource> Resource = ClusterNames.Completed(
         new Argument<ConfigResource>("resource")
         {
-            Description = "Whose settings: topic/NAME, broker/ID, broker (all), group/ID, client-metrics/NAME ...",
+            Description = "The resource: topic/NAME, broker/ID, broker (all), group/ID, client-metrics/NAME ...",
             CustomParser = result => Parse(result.Tokens[0].Value) is { } resource ? resource : Refuse(result),
         },
         async (cluster, cancelled) =>
@@ -26,7 +28,7 @@ internal static class DynamicConfig
 
     public static Command Get()
     {
-        var keys = new Argument<string[]>("key") { Description = "Only these.", Arity = ArgumentArity.ZeroOrMore };
+        var keys = new Argument<string[]>("key") { Description = "Setting names.", Arity = ArgumentArity.ZeroOrMore };
         var all = new Option<bool>("--all") { Description = "Show defaults too, not only what was set." };
         var docs = new Option<bool>("--docs") { Description = "Show what each setting means." };
         return new ClusterCommand("get", "Show settings of a topic, broker, group or of client metrics.",
@@ -41,7 +43,7 @@ internal static class DynamicConfig
                     || (run.Get(Resource).Type == ConfigResourceType.Broker && config.Source != ConfigSource.Default))
                 .ToList();
             if (wanted.Except(found.Select(config => config.Name)).FirstOrDefault() is { } missing)
-                throw new UsageException($"There is no setting {missing} here; --all shows those that there are.");
+                throw new UsageException($"There is no setting {missing} for this resource; --all lists its settings.");
             if (run.Get(docs))
                 run.Answer.Show(found.Select(c => new { c.Name, c.Value, c.Source, c.Documentation }));
             else
@@ -67,8 +69,8 @@ internal static class DynamicConfig
 
     public static Command Delete()
     {
-        var keys = new Argument<string[]>("key") { Description = "Their names.", Arity = ArgumentArity.OneOrMore };
-        return new ClusterCommand("delete", "Set settings back to what counts without them.",
+        var keys = new Argument<string[]>("key") { Description = "Setting names.", Arity = ArgumentArity.OneOrMore };
+        return new ClusterCommand("delete", "Reset settings to their defaults.",
             "millrace config delete topic/orders retention.ms")
         {
             Resource, keys,

@@ -7,19 +7,18 @@ using Millrace.Connect.Config;
 
 namespace Millrace.Commands.Doctor;
 
-/// <summary><c>millrace doctor</c>: what is wrong with a cluster and with connectors' databases, and what cures it.
-/// </summary>
+/// <summary><c>millrace doctor</c>: diagnoses a cluster and connectors' databases, and prints the fixes.</summary>
 internal static class DoctorCommand
 {
     public static Command Create()
     {
         var connectors = new Option<string[]>("--connector")
         {
-            Description = $"Look at its database too. {GivenConnector.Description} Repeatable.",
+            Description = $"Also check this connector's database. {GivenConnector.Description} Repeatable.",
             HelpName = "CONNECTOR",
         };
         return new ClusterCommand("doctor",
-            "Find what is wrong with a cluster, and what cures it. The exit code is 1 if something is broken.",
+            "Diagnose a cluster and print the fixes. The exit code is 1 if something is broken.",
             "millrace doctor", "millrace doctor --bootstrap kafka:9092 --connector shop.properties -o json")
         {
             connectors, GivenConnector.ServerFile,
@@ -38,9 +37,9 @@ internal static class DoctorCommand
             run.Answer.Show(findings, text =>
             {
                 FindingText.Write(text, findings);
-                text.WriteLine(errors > 0 ? $"{errors} to cure." : "Nothing is broken.");
+                text.WriteLine(errors > 0 ? $"{errors} to fix." : "Nothing is broken.");
                 if (errors == 0 && run.Get(connectors) is null or [])
-                    text.WriteLine("Connectors were not looked at: give --connector FILE, or ask 'cdc status'.");
+                    text.WriteLine("Connectors were not checked: give --connector FILE, or run 'cdc status'.");
             });
             return errors == 0 ? ExitCode.Success : ExitCode.Failure;
         });

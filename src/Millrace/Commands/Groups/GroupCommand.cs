@@ -8,7 +8,7 @@ namespace Millrace.Commands.Groups;
 internal static class GroupCommand
 {
     public static Command Create() => new(
-        "group", "Groups of consumers: who is in them, how far behind they are, and where they go on.")
+        "group", "Manage consumer groups: members, lag and offsets.")
     {
         ListGroups(),
         DescribeGroup(),
@@ -25,7 +25,7 @@ internal static class GroupCommand
     private static ClusterCommand DescribeGroup()
     {
         var id = ClusterNames.Group();
-        return new ClusterCommand("describe", "Show a group's members, and its position in each partition.",
+        return new ClusterCommand("describe", "Show a group's members and its offset in each partition.",
             "millrace group describe billing")
         {
             id,
@@ -64,8 +64,8 @@ internal static class GroupCommand
 
     private static ClusterCommand Lag()
     {
-        var ids = ClusterNames.GroupsArgument("Their ids; all groups if none is given.", ArgumentArity.ZeroOrMore);
-        return new ClusterCommand("lag", "Show how many records groups are behind, topic by topic.",
+        var ids = ClusterNames.GroupsArgument("Group ids; all groups if none is given.", ArgumentArity.ZeroOrMore);
+        return new ClusterCommand("lag", "Show the lag of groups in records, per topic.",
             "millrace group lag", "millrace group lag billing -o json")
         {
             ids,
@@ -91,11 +91,11 @@ internal static class GroupCommand
         var id = ClusterNames.Group();
         var topic = new Option<string>("--topic", "-t")
         {
-            Description = "What it forgets its position in: all partitions, or some: orders:0,1.",
+            Description = "The topic, or some of its partitions: orders:0,1.",
             HelpName = "TOPIC[:PARTITION,...]",
             Required = true,
         };
-        return new ClusterCommand("delete-offsets", "Have a group forget its position in a topic.",
+        return new ClusterCommand("delete-offsets", "Delete a group's committed offsets for a topic.",
             "millrace group delete-offsets billing --topic orders")
         {
             id, topic,
@@ -113,9 +113,9 @@ internal static class GroupCommand
 
     private static ClusterCommand DeleteGroups()
     {
-        var ids = ClusterNames.GroupsArgument("Their ids.", ArgumentArity.OneOrMore);
+        var ids = ClusterNames.GroupsArgument("Group ids.", ArgumentArity.OneOrMore);
         var ifExists = ClusterRun.IfExists();
-        return new ClusterCommand("delete", "Delete groups without members, and their positions.",
+        return new ClusterCommand("delete", "Delete empty groups and their committed offsets.",
             "millrace group delete billing")
         {
             ids, ifExists,

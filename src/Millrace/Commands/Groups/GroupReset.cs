@@ -6,8 +6,8 @@ using Millrace.Commands.Records;
 namespace Millrace.Commands.Groups;
 
 /// <summary>
-/// <c>millrace group reset-offsets GROUP</c>, with the options of Kafka's own tool: shows where a group would go on,
-/// and has it do so with --execute.
+/// <c>millrace group reset-offsets GROUP</c>, with the options of Kafka's tool: shows the new offsets, and commits them
+/// with --execute.
 /// </summary>
 internal static class GroupReset
 {
@@ -16,32 +16,34 @@ internal static class GroupReset
 
     private static readonly Option<bool> ToCurrent = new("--to-current")
     {
-        Description = "To where it is; to the end of partitions in which it has not been.",
+        Description = "To the committed offset; to the end for partitions that have none.",
     };
 
     private static readonly Option<long?> ToOffset = new("--to-offset") { Description = "To this offset." };
-    private static readonly Option<long?> ShiftBy = new("--shift-by") { Description = "So far on, or back: -100." };
+    private static readonly Option<long?> ShiftBy = new("--shift-by") { Description =
+        "Shift by N offsets; may be negative." };
 
     private static readonly Option<DateTimeOffset?> ToDatetime = PositionText.Time(
-        "--to-datetime", "To the first record from then on.");
+        "--to-datetime", "To the first record at or after this time.");
 
     private static readonly Option<TimeSpan?> ByDuration = PositionText.Duration(
-        "--by-duration", "To the first record of the last so many seconds, minutes, hours or days.");
+        "--by-duration", "To the first record within this duration before now.");
 
     private static readonly Option<string[]> Topics = new("--topic", "-t")
     {
-        Description = "A topic, or some of its partitions: orders:0,1. Repeatable; by default all that it reads.",
+        Description = "A topic, or some of its partitions: orders:0,1. Repeatable; by default all of the group's.",
         HelpName = "TOPIC[:PARTITION,...]",
     };
 
     private static readonly Option<bool> Execute = ClusterRun.Execute();
-    private static readonly Option<bool> DryRun = new("--dry-run") { Description = "Only show it, as by default." };
+    private static readonly Option<bool> DryRun = new("--dry-run") { Description =
+        "Only show the changes (the default)." };
 
     public static Command Create()
     {
         var id = ClusterNames.Group();
         return new ClusterCommand("reset-offsets",
-            "Set where a group without members goes on. Shows what would change, unless --execute is given.",
+            "Reset the offsets of an empty group. A dry run unless --execute is given.",
             "millrace group reset-offsets billing --to-earliest",
             "millrace group reset-offsets billing --topic orders:0 --to-datetime 2026-01-31T12:00Z --execute")
         {
@@ -72,7 +74,7 @@ internal static class GroupReset
     }
 
     /// <summary>TOPIC, or TOPIC:0,1; the partitions are null where none is named.</summary>
-    /// <exception cref="UsageException">It is neither.</exception>
+    /// <exception cref="UsageException">The text is malformed.</exception>
     public static (string Name, int[]? Partitions) ParseTopic(string text)
     {
         if (text.Split(':') is not [var name, .. var rest])
@@ -96,7 +98,7 @@ internal static class GroupReset
             run.Get(ByDuration) is { } duration ? OffsetReset.ByDuration(duration) : null,
         ];
         return wanted.OfType<OffsetReset>().ToList() is [var one] ? one : throw new UsageException(
-            "Say where to, once: --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime or "
+            "Give exactly one of --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime or "
             + "--by-duration.");
     }
 }

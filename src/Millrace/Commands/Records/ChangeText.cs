@@ -5,8 +5,8 @@ using Millrace.Admin.Schemas;
 namespace Millrace.Commands.Records;
 
 /// <summary>
-/// A row change on a line: + id=4 total=19.90 for a new row, ~ id=4 total=19.90->24.90 for a changed one, - id=4 for
-/// one that is gone, = for one that a snapshot read.
+/// Formats a row change as one line: + id=4 total=19.90 for an insert, ~ id=4 total=19.90->24.90 for an update, - id=4
+/// for a delete, = for a snapshot read.
 /// </summary>
 internal static class ChangeText
 {
@@ -35,9 +35,7 @@ internal static class ChangeText
         }));
     }
 
-    /// <summary>Values as JSON has them, so that no number is rounded; with the schema that may stand around them taken
-    /// off.
-    /// </summary>
+    /// <summary>A row's fields as raw JSON, so that no number is rounded. A schema envelope is removed.</summary>
     private static Dictionary<string, string> Fields(string? json)
     {
         if (json is null)

@@ -9,7 +9,7 @@ namespace Millrace.Commands.Records;
 internal static class ConsumeCommand
 {
     private static readonly Argument<string[]> Topics = ClusterNames.TopicsArgument(
-        "Their names. One that begins with ^ is a regular expression for the start of a name, as in kcat.");
+        "Topic names. One that begins with ^ is a regular expression for the start of a name, as in kcat.");
 
     private static readonly Option<bool> Patterns = new("--regex", "-r")
     {
@@ -28,29 +28,29 @@ internal static class ConsumeCommand
 
     private static readonly Option<bool> FromBeginning = new("--from-beginning") { Description = "--from beginning." };
 
-    private static readonly Option<Position?> Until = PositionText.Option("--until", "Stop before this place.");
+    private static readonly Option<Position?> Until = PositionText.Option("--until", "Stop before this position.");
 
     private static readonly Option<bool> Exit = new("--exit", "-e")
     {
-        Description = "Stop at the end as it is now, and begin at the beginning if --from does not say otherwise.",
+        Description = "Stop at the current end, and start at the beginning unless --from is given.",
     };
 
-    private static readonly Option<long?> Most = new("--max", "-n") { Description = "Stop after so many records." };
+    private static readonly Option<long?> Max = new("--max", "-n") { Description = "Stop after this many records." };
 
     private static readonly Option<int[]> Partitions = new("--partition", "-p")
     {
-        Description = "Read this partition alone. Repeatable.",
+        Description = "Read only this partition. Repeatable.",
     };
 
     private static readonly Option<string?> Filter = new("--filter")
     {
-        Description = "Only records that hold this text, or for which this condition is true: value.after.total > 100.",
+        Description = "Only records that contain this text or match this condition: value.after.total > 100.",
         HelpName = "TEXT|CONDITION",
     };
 
     private static readonly Option<string?> Group = new("--group", "-g")
     {
-        Description = "Read as a member of this group, which remembers its position.",
+        Description = "Read as a member of this consumer group, and commit offsets.",
     };
 
     private static readonly Option<bool> Uncommitted = new("--uncommitted")
@@ -79,7 +79,7 @@ internal static class ConsumeCommand
         @"millrace consume --regex 'shop\..*' --decode",
         "millrace consume shop.public.orders --wait --from-beginning --max 1")
     {
-        Topics, Patterns, From, FromBeginning, Until, Exit, Most, Wait, Partitions, Filter, Group, Uncommitted, Decode,
+        Topics, Patterns, From, FromBeginning, Until, Exit, Max, Wait, Partitions, Filter, Group, Uncommitted, Decode,
         Format, Output, ClusterOptions.SchemaRegistry,
     }.Runs(ConsumeAsync);
 
@@ -93,7 +93,7 @@ internal static class ConsumeCommand
         var filter = run.Get(Filter) is { } text ? Parsed("--filter ", () => RecordFilter.Parse(text)) : null;
         var query = run.Get(Group) is null ? Query(run) : GroupQuery(run);
         var notes = new ConsumeNotes(filter, schemaNote, query.Follow);
-        var left = run.Get(Most) ?? long.MaxValue;
+        var left = run.Get(Max) ?? long.MaxValue;
         using var stop = run.Get(Group) is null ? null : new StopSignal(); // a member leaves its group
         if (await FindAsync(run, topics, query.Follow, stop?.Token ?? run.Cancelled) is not { } present)
             return;
@@ -134,7 +134,7 @@ internal static class ConsumeCommand
         var present = await topics.FindAsync(run.Cluster.Topics, run.Cancelled);
         if (topics.Missing(present) is not { } missing)
             return present;
-        if (!run.Get(Wait) && (!isFollowing || run.Get(Most) is not null || Console.IsOutputRedirected))
+        if (!run.Get(Wait) && (!isFollowing || run.Get(Max) is not null || Console.IsOutputRedirected))
             throw new ClusterException(missing.Code, $"{missing.Message}. --wait waits until it is created.");
         await Console.Error.WriteLineAsync($"{missing.Message}. Waiting until it is created; Ctrl-C ends.");
         while (!isFollowing && topics.Missing(present) is not null) // a reader that follows looks for topics itself
@@ -163,14 +163,14 @@ internal static class ConsumeCommand
         };
     }
 
-    /// <summary>A group has its own positions and shares out the partitions itself.</summary>
+    /// <summary>The query for --group, where the group determines the offsets and the partition assignment.</summary>
     private static RecordQuery GroupQuery(ClusterRun run)
     {
         var query = Query(run);
         return query.Partitions is null && run.Get(Until) is null
             && (query.From == Position.Earliest || query.From == Position.Latest) ? query
-            : throw new UsageException("--group reads every partition from where the group is: leave out --partition "
-                + "and --until, and give --from beginning or end, for partitions where it has not been yet.");
+            : throw new UsageException("--group reads every partition from its committed offset: leave out --partition "
+                + "and --until, and give --from beginning or end for partitions without one.");
     }
 
     private static T Parsed<T>(string option, Func<T> parse)
@@ -185,7 +185,9 @@ internal static class ConsumeCommand
         }
     }
 
-    /// <summary>What writes a record, and what explains why a record with a schema is not shown as JSON.</summary>
+    /// <summary>
+    /// Returns the record printer, and a function that explains why a record with a schema is not shown as JSON.
+    /// </summary>
     private static (Action<Stream, ReadRecord, string> Print, Func<ReadRecord, string?> SchemaNote) Printer(
         ClusterRun run, TopicSelection topics)
     {

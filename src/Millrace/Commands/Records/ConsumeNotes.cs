@@ -2,7 +2,7 @@ using Millrace.Admin;
 
 namespace Millrace.Commands.Records;
 
-/// <summary>What <c>consume</c> reports on stderr beside its records, each at most once.</summary>
+/// <summary>The notes that <c>consume</c> prints on stderr, each at most once.</summary>
 /// <param name="filter">The filter, if there is one.</param>
 /// <param name="schemaNote">Why a record with a schema is not shown as JSON; null if it is.</param>
 /// <param name="isFollowing">The command may never end, so a hint about the filter cannot wait for the end.</param>

@@ -118,7 +118,7 @@ internal sealed class GroupReader(KafkaCluster cluster, TopicSelection topics, R
         }
         catch (KafkaException lost) when (lost.Error.Code == ErrorCode.Local_State)
         {
-            // The partition has gone to another member, who reads the record again.
+            // The partition was reassigned; its new owner reads the record again.
         }
     }
 

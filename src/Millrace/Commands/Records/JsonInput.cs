@@ -10,8 +10,8 @@ using Millrace.Commands.Answers;
 namespace Millrace.Commands.Records;
 
 /// <summary>
-/// Makes a record of a line of JSON, as <c>consume -o json</c>, <c>kcat -J</c> or rpk writes it. Key, value, headers
-/// and time are kept; the fields that say where the record stood are ignored.
+/// Parses a line of JSON, as written by <c>consume -o json</c>, <c>kcat -J</c> or rpk, into a record. Key, value,
+/// headers and timestamp are kept; topic, partition and offset are ignored.
 /// </summary>
 internal static class JsonInput
 {

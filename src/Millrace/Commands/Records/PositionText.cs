@@ -6,8 +6,8 @@ using Millrace.Admin;
 namespace Millrace.Commands.Records;
 
 /// <summary>
-/// Places in a topic as they are typed: beginning, end, 42 (an offset), -10 (so many before the end), 15m (so long
-/// ago), 2026-01-31T12:00Z or @1767225600000 (a time; milliseconds since 1970).
+/// Parses positions in a topic: beginning, end, 42 (an offset), -10 (relative to the end), 15m (ago), 2026-01-31T12:00Z
+/// or @1767225600000 (milliseconds since 1970).
 /// </summary>
 internal static class PositionText
 {
@@ -23,7 +23,7 @@ internal static class PositionText
     public static Option<TimeSpan?> Duration(string name, string description) =>
         Parsed(name, description, "DURATION", "a duration such as 90s, 15m, 12h or 7d", ParseDuration);
 
-    /// <summary>Null where the text is none.</summary>
+    /// <summary>Parses a position; null if the text is invalid.</summary>
     public static Position? Parse(string text) => text switch
     {
         "beginning" or "earliest" => Position.Earliest,
@@ -33,7 +33,7 @@ internal static class PositionText
         _ => ParseTime(text) is { } time ? Position.Timestamp(time) : null,
     };
 
-    /// <summary>Null where the text is none. Without a zone it is UTC.</summary>
+    /// <summary>Parses a time, in UTC unless it has a zone; null if the text is invalid.</summary>
     public static DateTimeOffset? ParseTime(string text)
     {
         if (ParseDuration(text) is { } ago)
@@ -44,7 +44,7 @@ internal static class PositionText
             text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null;
     }
 
-    /// <summary>Null where the text is none, or is longer than a century.</summary>
+    /// <summary>Parses a duration; null if the text is invalid or the duration exceeds a century.</summary>
     public static TimeSpan? ParseDuration(string text)
     {
         TimeSpan? unit = text.Length == 0 ? null : text[^1] switch

@@ -7,7 +7,7 @@ using Millrace.Commands.Answers;
 
 namespace Millrace.Commands.Records;
 
-/// <summary><c>millrace produce TOPIC</c>: one record a line of standard input.</summary>
+/// <summary><c>millrace produce TOPIC</c>: produces one record per line of standard input.</summary>
 internal static class ProduceCommand
 {
     private const string Json = "json";
@@ -16,9 +16,10 @@ internal static class ProduceCommand
     /// <summary>Up to this size the topic's max.message.bytes decides.</summary>
     private const int MaxRecordBytes = 100_000_000;
 
-    /// <summary>What a topic accepts by default. It is the limit with acks=0, where a refusal would go unseen.
+    /// <summary>
+    /// The default size limit of a topic. Enforced locally with acks=0, where a rejection would go unnoticed.
     /// </summary>
-    private const int UsualMaxRecordBytes = 1_000_000;
+    private const int DefaultMaxRecordBytes = 1_000_000;
 
     private static readonly Argument<string> Topic = ClusterNames.Topic();
 
@@ -119,7 +120,7 @@ internal static class ProduceCommand
                     else
                         count++;
                 });
-                if (line.Length > UsualMaxRecordBytes)
+                if (line.Length > DefaultMaxRecordBytes)
                     Flush(); // the broker may refuse it, and then no later line should be appended
                 ShowProgress();
             }
@@ -159,10 +160,10 @@ internal static class ProduceCommand
         Partitioner = Confluent.Kafka.Partitioner.Murmur2Random,
         LingerMs = 5,
         MessageTimeoutMs = 30_000,
-        MessageMaxBytes = run.Get(Acknowledged) == "0" ? UsualMaxRecordBytes : MaxRecordBytes,
+        MessageMaxBytes = run.Get(Acknowledged) == "0" ? DefaultMaxRecordBytes : MaxRecordBytes,
     };
 
-    /// <summary>How much of a file on standard input has been read; nothing is known of anything else.</summary>
+    /// <summary>The percentage of standard input that has been read; empty unless it is a file.</summary>
     private static string ShareRead()
     {
         using var input = new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0);

@@ -17,9 +17,9 @@ internal static class RecordJson
 
     private static readonly JsonWriterOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <param name="record">What is written.</param>
-    /// <param name="topic">Where it stands.</param>
-    /// <param name="isDecoded">JSON in it becomes part of the object, and so do Kafka's own records.</param>
+    /// <param name="record">The record to write.</param>
+    /// <param name="topic">The record's topic.</param>
+    /// <param name="isDecoded">Whether to embed JSON payloads and decoded internal records as JSON.</param>
     public static string Write(ReadRecord record, string topic, bool isDecoded)
     {
         using var stream = new MemoryStream();

@@ -21,7 +21,7 @@ internal sealed class RecordLines(AnswerForm form, bool isDecoded, bool isTermin
             _ => withTopic ? $"{TerminalText.Line(topic)}\t{Text(record, topic)}\n" : Text(record, topic) + '\n',
         }));
 
-    /// <summary>A document of its own.</summary>
+    /// <summary>Converts a record's JSON to a separate YAML document.</summary>
     private static string Yaml(string json)
     {
         using var text = new StringWriter();

@@ -27,7 +27,7 @@ internal static class TopicCommand
     private static ClusterCommand ListTopics()
     {
         var all = new Option<bool>("--internal") { Description = "Show the internal topics too." };
-        var sizes = new Option<bool>("--sizes") { Description = "Show what all replicas take on disk." };
+        var sizes = new Option<bool>("--sizes") { Description = "Show the disk usage of all replicas." };
         return new ClusterCommand("list", "List topics.", "millrace topic list --sizes", "millrace topic list -o name")
         {
             all, sizes,
@@ -61,7 +61,7 @@ internal static class TopicCommand
     private static ClusterCommand DescribeTopic()
     {
         var name = ClusterNames.Topic();
-        return new ClusterCommand("describe", "Show a topic's partitions, offsets and the settings that it was given.",
+        return new ClusterCommand("describe", "Show a topic's partitions, offsets and overridden settings.",
             "millrace topic describe orders")
         {
             name,
@@ -96,7 +96,7 @@ internal static class TopicCommand
 
     private static ClusterCommand CreateTopics()
     {
-        var names = new Argument<string[]>("topic") { Description = "Their names.", Arity = ArgumentArity.OneOrMore };
+        var names = new Argument<string[]>("topic") { Description = "Topic names.", Arity = ArgumentArity.OneOrMore };
         var partitions = new Option<int>("--partitions", "-p")
         {
             Description = "How many partitions; -1 for the broker's default.",
@@ -107,7 +107,7 @@ internal static class TopicCommand
             Description = "How many replicas; -1 for the broker's default.",
             DefaultValueFactory = _ => -1,
         };
-        var isDryRun = new Option<bool>("--dry-run") { Description = "Only ask whether it could be done." };
+        var isDryRun = new Option<bool>("--dry-run") { Description = "Only validate the request." };
         var ifNotExists = new Option<bool>("--if-not-exists")
         {
             Description = "Succeed if the topic exists; its partitions and settings stay as they are.",
@@ -133,11 +133,11 @@ internal static class TopicCommand
         var name = ClusterNames.Topic();
         var partitions = new Option<int?>("--partitions", "-p")
         {
-            Description = "How many partitions it shall have; keys then go to other partitions than before.",
+            Description = "The new number of partitions; keys then map to different partitions.",
         };
         var deleted = new Option<string[]>("--delete")
         {
-            Description = "A setting that goes back to its default. Repeatable.",
+            Description = "A setting to reset to its default. Repeatable.",
             HelpName = "KEY",
         };
         return new ClusterCommand("alter", "Change a topic's settings, or give it more partitions.",
@@ -167,7 +167,7 @@ internal static class TopicCommand
 
     private static ClusterCommand DeleteTopics()
     {
-        var names = ClusterNames.TopicsArgument("Their names.");
+        var names = ClusterNames.TopicsArgument("Topic names.");
         var force = new Option<bool>("--force") { Description = "Delete even an internal topic, named __..." };
         var ifExists = ClusterRun.IfExists();
         return new ClusterCommand("delete", "Delete topics and their records.", "millrace topic delete orders",
@@ -177,7 +177,7 @@ internal static class TopicCommand
         }.Runs(async run =>
         {
             if (!run.Get(force) && Array.Find(run.Get(names), IsInternal) is { } name)
-                throw new UsageException($"{name} is internal; --force deletes it all the same.");
+                throw new UsageException($"{name} is internal; use --force to delete it anyway.");
             await run.EachAsync(
                 "deleted", run.Get(names), name => run.Cluster.Topics.DeleteAsync([name], run.Cancelled),
                 run.Get(ifExists) ? ErrorCode.UnknownTopicOrPartition : null);

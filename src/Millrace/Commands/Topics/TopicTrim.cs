@@ -4,18 +4,17 @@ using Millrace.Commands.Records;
 
 namespace Millrace.Commands.Topics;
 
-/// <summary><c>millrace topic trim TOPIC</c>: deletes the oldest records. It shows what would go, until it is told to.
-/// </summary>
+/// <summary><c>millrace topic trim TOPIC</c>: deletes the oldest records. A dry run without --execute.</summary>
 internal static class TopicTrim
 {
     public static Command Create()
     {
         var name = ClusterNames.Topic();
-        var before = PositionText.Option("--before", "Records before this place go: an offset, a time, end ...");
+        var before = PositionText.Option("--before", "Delete records before this position: an offset, a time, end ...");
         before.Required = true;
-        var partitions = new Option<int[]>("--partition", "-p") { Description = "Only of this partition. Repeatable." };
+        var partitions = new Option<int[]>("--partition", "-p") { Description = "Only this partition. Repeatable." };
         var execute = ClusterRun.Execute();
-        return new ClusterCommand("trim", "Delete a topic's oldest records, with --execute; without it, show them.",
+        return new ClusterCommand("trim", "Delete a topic's oldest records. A dry run unless --execute is given.",
             "millrace topic trim orders --before 7d", "millrace topic trim orders --before end --execute")
         {
             name, before, partitions, execute,

@@ -7,7 +7,7 @@ namespace Millrace.Commands.Topics;
 /// <summary><c>millrace topic verify TOPIC</c>: reads every batch as a consumer would, and checks it.</summary>
 internal static class TopicVerify
 {
-    /// <param name="command">As it is typed.</param>
+    /// <param name="command">The command's words on the command line.</param>
     public static Command Create(string command = "topic verify")
     {
         var name = ClusterNames.Topic();
