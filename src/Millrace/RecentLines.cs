@@ -4,7 +4,7 @@ using Millrace.Web.Ui;
 namespace Millrace;
 
 /// <summary>
-/// The capacity recent log lines. Audit lines have their own queue, so that other lines cannot evict them. Thread-safe.
+/// The most recent log lines. Audit lines have their own queue, so that other lines cannot evict them. Thread-safe.
 /// </summary>
 internal sealed class RecentLines(int capacity)
 {

@@ -37,7 +37,7 @@ public sealed class LogTests
 
         clock.Seconds++;
         limit.Pass("it goes on");
-        Assert.Equal(["80 more lines were left out that say: {} sends garbage", "it goes on"], written[21..]);
+        Assert.Equal(["Suppressed 80 more lines like: {} sends garbage", "it goes on"], written[21..]);
     }
 
     [Fact]

@@ -2,7 +2,8 @@ namespace Millrace.Core.Configs;
 
 /// <summary>
 /// The names, types and defaults of Kafka 4.4's broker settings that are not in <see cref="BrokerConfigs"/>. They have
-/// no effect, but tools expect them in DescribeConfigs. Where Millrace has a fixed value, that is the default.
+/// no effect on the broker, but tools expect them in DescribeConfigs. Where Millrace has a fixed value, that is the
+/// default.
 /// </summary>
 internal static class KafkaConfigs
 {
@@ -23,7 +24,9 @@ internal static class KafkaConfigs
         Static("broker.rack", ConfigType.String, null),
         Static("broker.session.timeout.ms", ConfigType.Int, "9000"),
         Static("client.quota.callback.class", ConfigType.Class, null),
-        Dynamic("config.providers", ConfigType.List, "env,file"),
+        new(new ConfigDefinition("config.providers", ConfigType.List, "env,file",
+            "The providers that connectors created over REST or in the console may use in references. Each needs "
+            + "config.providers.NAME.param.allowlist.pattern or param.allowed.paths."), IsDynamic: true),
         Static("connection.failed.authentication.delay.ms", ConfigType.Int, "100"),
         Static("connections.max.reauth.ms", ConfigType.Long, "0"),
         Static("controlled.shutdown.enable", ConfigType.Boolean, "true"),

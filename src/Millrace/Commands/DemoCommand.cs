@@ -60,7 +60,7 @@ internal static class DemoCommand
         command.Hidden = true;
         command.SetAction(result =>
         {
-            using var ignoredSignals = new StopSignal(); // ignore terminal signals: the demo handles them and stops this service
+            using var ignoredSignals = new StopSignal(); // the demo handles signals, then stops this service
             using var stop = new CancellationTokenSource();
             _ = Task.Run(() =>
             {

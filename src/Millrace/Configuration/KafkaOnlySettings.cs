@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Core.Configs;
 
 namespace Millrace.Configuration;
@@ -20,8 +21,13 @@ internal static class KafkaOnlySettings
     private const string Address = "listeners and advertised.listeners give the addresses";
     private const string OfClient = "it is a client's setting; message.max.bytes limits the size of a batch";
     private const string Waiting = "a delayed request expires on its own timer";
+    private const string Providers = "only config.providers and a provider's class, param.allowlist.pattern and "
+        + "param.allowed.paths apply: they are the allow-list for references in connectors created over REST";
 
-    /// <summary>Settings without effect, each with the reason. A name that ends in a dot is a prefix.</summary>
+    /// <summary>
+    /// Settings that the broker ignores, each with the reason. A name that ends in a dot is a prefix. Those for which
+    /// <see cref="ConfigProviders.Uses"/> is true still apply to connectors, and get no warning.
+    /// </summary>
     public static readonly IReadOnlyList<(string Name, string Reason)> Ignored =
     [
         ("add.partitions.to.txn.", "a transaction's partitions are verified in this process"),
@@ -36,8 +42,8 @@ internal static class KafkaOnlySettings
         ("broker.id.generation.enable", Removed),
         ("broker.rack", OneNode),
         ("broker.session.timeout.ms", OneNode),
-        ("config.providers", "${env:...} and ${file:...} are always read"),
-        ("config.providers.", "${env:...} and ${file:...} are always read"),
+        (ConfigProviders.Setting, Providers),
+        ("config.providers.", Providers),
         ("confluent.", "it is for Confluent's server"),
         ("connection.failed.authentication.delay.ms", Security),
         ("connections.max.reauth.ms", Security),

@@ -18,7 +18,7 @@ public sealed class RefusedStartTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("millrace-refused-");
 
     [Theory]
-    [InlineData("num.partition=3", "num.partition=3: no such setting; the nearest is num.partitions")]
+    [InlineData("num.partition=3", "num.partition=3: no such setting. Did you mean num.partitions?")]
     [InlineData("num.partitions=many", "num.partitions=many:")]
     [InlineData("num.partitions=0", "num.partitions=0:")]
     [InlineData("num.partitions", "--set num.partitions: give it as key=value")]

@@ -52,7 +52,7 @@ public sealed class SettingsTests : IDisposable
         var (code, output) = await RunAsync("config", "check", "--config", file);
 
         Assert.Equal(2, code);
-        Assert.Contains($"{file}:1: num.partitons=3: no such setting; the nearest is num.partitions", output, Exact);
+        Assert.Contains($"{file}:1: num.partitons=3: no such setting. Did you mean num.partitions?", output, Exact);
         Assert.Contains($"{file}:3: log.retention.hours=soon: must be a whole number", output, Exact);
     }
 

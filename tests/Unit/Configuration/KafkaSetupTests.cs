@@ -52,8 +52,8 @@ public sealed class KafkaSetupTests : IDisposable
     [InlineData("log.cleaner.min.compaction.lag.ms=9\nlog.cleaner.max.compaction.lag.ms=8", "must not exceed")]
     [InlineData("log.cleaner.min.cleanable.ratio=0,1", "must be a number")]
     [InlineData("listener.name.plaintext.max.conections=1", "no such setting")]
-    [InlineData("retention.ms=1", "the broker's is log.retention.ms")]
-    [InlineData("NUM.PARTITIONS=1", "the nearest is num.partitions")]
+    [InlineData("retention.ms=1", "it is a topic setting, use log.retention.ms")]
+    [InlineData("NUM.PARTITIONS=1", "Did you mean num.partitions?")]
     public void WhatKafkaRefusesOrNobodyKnowsIsRefused(string lines, string problem) =>
         Assert.Contains(problem, _folder.Refusal(() => _folder.Server(OneNode + lines)));
 

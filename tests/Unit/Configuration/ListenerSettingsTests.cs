@@ -24,13 +24,13 @@ public sealed class ListenerSettingsTests
     [InlineData("A://127.0.0.1:1,B://127.0.0.2:1", "", "A and B share port 1")]
     [InlineData("A://:1,B://:2,C://:2", "", "B and C share port 2")]
     [InlineData("A://:1,B://:2", "A://h:1,B://h:2,D://h:4", "D is not in listeners")]
-    [InlineData("A://:1,B://:2", "A://h:1,B://0.0.0.0:2", "no client can come to 0.0.0.0")]
-    [InlineData("A://:1,B://0.0.0.0:2", "", "no client can come to 0.0.0.0")]
+    [InlineData("A://:1,B://:2", "A://h:1,B://0.0.0.0:2", "clients cannot connect to 0.0.0.0")]
+    [InlineData("A://:1,B://0.0.0.0:2", "", "clients cannot connect to 0.0.0.0")]
     [InlineData("A://:1,B://:2", "B://h:2", "has no address for A")]
     [InlineData("A://:1,C://:3", "C://h:3", "has no address for A")]
     [InlineData("A://:1,D://:2", "", "D has no security protocol")]
     [InlineData("A://:1,PLAINTEXT://:2", "", "PLAINTEXT has no security protocol")]
-    [InlineData("A://:1,SSL://:2", "", "SSL is not there yet")]
+    [InlineData("A://:1,SSL://:2", "", "SSL is not supported")]
     [InlineData("B://:1,PLAINTEXT://:2", "", "no listener is named A")]
     [InlineData("A://:1,B://:8083", "", "a port of its own")]
     [InlineData("C://:3", "", "no listener for clients")]
@@ -40,7 +40,7 @@ public sealed class ListenerSettingsTests
     [Theory]
     [InlineData("B://h:2", "B is not in listeners")]
     [InlineData("A://h:2,B://g:1", "B is not in listeners")]
-    [InlineData("A://h:2,C://0.0.0.0:3", "no client can come to 0.0.0.0")]
+    [InlineData("A://h:2,C://0.0.0.0:3", "clients cannot connect to 0.0.0.0")]
     public void ALoneListenerIsServedWithAWarning(string advertised, string warning)
     {
         var settings = Of("A://:1,C://:3", advertised);

@@ -23,7 +23,7 @@ public sealed class ServerSettingsTests
         var wrong = Refuses(
             new("num.partitons", "3", "a.yaml:1"), new("num.partitions", "many", "KAFKA_NUM_PARTITIONS"));
 
-        Assert.Contains("a.yaml:1: num.partitons=3: no such setting; the nearest is num.partitions", wrong, Comparison);
+        Assert.Contains("a.yaml:1: num.partitons=3: no such setting. Did you mean num.partitions?", wrong, Comparison);
         Assert.Contains("KAFKA_NUM_PARTITIONS: num.partitions=many: must be a whole number", wrong, Comparison);
     }
 
@@ -98,17 +98,17 @@ public sealed class ServerSettingsTests
 
     [Fact]
     public void AMisspeltVariableIsRefused() => Assert.Contains(
-        "KAFKA_NUM_PARTITONS: num.partitons=3: no such setting; the nearest is num.partitions",
+        "KAFKA_NUM_PARTITONS: num.partitons=3: no such setting. Did you mean num.partitions?",
         Refuses([.. EnvironmentSettings.Read(new Dictionary<string, string> { ["KAFKA_NUM_PARTITONS"] = "3" })]),
         Comparison);
 
     [Theory]
-    [InlineData("listeners", "SSL://:9092", "SSL is not there yet")]
+    [InlineData("listeners", "SSL://:9092", "SSL is not supported")]
     [InlineData("listeners", "A://:9092,B://:9093", "A has no security protocol")]
     [InlineData("listeners", "nonsense", "give it as HOST:PORT")]
     [InlineData("advertised.listeners", "nowhere", "must be HOST:PORT")]
-    [InlineData("advertised.listeners", "0.0.0.0:9092", "no client can come to")]
-    [InlineData("advertised.listeners", "PLAINTEXT://[::]:9092", "no client can come to")]
+    [InlineData("advertised.listeners", "0.0.0.0:9092", "clients cannot connect to")]
+    [InlineData("advertised.listeners", "PLAINTEXT://[::]:9092", "clients cannot connect to")]
     [InlineData("http.listeners", "127.0.0.1:9092", "a port of its own")]
     [InlineData("listeners", "PLAINTEXT://:8083", "a port of its own")]
     [InlineData("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "no authorizer")]

@@ -38,8 +38,8 @@ public sealed class YamlSettingsTests
 
     [Theory]
     [InlineData("a: 1\nb: [\n", "x.yaml:3: invalid YAML")]
-    [InlineData("a: 1\na: 2\n", "x.yaml:2: a is there already, in line 1")]
-    [InlineData("a.b: 1\na: {b: 2}\n", "x.yaml:2: a.b is there already, in line 1")]
+    [InlineData("a: 1\na: 2\n", "x.yaml:2: a is already set in line 1")]
+    [InlineData("a.b: 1\na: {b: 2}\n", "x.yaml:2: a.b is already set in line 1")]
     [InlineData("- a\n", "x.yaml:1: must hold settings")]
     [InlineData("a: 1\nb: 2\nlog:\n\tdirs: data\n", "x.yaml:4: invalid YAML: the line is indented with a tab")]
     [InlineData("a: 1\nb: \"x\\.y\"\n", "x.yaml:2: invalid YAML: a backslash")]

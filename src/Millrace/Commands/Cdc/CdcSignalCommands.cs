@@ -59,8 +59,7 @@ internal static class CdcSignalCommands
     {
         var tables = TablesArgument(name == "stop" ? ArgumentArity.ZeroOrMore : ArgumentArity.OneOrMore);
         if (name == "add")
-            tables.Description = "Exact table names, as "
-                + "schema.table.";
+            tables.Description = "Exact table names, as schema.table.";
         var command = Simple(name, description, result => Signal(signal, Data(result.GetValue(tables)!)),
             " public.orders");
         command.Arguments.Add(tables);
@@ -85,7 +84,8 @@ internal static class CdcSignalCommands
             var name = result.GetValue(connector)!;
             var code = await SendAsync(result.GetValue(http)!, name, signal(result), cancelled);
             if (code == ExitCode.Success)
-                new Answer(result.GetValue(output), Console.Out).Did("told", name);
+                new Answer(result.GetValue(output), Console.Out).Show(
+                    new[] { new { Name = name, Result = "told" } }, text => text.WriteLine($"signal sent to {name}"));
             return code;
         });
         return command;
@@ -102,7 +102,7 @@ internal static class CdcSignalCommands
             if (!response.IsSuccessStatusCode)
                 return await ServerHttp.RefusedAsync(response, cancelled);
             Console.Error.WriteLine(
-                "Signal sent. See 'millrace cdc status' for progress and the server's log for the result.");
+                "See 'millrace cdc status' for progress and the server's log for the result.");
             return ExitCode.Success;
         }
         catch (HttpRequestException away)

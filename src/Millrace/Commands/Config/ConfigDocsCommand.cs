@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Millrace.Configuration;
+using Millrace.Connect.Config;
 using Millrace.Core.Configs;
 
 namespace Millrace.Commands.Config;
@@ -27,13 +28,15 @@ internal static class ConfigDocsCommand
     {
         Table(output, text, "## Settings", "Settings have Kafka's names. The list includes the defaults for topics "
             + "and groups.", "| Setting | Default | What it is |",
-            BrokerConfigs.All.Select(config => (config.Name, $"{config.Default} | {config.Documentation}")));
+            BrokerConfigs.All.Select(config => (config.Name, $"{config.Default} | {config.Documentation}"))
+                .Append((ConfigProviders.Setting, $" | {KafkaConfigs.Find(ConfigProviders.Setting)!.Documentation}")));
         Table(output, text, "## Settings of Kafka that are refused", "These are accepted only with a value that "
             + "leaves the feature off, such as Kafka's default.", "| Setting | Why |",
             KafkaOnlySettings.Refused.Select(refused => (refused.Name, refused.Reason)));
         Table(output, text, "## Settings of Kafka that do nothing here", "These are accepted, with a warning at "
             + "startup. A name that ends in a dot is a prefix.", "| Settings | Why |",
-            KafkaOnlySettings.Ignored.GroupBy(ignored => ignored.Reason, ignored => ignored.Name)
+            KafkaOnlySettings.Ignored.Where(ignored => !ConfigProviders.Uses(ignored.Name))
+                .GroupBy(ignored => ignored.Reason, ignored => ignored.Name)
                 .Select(names => (string.Join("`, `", names), names.Key)));
     }
 
