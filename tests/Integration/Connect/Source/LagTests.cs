@@ -25,7 +25,7 @@ public sealed class LagTests(Servers servers)
             await first.UntilAsync(() => first.Status is { LagBytes: 0, LagSeconds: 0, WalStatus: "reserved" });
             Assert.Equal("public.a", first.Status.Topics.Single(t => t.Topic == "watched.public.a").Table);
         }
-        await postgres.SqlAsync("postgres", "CREATE TABLE b (line text)");
+        properties["message.key.columns"] = "public.a:missing";
         await using var failed = new ConnectorUnderTest(properties, servers.Bootstrap);
         await Assert.ThrowsAsync<ConnectorException>(() => failed.Run);
         for (var segment = 0; segment < 3; segment++)
