@@ -1,4 +1,4 @@
-# Reads record batches, waiting for them if asked to.
+# Reads record batches from partitions, optionally waiting for data to arrive.
 api 1 Fetch recycled
 
 request 4-18 flexible 12

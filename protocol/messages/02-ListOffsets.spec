@@ -1,4 +1,4 @@
-# Finds offsets by time, or the ends of a partition.
+# Looks up a partition's offset by timestamp, or its earliest or latest offset.
 api 2 ListOffsets
 
 request 1-11 flexible 6

@@ -1,4 +1,4 @@
-# Stores a group's positions.
+# Commits a group's offsets.
 api 8 OffsetCommit
 
 request 2-10 flexible 8

@@ -1,4 +1,4 @@
-# Reads a group's positions.
+# Returns a group's committed offsets.
 api 9 OffsetFetch
 
 request 1-10 flexible 6

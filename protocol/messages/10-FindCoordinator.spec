@@ -1,4 +1,4 @@
-# Names the broker that coordinates a group, transaction or share partition.
+# Returns the broker that coordinates a group, transaction or share partition.
 api 10 FindCoordinator
 
 request 0-6 flexible 3

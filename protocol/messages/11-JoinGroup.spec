@@ -1,4 +1,4 @@
-# Enters a classic group and waits for its next generation.
+# Joins a classic group and waits for its next generation.
 api 11 JoinGroup
 
 request 0-9 flexible 6

@@ -1,4 +1,4 @@
-# Keeps a classic member alive.
+# Keeps the session of a classic group's member alive.
 api 12 Heartbeat
 
 request 0-4 flexible 4

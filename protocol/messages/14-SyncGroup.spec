@@ -1,4 +1,4 @@
-# Distributes the leader's assignment.
+# Distributes the group leader's assignment to the members of a classic group.
 api 14 SyncGroup
 
 request 0-5 flexible 4

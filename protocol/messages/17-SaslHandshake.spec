@@ -1,4 +1,4 @@
-# Chooses the mechanism of the authentication that follows.
+# Selects the SASL mechanism for the authentication that follows.
 api 17 SaslHandshake
 
 request 0-1

@@ -1,4 +1,4 @@
-# Tells which APIs and versions the broker speaks.
+# Lists the APIs and versions that the broker supports.
 api 18 ApiVersions
 
 request 0-5 flexible 3

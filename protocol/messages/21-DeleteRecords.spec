@@ -1,4 +1,4 @@
-# Moves the start of partitions forward: what lies below is deleted.
+# Advances the log start offset of partitions, deleting the records below it.
 api 21 DeleteRecords
 
 request 0-2 flexible 2

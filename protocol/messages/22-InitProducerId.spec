@@ -1,4 +1,4 @@
-# Gives out a producer id, or fences a transactional one.
+# Allocates a producer id, or fences the previous producer of a transactional id.
 api 22 InitProducerId
 
 request 0-6 flexible 2 stable 5

@@ -1,4 +1,4 @@
-# Makes partitions part of a transaction, or asks whether they are.
+# Adds partitions to a transaction, or verifies that they are already in it.
 api 24 AddPartitionsToTxn
 
 request 0-5 flexible 3

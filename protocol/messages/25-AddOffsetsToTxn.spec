@@ -1,4 +1,4 @@
-# Makes a group's offsets part of a transaction.
+# Adds a group's offsets to a transaction.
 api 25 AddOffsetsToTxn
 
 request 0-4 flexible 3

@@ -1,4 +1,4 @@
-# Stores a group's positions within a transaction.
+# Commits a group's offsets as part of a transaction.
 api 28 TxnOffsetCommit
 
 request 0-6 flexible 3

@@ -1,4 +1,4 @@
-# Tells the size of each partition in each data directory.
+# Returns the size of each partition in each data directory.
 api 35 DescribeLogDirs
 
 request 1-5 flexible 2

@@ -1,4 +1,4 @@
-# Carries the bytes of an authentication.
+# Carries one step of a SASL authentication exchange.
 api 36 SaslAuthenticate
 
 request 0-2 flexible 2

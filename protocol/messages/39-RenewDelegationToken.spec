@@ -1,4 +1,4 @@
-# Prolongs a delegation token.
+# Extends the expiry time of a delegation token.
 api 39 RenewDelegationToken
 
 request 1-2 flexible 2

@@ -1,4 +1,4 @@
-# Ends a delegation token.
+# Expires a delegation token, immediately or after a given period.
 api 40 ExpireDelegationToken
 
 request 1-2 flexible 2

@@ -1,4 +1,4 @@
-# Deletes groups that nobody is in.
+# Deletes groups that have no members.
 api 42 DeleteGroups
 
 request 0-3 flexible 2

@@ -1,4 +1,4 @@
-# Lets partitions elect a leader.
+# Triggers a leader election for partitions.
 api 43 ElectLeaders
 
 request 0-2 flexible 2

@@ -1,4 +1,4 @@
-# Moves partitions to other brokers, or stops that.
+# Starts or cancels the reassignment of partitions to other brokers.
 api 45 AlterPartitionReassignments
 
 request 0-1 flexible 0

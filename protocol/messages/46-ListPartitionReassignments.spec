@@ -1,4 +1,4 @@
-# Lists the partitions that are being moved.
+# Lists the partition reassignments in progress.
 api 46 ListPartitionReassignments
 
 request 0-0 flexible 0

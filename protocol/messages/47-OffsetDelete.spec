@@ -1,4 +1,4 @@
-# Deletes a group's positions in partitions.
+# Deletes a group's committed offsets for the given partitions.
 api 47 OffsetDelete
 
 request 0-0

@@ -1,4 +1,4 @@
-# Tells which SCRAM credentials users have.
+# Lists the SCRAM credentials that users have.
 api 50 DescribeUserScramCredentials
 
 request 0-0 flexible 0

@@ -1,4 +1,4 @@
-# Tells leader, voters and observers of the metadata quorum.
+# Describes the leader, voters and observers of the metadata quorum.
 api 55 DescribeQuorum
 
 request 0-2 flexible 0

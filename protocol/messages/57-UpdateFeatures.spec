@@ -1,4 +1,4 @@
-# Raises or lowers the finalized features.
+# Raises or lowers the levels of finalized features.
 api 57 UpdateFeatures
 
 request 0-2 flexible 0

@@ -1,4 +1,4 @@
-# Tells the producers that wrote to partitions, and their open transactions.
+# Lists the producers that wrote to partitions, and their open transactions.
 api 61 DescribeProducers
 
 request 0-0 flexible 0

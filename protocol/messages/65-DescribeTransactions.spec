@@ -1,4 +1,4 @@
-# Tells the state of transactions.
+# Describes the state of transactions.
 api 65 DescribeTransactions
 
 request 0-0 flexible 0

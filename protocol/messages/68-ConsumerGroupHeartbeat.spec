@@ -1,4 +1,4 @@
-# Joins, keeps up and leaves a consumer group (KIP-848).
+# Joins or leaves a consumer group, or keeps the membership alive (KIP-848).
 api 68 ConsumerGroupHeartbeat
 
 request 0-1 flexible 0

@@ -1,4 +1,4 @@
-# Asks which metrics a client shall push (KIP-714).
+# Returns the metrics that a client should push (KIP-714).
 api 71 GetTelemetrySubscriptions
 
 request 0-0 flexible 0

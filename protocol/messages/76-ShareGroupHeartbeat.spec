@@ -1,4 +1,4 @@
-# Joins, keeps up and leaves a share group (KIP-932).
+# Joins or leaves a share group, or keeps the membership alive (KIP-932).
 api 76 ShareGroupHeartbeat
 
 request 1-1 flexible 1

@@ -1,4 +1,4 @@
-# Begins the state of a share group in partitions (KIP-932).
+# Initializes a share group's state for the given partitions (KIP-932).
 api 83 InitializeShareGroupState
 
 request 0-0 flexible 0

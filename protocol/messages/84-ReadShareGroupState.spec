@@ -1,4 +1,4 @@
-# Reads the state of a share group in partitions (KIP-932).
+# Reads a share group's state for the given partitions (KIP-932).
 api 84 ReadShareGroupState
 
 request 0-0 flexible 0

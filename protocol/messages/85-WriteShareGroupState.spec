@@ -1,4 +1,4 @@
-# Writes the state of a share group in partitions (KIP-932).
+# Writes a share group's state for the given partitions (KIP-932).
 api 85 WriteShareGroupState
 
 request 0-1 flexible 0

@@ -1,4 +1,4 @@
-# Deletes the state of a share group in partitions (KIP-932).
+# Deletes a share group's state for the given partitions (KIP-932).
 api 86 DeleteShareGroupState
 
 request 0-0 flexible 0

@@ -1,4 +1,4 @@
-# Reads where a share group begins in partitions (KIP-932).
+# Reads a summary of a share group's state, including its start offset, per partition (KIP-932).
 api 87 ReadShareGroupStateSummary
 
 request 0-1 flexible 0

@@ -1,4 +1,4 @@
-# Joins, keeps up and leaves a streams group (KIP-1071).
+# Joins or leaves a streams group, or keeps the membership alive (KIP-1071).
 api 88 StreamsGroupHeartbeat
 
 request 0-1 flexible 0

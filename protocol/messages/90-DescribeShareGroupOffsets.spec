@@ -1,4 +1,4 @@
-# Tells where share groups begin in partitions (KIP-932).
+# Returns the start offsets of share groups, per partition (KIP-932).
 api 90 DescribeShareGroupOffsets
 
 request 0-1 flexible 0

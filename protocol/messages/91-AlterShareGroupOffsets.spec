@@ -1,4 +1,4 @@
-# Sets where a share group begins in partitions (KIP-932).
+# Sets a share group's start offsets for the given partitions (KIP-932).
 api 91 AlterShareGroupOffsets
 
 request 0-0 flexible 0

@@ -1,4 +1,4 @@
-# Deletes what a share group knows of topics (KIP-932).
+# Deletes a share group's offsets and state for the given topics (KIP-932).
 api 92 DeleteShareGroupOffsets
 
 request 0-0 flexible 0

@@ -1,4 +1,4 @@
-# What stands in the transaction is void. Record type 25 of __cluster_metadata.
+# Aborts a metadata transaction: its records are discarded. Record type 25 of __cluster_metadata.
 record AbortTransactionRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# The records behind it come into force together, at the end of the transaction. Record type 23 of __cluster_metadata.
+# Begins a metadata transaction: the records after it take effect together when it ends. Record type 23 of __cluster_metadata.
 record BeginTransactionRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# A broker was fenced, unfenced, or began to stop. Record type 17 of __cluster_metadata.
+# A broker was fenced, unfenced, or began a controlled shutdown. Record type 17 of __cluster_metadata.
 record BrokerRegistrationChangeRecord
 
 versions 0-3 flexible 0

@@ -1,4 +1,4 @@
-# The eligible leader replicas of a topic, or of all, are void. Record type 28 of __cluster_metadata.
+# Clears the eligible leader replicas of one topic or of all topics. Record type 28 of __cluster_metadata.
 record ClearElrRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# A configuration value of a topic or broker was set, or unset by null. Record type 4 of __cluster_metadata.
+# A configuration value of a topic or broker was set, or removed if the value is null. Record type 4 of __cluster_metadata.
 record ConfigRecord
 
 versions 0 flexible 0

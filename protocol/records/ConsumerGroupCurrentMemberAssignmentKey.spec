@@ -1,4 +1,4 @@
-# Key of what a member of a consumer group has, in __consumer_offsets; record type 8.
+# Key of a consumer group member's current assignment, in __consumer_offsets; record type 8.
 record ConsumerGroupCurrentMemberAssignmentKey
 
 versions 0

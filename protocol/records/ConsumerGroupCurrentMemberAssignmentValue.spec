@@ -1,4 +1,4 @@
-# Where a member of a consumer group is on its way to the target assignment.
+# A consumer group member's current assignment and its progress toward the target assignment.
 record ConsumerGroupCurrentMemberAssignmentValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# A member of a consumer group: who it is and what it subscribes to.
+# A consumer group member's identity and subscription.
 record ConsumerGroupMemberMetadataValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# Key of what a member of a consumer group is to get, in __consumer_offsets; record type 7.
+# Key of a consumer group member's target assignment, in __consumer_offsets; record type 7.
 record ConsumerGroupTargetAssignmentMemberKey
 
 versions 0

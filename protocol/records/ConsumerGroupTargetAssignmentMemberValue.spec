@@ -1,4 +1,4 @@
-# The partitions that a member of a consumer group is to get.
+# The partitions in a consumer group member's target assignment.
 record ConsumerGroupTargetAssignmentMemberValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# A delegation token was made or changed. Record type 10 of __cluster_metadata.
+# A delegation token was created or updated. Record type 10 of __cluster_metadata.
 record DelegationTokenRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# What stands in the transaction is in force. Record type 24 of __cluster_metadata.
+# Commits a metadata transaction: its records take effect. Record type 24 of __cluster_metadata.
 record EndTransactionRecord
 
 versions 0 flexible 0

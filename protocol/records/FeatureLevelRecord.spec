@@ -1,4 +1,4 @@
-# The level of a feature that the whole cluster keeps to; 0 removes it. Record type 12 of __cluster_metadata.
+# The cluster-wide finalized level of a feature; 0 removes the feature. Record type 12 of __cluster_metadata.
 record FeatureLevelRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# The version of the metadata quorum: 0 has fixed voters, 1 has them in the log. Control record type 5 of __cluster_metadata.
+# The version of the metadata quorum: 0 has a static voter set, 1 stores the voters in the log. Control record type 5 of __cluster_metadata.
 record KRaftVersionRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# What changed of a partition; a leader that is named begins a new epoch. Record type 5 of __cluster_metadata.
+# The changed fields of a partition; setting the leader starts a new leader epoch. Record type 5 of __cluster_metadata.
 record PartitionChangeRecord
 
 versions 0-2 flexible 0

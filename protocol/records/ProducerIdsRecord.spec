@@ -1,4 +1,4 @@
-# A block of producer ids was given to a broker. Record type 15 of __cluster_metadata.
+# A block of producer ids was allocated to a broker. Record type 15 of __cluster_metadata.
 record ProducerIdsRecord
 
 versions 0 flexible 0

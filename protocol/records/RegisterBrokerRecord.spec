@@ -1,4 +1,4 @@
-# A broker came: where it listens, what it can do, which directories it has. Record type 0 of __cluster_metadata.
+# A broker registered, with its endpoints, supported features and log directories. Record type 0 of __cluster_metadata.
 record RegisterBrokerRecord
 
 versions 0-4 flexible 0

@@ -1,4 +1,4 @@
-# A controller came: where it listens and what it can do. Record type 27 of __cluster_metadata.
+# A controller registered, with its endpoints and supported features. Record type 27 of __cluster_metadata.
 record RegisterControllerRecord
 
 versions 0 flexible 0

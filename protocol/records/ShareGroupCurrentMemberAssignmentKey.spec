@@ -1,4 +1,4 @@
-# Key of what a member of a share group has, in __consumer_offsets; record type 14.
+# Key of a share group member's current assignment, in __consumer_offsets; record type 14.
 record ShareGroupCurrentMemberAssignmentKey
 
 versions 0

@@ -1,4 +1,4 @@
-# What a member of a share group has.
+# A share group member's current assignment.
 record ShareGroupCurrentMemberAssignmentValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# A member of a share group: who it is and what it subscribes to.
+# A share group member's identity and subscription.
 record ShareGroupMemberMetadataValue
 
 versions 0 flexible 0

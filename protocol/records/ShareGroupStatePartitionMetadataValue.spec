@@ -1,4 +1,4 @@
-# The partitions whose state the share coordinator keeps, or is to begin or end to keep.
+# A share group's partitions whose state in the share coordinator is initializing, initialized or being deleted.
 record ShareGroupStatePartitionMetadataValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# Key of what a member of a share group is to get, in __consumer_offsets; record type 13.
+# Key of a share group member's target assignment, in __consumer_offsets; record type 13.
 record ShareGroupTargetAssignmentMemberKey
 
 versions 0

@@ -1,4 +1,4 @@
-# The partitions that a member of a share group is to get.
+# The partitions in a share group member's target assignment.
 record ShareGroupTargetAssignmentMemberValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# Key of the whole state of a share partition in __share_group_state; record type 0.
+# Key of a share partition's state snapshot in __share_group_state; record type 0.
 record ShareSnapshotKey
 
 versions 0

@@ -1,4 +1,4 @@
-# The whole state of a share partition: which records were delivered how often, and how that ended.
+# The full state of a share partition: the delivery count and delivery state of its records.
 record ShareSnapshotValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# Key of a change of a share partition's state in __share_group_state; record type 1.
+# Key of an update to a share partition's state in __share_group_state; record type 1.
 record ShareUpdateKey
 
 versions 0

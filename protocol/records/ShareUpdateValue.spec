@@ -1,4 +1,4 @@
-# What changed in the state of a share partition since its snapshot.
+# An update to a share partition's state since its last snapshot.
 record ShareUpdateValue
 
 versions 0 flexible 0

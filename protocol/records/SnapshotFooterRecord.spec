@@ -1,4 +1,4 @@
-# The end of a metadata snapshot: without it the file is not whole. Control record type 4 of __cluster_metadata.
+# The end of a metadata snapshot: without it the file is incomplete. Control record type 4 of __cluster_metadata.
 record SnapshotFooterRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# Key of what a member of a streams group has, in __consumer_offsets; record type 22.
+# Key of a streams group member's current assignment, in __consumer_offsets; record type 22.
 record StreamsGroupCurrentMemberAssignmentKey
 
 versions 0

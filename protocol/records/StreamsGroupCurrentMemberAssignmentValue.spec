@@ -1,4 +1,4 @@
-# Where a member of a streams group is on its way to the target assignment.
+# A streams group member's current assignment and its progress toward the target assignment.
 record StreamsGroupCurrentMemberAssignmentValue
 
 versions 0 flexible 0

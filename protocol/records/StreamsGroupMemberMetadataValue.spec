@@ -1,4 +1,4 @@
-# A member of a streams group: who it is and where it can be asked.
+# A streams group member's identity and its endpoint for interactive queries.
 record StreamsGroupMemberMetadataValue
 
 versions 0 flexible 0

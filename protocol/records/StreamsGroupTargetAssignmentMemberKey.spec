@@ -1,4 +1,4 @@
-# Key of what a member of a streams group is to get, in __consumer_offsets; record type 21.
+# Key of a streams group member's target assignment, in __consumer_offsets; record type 21.
 record StreamsGroupTargetAssignmentMemberKey
 
 versions 0

@@ -1,4 +1,4 @@
-# The tasks that a member of a streams group is to get.
+# The tasks in a streams group member's target assignment.
 record StreamsGroupTargetAssignmentMemberValue
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# Where the transaction of a transactional id stands.
+# The transaction state of a transactional id.
 record TransactionLogValue
 
 versions 0-1 flexible 1

@@ -1,4 +1,4 @@
-# A broker is in service; written by versions before 3.3. Record type 8 of __cluster_metadata.
+# A broker was unfenced; written by Kafka before 3.3. Record type 8 of __cluster_metadata.
 record UnfenceBrokerRecord
 
 versions 0 flexible 0

@@ -1,4 +1,4 @@
-# A broker is gone for good. Record type 1 of __cluster_metadata.
+# A broker was unregistered from the cluster. Record type 1 of __cluster_metadata.
 record UnregisterBrokerRecord
 
 versions 0 flexible 0

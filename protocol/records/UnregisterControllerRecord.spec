@@ -1,4 +1,4 @@
-# A controller is gone for good. Record type 29 of __cluster_metadata.
+# A controller was unregistered from the cluster. Record type 29 of __cluster_metadata.
 record UnregisterControllerRecord
 
 versions 0 flexible 0

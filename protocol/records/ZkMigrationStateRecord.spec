@@ -1,4 +1,4 @@
-# How far a migration from ZooKeeper is. Record type 21 of __cluster_metadata.
+# The state of a migration from ZooKeeper. Record type 21 of __cluster_metadata.
 record ZkMigrationStateRecord
 
 versions 0 flexible 0

@@ -12,7 +12,7 @@ internal static class ApiTable
         text.Append($"{CSharp.Banner}\n");
         text.Append("#nullable enable\n\nnamespace Millrace.Protocol.Messages;\n\n");
         text.Append("/// <summary>The APIs that have a specification, ");
-        text.Append("by the number that stands in a request's header.</summary>\n");
+        text.Append("numbered by the API key in the request header.</summary>\n");
         text.Append("public enum ApiKey : short\n{\n");
         foreach (var api in apis)
             text.Append($"    /// <summary>{api.Summary}</summary>\n    {api.Name} = {api.ApiKey},\n");

@@ -1,6 +1,6 @@
 namespace Millrace.Generator;
 
-/// <summary>How the notation's types, defaults and versions are said in C#.</summary>
+/// <summary>Translates a specification's types, defaults and version ranges to C#.</summary>
 internal static class CSharp
 {
     /// <summary>First line of every generated file.</summary>

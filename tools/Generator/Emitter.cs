@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Millrace.Generator;
 
-/// <summary>Writes one C# file for a specification: a class per message with its reading and writing.</summary>
+/// <summary>Emits the C# file for one specification: a class per message, with Read and Write methods.</summary>
 internal sealed class Emitter
 {
     private readonly StringBuilder _text = new();
@@ -71,7 +71,10 @@ internal sealed class Emitter
             EmitRecycle(name, fields);
     }
 
-    /// <summary>Back to how a new instance is, but that lists keep their memory.</summary>
+    /// <summary>
+    /// Emits Clear, which resets every field to its default but keeps the capacity of lists, and Recycle, which clears
+    /// the instance and returns it to its pool.
+    /// </summary>
     private void EmitRecycle(string name, List<Field> fields)
     {
         Line();
@@ -188,7 +191,7 @@ internal sealed class Emitter
         };
     }
 
-    /// <summary>Kafka marks a null structure by a byte, but in a tagged field by a varint.</summary>
+    /// <summary>An expression that reads a structure's null marker: a byte, or a varint in a tagged field.</summary>
     private static string NullMarker(Field field) =>
         field.Tag is null ? "reader.IsNullStruct()" : "reader.UnsignedVarint() == 0";
 

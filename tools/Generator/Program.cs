@@ -1,6 +1,6 @@
 namespace Millrace.Generator;
 
-/// <summary>protocol/**/*.spec -> src/Protocol/Messages/Generated/*.g.cs.</summary>
+/// <summary>Generates src/Protocol/Messages/Generated/*.g.cs from protocol/**/*.spec.</summary>
 public static class Program
 {
     public static int Main(string[] arguments)
@@ -21,7 +21,9 @@ public static class Program
         return 0;
     }
 
-    /// <summary>File name to text, for every specification below <paramref name="protocol"/>.</summary>
+    /// <summary>
+    /// Returns the generated source by file name, for every specification under <paramref name="protocol"/>.
+    /// </summary>
     public static SortedDictionary<string, string> Generate(string protocol)
     {
         var specs = Directory.GetFiles(protocol, "*.spec", SearchOption.AllDirectories)

@@ -8,7 +8,7 @@ internal readonly record struct Versions(int Low, int High)
     public bool Contains(int version) => Low <= version && version <= High;
 }
 
-/// <summary>A field of a message: its type, where it stands in the versions, and its default.</summary>
+/// <summary>A field of a message: its type, the versions that contain it, and its default.</summary>
 internal sealed record Field(
     string Name, string Type, bool IsArray, Versions Versions, Versions? Nullable, string? Default, int? Tag)
 {
@@ -17,10 +17,10 @@ internal sealed record Field(
 
     public bool IsStruct => char.IsUpper(Type[0]);
 
-    /// <summary>Whether it becomes the enumeration of Kafka's error codes.</summary>
+    /// <summary>Whether the field is generated as the enum of Kafka's error codes.</summary>
     public bool IsErrorCode => Type == "int16" && Name.EndsWith("ErrorCode", StringComparison.Ordinal);
 
-    /// <summary>Whether it is a text for people that may repeat what a client sent.</summary>
+    /// <summary>Whether the field is a human-readable message, which may echo client input.</summary>
     public bool IsErrorMessage =>
         Type == "string" && (Name.EndsWith("ErrorMessage", StringComparison.Ordinal) || Name == "StatusDetail");
 }
@@ -28,10 +28,10 @@ internal sealed record Field(
 /// <summary>A structure with a name: a request, a response, a record, or a part of one.</summary>
 internal sealed record Struct(string Name, List<Field> Fields);
 
-/// <summary>One message in all its versions, with the structures that it alone uses.</summary>
+/// <summary>One message in all its versions, with the structures that only this message uses.</summary>
 internal sealed record Message(string Name, Versions Versions, int? FirstFlexible)
 {
-    /// <summary>The newest version that is finished; those above have a form but are not spoken.</summary>
+    /// <summary>The newest stable version. Higher versions are defined but not served.</summary>
     public int NewestStable { get; init; } = Versions.High;
 
     public List<Field> Fields { get; } = [];
@@ -61,6 +61,6 @@ internal sealed record Message(string Name, Versions Versions, int? FirstFlexibl
 /// <summary>A specification file: an API with its request and response, or one log record.</summary>
 internal sealed record Spec(string Name, string Summary, int? ApiKey, List<Message> Messages)
 {
-    /// <summary>Whether instances are used again and again, with all that they consist of.</summary>
+    /// <summary>Whether instances, including their nested structures, are pooled and reused.</summary>
     public bool IsRecycled { get; init; }
 }

@@ -81,10 +81,10 @@ internal sealed class SpecParser
         }
 
         if (Indent() > indent)
-            throw Error("is indented too far");
+            throw Error("the next line is indented too far; fields nest by two spaces");
     }
 
-    /// <summary>NAME TYPE[?[NULLABLE]] [VERSIONS] [tag N] [= DEFAULT].</summary>
+    /// <summary>Parses a field line: NAME TYPE[?[NULLABLE]] [VERSIONS] [tag N] [= DEFAULT].</summary>
     private Field ParseField(string[] words, Versions inherited)
     {
         var type = words[1];
@@ -114,10 +114,12 @@ internal sealed class SpecParser
 
         return at == words.Length
             ? new Field(words[0], name, array, versions, nullable, value, tag)
-            : throw Error($"does not know what '{words[at]}' means");
+            : throw Error($"unexpected '{words[at]}' in the definition of field {words[0]}");
     }
 
-    /// <summary>'3', '3..', '..7' or '3..7', the open ends taken from <paramref name="whole"/>.</summary>
+    /// <summary>
+    /// Parses a version range: '3', '3..', '..7' or '3..7'. An open end is taken from <paramref name="whole"/>.
+    /// </summary>
     private Versions Range(string text, Versions whole)
     {
         var dots = text.IndexOf("..", StringComparison.Ordinal);

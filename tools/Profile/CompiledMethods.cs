@@ -4,20 +4,23 @@ using System.Reflection;
 
 namespace Millrace.Profile;
 
-/// <summary>Hears from the runtime which methods the JIT compiles.</summary>
+/// <summary>Listens to runtime events to record which methods the JIT compiles.</summary>
 internal sealed class CompiledMethods : EventListener
 {
     private const EventKeywords Jit = (EventKeywords)0x10;
     private const uint DynamicMethod = 1;
 
-    /// <summary>The public way from a handle to its method refuses those of generic types, which matter most.</summary>
+    /// <summary>
+    /// The runtime's internal lookup of a method by handle. The public API rejects methods of generic types, which
+    /// matter most for the profile.
+    /// </summary>
     private static readonly MethodInfo FromHandle = typeof(object).GetType().GetMethod(
         "GetMethodBase", BindingFlags.NonPublic | BindingFlags.Static,
         [typeof(object).GetType(), Type.GetType("System.RuntimeMethodHandleInternal")!])!;
 
     private readonly ConcurrentQueue<ulong> _handles = new();
 
-    /// <summary>In the order in which they were first called.</summary>
+    /// <summary>Stops listening and returns the compiled methods in order of first call.</summary>
     public IEnumerable<MethodBase> Stop()
     {
         Dispose();

@@ -6,8 +6,9 @@ using MethodBase = System.Reflection.MethodBase;
 namespace Millrace.Profile;
 
 /// <summary>
-/// A profile as the ReadyToRun compiler reads it: a zipped assembly whose code is never run. Its method
-/// AssemblyDictionary names groups, each with the assemblies that it is about; a group loads the token of each method.
+/// Writes a profile in the MIBC format that the ReadyToRun compiler reads: a zipped assembly whose code never runs. Its
+/// AssemblyDictionary method lists the groups, each with the assemblies it refers to. A group is a method that loads
+/// the token of each profiled method.
 /// </summary>
 internal static class Mibc
 {
@@ -43,13 +44,13 @@ internal static class Mibc
         code.Emit(OpCodes.Pop);
     }
 
-    /// <summary>Cecil imports no pointer to a function.</summary>
+    /// <summary>Whether Cecil can import the method. It cannot import signatures with function pointers.</summary>
     private static bool CanBeNamed(MethodBase method) =>
         method.DeclaringType is not null && !method.GetParameters().Any(parameter =>
             (parameter.ParameterType.GetElementType() ?? parameter.ParameterType).IsFunctionPointer)
         && method is not System.Reflection.MethodInfo { ReturnType.IsFunctionPointer: true };
 
-    /// <summary>The method's own first, then those of its type arguments.</summary>
+    /// <summary>The method's group key: the name of its own assembly, then those of its type arguments.</summary>
     private static string Assemblies(MethodBase method)
     {
         Type[] types = [method.DeclaringType!, .. method.IsGenericMethod ? method.GetGenericArguments() : []];

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>What stands in the transaction is void. Record type 25 of __cluster_metadata. Version 0.</summary>
+/// <summary>Aborts a metadata transaction: its records are discarded. Record type 25 of __cluster_metadata. Version 0.</summary>
 public sealed class AbortTransactionRecord : IMessage
 {
     public const short LowestVersion = 0;

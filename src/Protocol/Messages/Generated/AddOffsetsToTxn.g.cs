@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Makes a group's offsets part of a transaction. Versions 0 to 4.</summary>
+/// <summary>Adds a group's offsets to a transaction. Versions 0 to 4.</summary>
 public sealed class AddOffsetsToTxnRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -45,7 +45,7 @@ public sealed class AddOffsetsToTxnRequest : IMessage
     }
 }
 
-/// <summary>Makes a group's offsets part of a transaction. Versions 0 to 4.</summary>
+/// <summary>Adds a group's offsets to a transaction. Versions 0 to 4.</summary>
 public sealed class AddOffsetsToTxnResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

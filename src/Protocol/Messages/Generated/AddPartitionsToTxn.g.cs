@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Makes partitions part of a transaction, or asks whether they are. Versions 0 to 5.</summary>
+/// <summary>Adds partitions to a transaction, or verifies that they are already in it. Versions 0 to 5.</summary>
 public sealed class AddPartitionsToTxnRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -199,7 +199,7 @@ public sealed class AddPartitionsToTxnRequest : IMessage
     }
 }
 
-/// <summary>Makes partitions part of a transaction, or asks whether they are. Versions 0 to 5.</summary>
+/// <summary>Adds partitions to a transaction, or verifies that they are already in it. Versions 0 to 5.</summary>
 public sealed class AddPartitionsToTxnResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

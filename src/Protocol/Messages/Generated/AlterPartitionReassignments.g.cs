@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Moves partitions to other brokers, or stops that. Versions 0 to 1.</summary>
+/// <summary>Starts or cancels the reassignment of partitions to other brokers. Versions 0 to 1.</summary>
 public sealed class AlterPartitionReassignmentsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -99,7 +99,7 @@ public sealed class AlterPartitionReassignmentsRequest : IMessage
     }
 }
 
-/// <summary>Moves partitions to other brokers, or stops that. Versions 0 to 1.</summary>
+/// <summary>Starts or cancels the reassignment of partitions to other brokers. Versions 0 to 1.</summary>
 public sealed class AlterPartitionReassignmentsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Sets where a share group begins in partitions (KIP-932). Version 0.</summary>
+/// <summary>Sets a share group's start offsets for the given partitions (KIP-932). Version 0.</summary>
 public sealed class AlterShareGroupOffsetsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -81,7 +81,7 @@ public sealed class AlterShareGroupOffsetsRequest : IMessage
     }
 }
 
-/// <summary>Sets where a share group begins in partitions (KIP-932). Version 0.</summary>
+/// <summary>Sets a share group's start offsets for the given partitions (KIP-932). Version 0.</summary>
 public sealed class AlterShareGroupOffsetsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

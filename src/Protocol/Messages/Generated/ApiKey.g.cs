@@ -3,58 +3,58 @@
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The APIs that have a specification, by the number that stands in a request's header.</summary>
+/// <summary>The APIs that have a specification, numbered by the API key in the request header.</summary>
 public enum ApiKey : short
 {
     /// <summary>Appends one record batch to each of the named partitions.</summary>
     Produce = 0,
-    /// <summary>Reads record batches, waiting for them if asked to.</summary>
+    /// <summary>Reads record batches from partitions, optionally waiting for data to arrive.</summary>
     Fetch = 1,
-    /// <summary>Finds offsets by time, or the ends of a partition.</summary>
+    /// <summary>Looks up a partition's offset by timestamp, or its earliest or latest offset.</summary>
     ListOffsets = 2,
     /// <summary>Describes brokers, topics and partition leaders.</summary>
     Metadata = 3,
-    /// <summary>Stores a group's positions.</summary>
+    /// <summary>Commits a group's offsets.</summary>
     OffsetCommit = 8,
-    /// <summary>Reads a group's positions.</summary>
+    /// <summary>Returns a group's committed offsets.</summary>
     OffsetFetch = 9,
-    /// <summary>Names the broker that coordinates a group, transaction or share partition.</summary>
+    /// <summary>Returns the broker that coordinates a group, transaction or share partition.</summary>
     FindCoordinator = 10,
-    /// <summary>Enters a classic group and waits for its next generation.</summary>
+    /// <summary>Joins a classic group and waits for its next generation.</summary>
     JoinGroup = 11,
-    /// <summary>Keeps a classic member alive.</summary>
+    /// <summary>Keeps the session of a classic group's member alive.</summary>
     Heartbeat = 12,
     /// <summary>Leaves a classic group.</summary>
     LeaveGroup = 13,
-    /// <summary>Distributes the leader's assignment.</summary>
+    /// <summary>Distributes the group leader's assignment to the members of a classic group.</summary>
     SyncGroup = 14,
     /// <summary>Describes classic groups.</summary>
     DescribeGroups = 15,
     /// <summary>Lists the groups that this broker coordinates.</summary>
     ListGroups = 16,
-    /// <summary>Chooses the mechanism of the authentication that follows.</summary>
+    /// <summary>Selects the SASL mechanism for the authentication that follows.</summary>
     SaslHandshake = 17,
-    /// <summary>Tells which APIs and versions the broker speaks.</summary>
+    /// <summary>Lists the APIs and versions that the broker supports.</summary>
     ApiVersions = 18,
     /// <summary>Creates topics.</summary>
     CreateTopics = 19,
     /// <summary>Deletes topics.</summary>
     DeleteTopics = 20,
-    /// <summary>Moves the start of partitions forward: what lies below is deleted.</summary>
+    /// <summary>Advances the log start offset of partitions, deleting the records below it.</summary>
     DeleteRecords = 21,
-    /// <summary>Gives out a producer id, or fences a transactional one.</summary>
+    /// <summary>Allocates a producer id, or fences the previous producer of a transactional id.</summary>
     InitProducerId = 22,
     /// <summary>Finds where a leader epoch ends.</summary>
     OffsetForLeaderEpoch = 23,
-    /// <summary>Makes partitions part of a transaction, or asks whether they are.</summary>
+    /// <summary>Adds partitions to a transaction, or verifies that they are already in it.</summary>
     AddPartitionsToTxn = 24,
-    /// <summary>Makes a group's offsets part of a transaction.</summary>
+    /// <summary>Adds a group's offsets to a transaction.</summary>
     AddOffsetsToTxn = 25,
     /// <summary>Commits or aborts a transaction.</summary>
     EndTxn = 26,
     /// <summary>Writes the markers that end a transaction to its partitions.</summary>
     WriteTxnMarkers = 27,
-    /// <summary>Stores a group's positions within a transaction.</summary>
+    /// <summary>Commits a group's offsets as part of a transaction.</summary>
     TxnOffsetCommit = 28,
     /// <summary>Lists the access control entries that match a filter.</summary>
     DescribeAcls = 29,
@@ -68,59 +68,59 @@ public enum ApiKey : short
     AlterConfigs = 33,
     /// <summary>Moves replicas to other directories of their broker.</summary>
     AlterReplicaLogDirs = 34,
-    /// <summary>Tells the size of each partition in each data directory.</summary>
+    /// <summary>Returns the size of each partition in each data directory.</summary>
     DescribeLogDirs = 35,
-    /// <summary>Carries the bytes of an authentication.</summary>
+    /// <summary>Carries one step of a SASL authentication exchange.</summary>
     SaslAuthenticate = 36,
     /// <summary>Adds partitions to topics.</summary>
     CreatePartitions = 37,
     /// <summary>Creates a delegation token.</summary>
     CreateDelegationToken = 38,
-    /// <summary>Prolongs a delegation token.</summary>
+    /// <summary>Extends the expiry time of a delegation token.</summary>
     RenewDelegationToken = 39,
-    /// <summary>Ends a delegation token.</summary>
+    /// <summary>Expires a delegation token, immediately or after a given period.</summary>
     ExpireDelegationToken = 40,
     /// <summary>Lists delegation tokens.</summary>
     DescribeDelegationToken = 41,
-    /// <summary>Deletes groups that nobody is in.</summary>
+    /// <summary>Deletes groups that have no members.</summary>
     DeleteGroups = 42,
-    /// <summary>Lets partitions elect a leader.</summary>
+    /// <summary>Triggers a leader election for partitions.</summary>
     ElectLeaders = 43,
     /// <summary>Sets, deletes, appends to and subtracts from configuration values.</summary>
     IncrementalAlterConfigs = 44,
-    /// <summary>Moves partitions to other brokers, or stops that.</summary>
+    /// <summary>Starts or cancels the reassignment of partitions to other brokers.</summary>
     AlterPartitionReassignments = 45,
-    /// <summary>Lists the partitions that are being moved.</summary>
+    /// <summary>Lists the partition reassignments in progress.</summary>
     ListPartitionReassignments = 46,
-    /// <summary>Deletes a group's positions in partitions.</summary>
+    /// <summary>Deletes a group's committed offsets for the given partitions.</summary>
     OffsetDelete = 47,
     /// <summary>Lists the quotas that match a filter.</summary>
     DescribeClientQuotas = 48,
     /// <summary>Sets and removes quotas.</summary>
     AlterClientQuotas = 49,
-    /// <summary>Tells which SCRAM credentials users have.</summary>
+    /// <summary>Lists the SCRAM credentials that users have.</summary>
     DescribeUserScramCredentials = 50,
     /// <summary>Sets and removes SCRAM credentials.</summary>
     AlterUserScramCredentials = 51,
-    /// <summary>Tells leader, voters and observers of the metadata quorum.</summary>
+    /// <summary>Describes the leader, voters and observers of the metadata quorum.</summary>
     DescribeQuorum = 55,
-    /// <summary>Raises or lowers the finalized features.</summary>
+    /// <summary>Raises or lowers the levels of finalized features.</summary>
     UpdateFeatures = 57,
     /// <summary>Describes the cluster and its brokers.</summary>
     DescribeCluster = 60,
-    /// <summary>Tells the producers that wrote to partitions, and their open transactions.</summary>
+    /// <summary>Lists the producers that wrote to partitions, and their open transactions.</summary>
     DescribeProducers = 61,
     /// <summary>Removes a broker from the cluster.</summary>
     UnregisterBroker = 64,
-    /// <summary>Tells the state of transactions.</summary>
+    /// <summary>Describes the state of transactions.</summary>
     DescribeTransactions = 65,
     /// <summary>Lists transactions.</summary>
     ListTransactions = 66,
-    /// <summary>Joins, keeps up and leaves a consumer group (KIP-848).</summary>
+    /// <summary>Joins or leaves a consumer group, or keeps the membership alive (KIP-848).</summary>
     ConsumerGroupHeartbeat = 68,
     /// <summary>Describes consumer groups (KIP-848).</summary>
     ConsumerGroupDescribe = 69,
-    /// <summary>Asks which metrics a client shall push (KIP-714).</summary>
+    /// <summary>Returns the metrics that a client should push (KIP-714).</summary>
     GetTelemetrySubscriptions = 71,
     /// <summary>Pushes a client's metrics (KIP-714).</summary>
     PushTelemetry = 72,
@@ -128,7 +128,7 @@ public enum ApiKey : short
     ListConfigResources = 74,
     /// <summary>Describes the partitions of topics, page by page (KIP-966).</summary>
     DescribeTopicPartitions = 75,
-    /// <summary>Joins, keeps up and leaves a share group (KIP-932).</summary>
+    /// <summary>Joins or leaves a share group, or keeps the membership alive (KIP-932).</summary>
     ShareGroupHeartbeat = 76,
     /// <summary>Describes share groups (KIP-932).</summary>
     ShareGroupDescribe = 77,
@@ -140,25 +140,25 @@ public enum ApiKey : short
     AddRaftVoter = 80,
     /// <summary>Removes a voter from the metadata quorum (KIP-853).</summary>
     RemoveRaftVoter = 81,
-    /// <summary>Begins the state of a share group in partitions (KIP-932).</summary>
+    /// <summary>Initializes a share group's state for the given partitions (KIP-932).</summary>
     InitializeShareGroupState = 83,
-    /// <summary>Reads the state of a share group in partitions (KIP-932).</summary>
+    /// <summary>Reads a share group's state for the given partitions (KIP-932).</summary>
     ReadShareGroupState = 84,
-    /// <summary>Writes the state of a share group in partitions (KIP-932).</summary>
+    /// <summary>Writes a share group's state for the given partitions (KIP-932).</summary>
     WriteShareGroupState = 85,
-    /// <summary>Deletes the state of a share group in partitions (KIP-932).</summary>
+    /// <summary>Deletes a share group's state for the given partitions (KIP-932).</summary>
     DeleteShareGroupState = 86,
-    /// <summary>Reads where a share group begins in partitions (KIP-932).</summary>
+    /// <summary>Reads a summary of a share group's state, including its start offset, per partition (KIP-932).</summary>
     ReadShareGroupStateSummary = 87,
-    /// <summary>Joins, keeps up and leaves a streams group (KIP-1071).</summary>
+    /// <summary>Joins or leaves a streams group, or keeps the membership alive (KIP-1071).</summary>
     StreamsGroupHeartbeat = 88,
     /// <summary>Describes streams groups (KIP-1071).</summary>
     StreamsGroupDescribe = 89,
-    /// <summary>Tells where share groups begin in partitions (KIP-932).</summary>
+    /// <summary>Returns the start offsets of share groups, per partition (KIP-932).</summary>
     DescribeShareGroupOffsets = 90,
-    /// <summary>Sets where a share group begins in partitions (KIP-932).</summary>
+    /// <summary>Sets a share group's start offsets for the given partitions (KIP-932).</summary>
     AlterShareGroupOffsets = 91,
-    /// <summary>Deletes what a share group knows of topics (KIP-932).</summary>
+    /// <summary>Deletes a share group's offsets and state for the given topics (KIP-932).</summary>
     DeleteShareGroupOffsets = 92,
     /// <summary>Stores a description of a streams group's topology.</summary>
     StreamsGroupTopologyDescriptionUpdate = 93,

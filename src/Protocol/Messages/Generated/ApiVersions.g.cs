@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Tells which APIs and versions the broker speaks. Versions 0 to 5.</summary>
+/// <summary>Lists the APIs and versions that the broker supports. Versions 0 to 5.</summary>
 public sealed class ApiVersionsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -69,7 +69,7 @@ public sealed class ApiVersionsRequest : IMessage
     }
 }
 
-/// <summary>Tells which APIs and versions the broker speaks. Versions 0 to 5.</summary>
+/// <summary>Lists the APIs and versions that the broker supports. Versions 0 to 5.</summary>
 public sealed class ApiVersionsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

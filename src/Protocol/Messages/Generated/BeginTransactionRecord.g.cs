@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The records behind it come into force together, at the end of the transaction. Record type 23 of __cluster_metadata. Version 0.</summary>
+/// <summary>Begins a metadata transaction: the records after it take effect together when it ends. Record type 23 of __cluster_metadata. Version 0.</summary>
 public sealed class BeginTransactionRecord : IMessage
 {
     public const short LowestVersion = 0;

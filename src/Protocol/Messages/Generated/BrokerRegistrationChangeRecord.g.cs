@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A broker was fenced, unfenced, or began to stop. Record type 17 of __cluster_metadata. Versions 0 to 3.</summary>
+/// <summary>A broker was fenced, unfenced, or began a controlled shutdown. Record type 17 of __cluster_metadata. Versions 0 to 3.</summary>
 public sealed class BrokerRegistrationChangeRecord : IMessage
 {
     public const short LowestVersion = 0;

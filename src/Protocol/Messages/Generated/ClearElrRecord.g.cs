@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The eligible leader replicas of a topic, or of all, are void. Record type 28 of __cluster_metadata. Version 0.</summary>
+/// <summary>Clears the eligible leader replicas of one topic or of all topics. Record type 28 of __cluster_metadata. Version 0.</summary>
 public sealed class ClearElrRecord : IMessage
 {
     public const short LowestVersion = 0;

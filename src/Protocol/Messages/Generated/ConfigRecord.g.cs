@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A configuration value of a topic or broker was set, or unset by null. Record type 4 of __cluster_metadata. Version 0.</summary>
+/// <summary>A configuration value of a topic or broker was set, or removed if the value is null. Record type 4 of __cluster_metadata. Version 0.</summary>
 public sealed class ConfigRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of what a member of a consumer group has, in __consumer_offsets; record type 8. Version 0.</summary>
+/// <summary>Key of a consumer group member's current assignment, in __consumer_offsets; record type 8. Version 0.</summary>
 public sealed class ConsumerGroupCurrentMemberAssignmentKey : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Joins, keeps up and leaves a consumer group (KIP-848). Versions 0 to 1.</summary>
+/// <summary>Joins or leaves a consumer group, or keeps the membership alive (KIP-848). Versions 0 to 1.</summary>
 public sealed class ConsumerGroupHeartbeatRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -109,7 +109,7 @@ public sealed class ConsumerGroupHeartbeatRequest : IMessage
     }
 }
 
-/// <summary>Joins, keeps up and leaves a consumer group (KIP-848). Versions 0 to 1.</summary>
+/// <summary>Joins or leaves a consumer group, or keeps the membership alive (KIP-848). Versions 0 to 1.</summary>
 public sealed class ConsumerGroupHeartbeatResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

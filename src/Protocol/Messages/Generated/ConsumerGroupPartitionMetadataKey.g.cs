@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of the topics that a consumer group knew, written before Kafka 4.1, in __consumer_offsets; record type 4. Version 0.</summary>
+/// <summary>Key of a consumer group's topic metadata, written before Kafka 4.1, in __consumer_offsets; record type 4. Version 0.</summary>
 public sealed class ConsumerGroupPartitionMetadataKey : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of what a member of a consumer group is to get, in __consumer_offsets; record type 7. Version 0.</summary>
+/// <summary>Key of a consumer group member's target assignment, in __consumer_offsets; record type 7. Version 0.</summary>
 public sealed class ConsumerGroupTargetAssignmentMemberKey : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A delegation token was made or changed. Record type 10 of __cluster_metadata. Version 0.</summary>
+/// <summary>A delegation token was created or updated. Record type 10 of __cluster_metadata. Version 0.</summary>
 public sealed class DelegationTokenRecord : IMessage
 {
     public const short LowestVersion = 0;

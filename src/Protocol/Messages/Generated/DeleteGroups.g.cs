@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Deletes groups that nobody is in. Versions 0 to 3.</summary>
+/// <summary>Deletes groups that have no members. Versions 0 to 3.</summary>
 public sealed class DeleteGroupsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -38,7 +38,7 @@ public sealed class DeleteGroupsRequest : IMessage
     }
 }
 
-/// <summary>Deletes groups that nobody is in. Versions 0 to 3.</summary>
+/// <summary>Deletes groups that have no members. Versions 0 to 3.</summary>
 public sealed class DeleteGroupsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

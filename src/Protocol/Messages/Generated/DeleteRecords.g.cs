@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Moves the start of partitions forward: what lies below is deleted. Versions 0 to 2.</summary>
+/// <summary>Advances the log start offset of partitions, deleting the records below it. Versions 0 to 2.</summary>
 public sealed class DeleteRecordsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -105,7 +105,7 @@ public sealed class DeleteRecordsRequest : IMessage
     }
 }
 
-/// <summary>Moves the start of partitions forward: what lies below is deleted. Versions 0 to 2.</summary>
+/// <summary>Advances the log start offset of partitions, deleting the records below it. Versions 0 to 2.</summary>
 public sealed class DeleteRecordsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

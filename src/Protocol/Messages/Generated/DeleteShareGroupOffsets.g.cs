@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Deletes what a share group knows of topics (KIP-932). Version 0.</summary>
+/// <summary>Deletes a share group's offsets and state for the given topics (KIP-932). Version 0.</summary>
 public sealed class DeleteShareGroupOffsetsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -51,7 +51,7 @@ public sealed class DeleteShareGroupOffsetsRequest : IMessage
     }
 }
 
-/// <summary>Deletes what a share group knows of topics (KIP-932). Version 0.</summary>
+/// <summary>Deletes a share group's offsets and state for the given topics (KIP-932). Version 0.</summary>
 public sealed class DeleteShareGroupOffsetsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

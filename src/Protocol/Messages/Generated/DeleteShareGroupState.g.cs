@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Deletes the state of a share group in partitions (KIP-932). Version 0.</summary>
+/// <summary>Deletes a share group's state for the given partitions (KIP-932). Version 0.</summary>
 public sealed class DeleteShareGroupStateRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -77,7 +77,7 @@ public sealed class DeleteShareGroupStateRequest : IMessage
     }
 }
 
-/// <summary>Deletes the state of a share group in partitions (KIP-932). Version 0.</summary>
+/// <summary>Deletes a share group's state for the given partitions (KIP-932). Version 0.</summary>
 public sealed class DeleteShareGroupStateResponse : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Tells the size of each partition in each data directory. Versions 1 to 5.</summary>
+/// <summary>Returns the size of each partition in each data directory. Versions 1 to 5.</summary>
 public sealed class DescribeLogDirsRequest : IMessage
 {
     public const short LowestVersion = 1;
@@ -75,7 +75,7 @@ public sealed class DescribeLogDirsRequest : IMessage
     }
 }
 
-/// <summary>Tells the size of each partition in each data directory. Versions 1 to 5.</summary>
+/// <summary>Returns the size of each partition in each data directory. Versions 1 to 5.</summary>
 public sealed class DescribeLogDirsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 1;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Tells the producers that wrote to partitions, and their open transactions. Version 0.</summary>
+/// <summary>Lists the producers that wrote to partitions, and their open transactions. Version 0.</summary>
 public sealed class DescribeProducersRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -56,7 +56,7 @@ public sealed class DescribeProducersRequest : IMessage
     }
 }
 
-/// <summary>Tells the producers that wrote to partitions, and their open transactions. Version 0.</summary>
+/// <summary>Lists the producers that wrote to partitions, and their open transactions. Version 0.</summary>
 public sealed class DescribeProducersResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

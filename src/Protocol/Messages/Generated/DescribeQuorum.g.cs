@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Tells leader, voters and observers of the metadata quorum. Versions 0 to 2.</summary>
+/// <summary>Describes the leader, voters and observers of the metadata quorum. Versions 0 to 2.</summary>
 public sealed class DescribeQuorumRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -73,7 +73,7 @@ public sealed class DescribeQuorumRequest : IMessage
     }
 }
 
-/// <summary>Tells leader, voters and observers of the metadata quorum. Versions 0 to 2.</summary>
+/// <summary>Describes the leader, voters and observers of the metadata quorum. Versions 0 to 2.</summary>
 public sealed class DescribeQuorumResponse : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Tells where share groups begin in partitions (KIP-932). Versions 0 to 1.</summary>
+/// <summary>Returns the start offsets of share groups, per partition (KIP-932). Versions 0 to 1.</summary>
 public sealed class DescribeShareGroupOffsetsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -85,7 +85,7 @@ public sealed class DescribeShareGroupOffsetsRequest : IMessage
     }
 }
 
-/// <summary>Tells where share groups begin in partitions (KIP-932). Versions 0 to 1.</summary>
+/// <summary>Returns the start offsets of share groups, per partition (KIP-932). Versions 0 to 1.</summary>
 public sealed class DescribeShareGroupOffsetsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Tells the state of transactions. Version 0.</summary>
+/// <summary>Describes the state of transactions. Version 0.</summary>
 public sealed class DescribeTransactionsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -30,7 +30,7 @@ public sealed class DescribeTransactionsRequest : IMessage
     }
 }
 
-/// <summary>Tells the state of transactions. Version 0.</summary>
+/// <summary>Describes the state of transactions. Version 0.</summary>
 public sealed class DescribeTransactionsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Tells which SCRAM credentials users have. Version 0.</summary>
+/// <summary>Lists the SCRAM credentials that users have. Version 0.</summary>
 public sealed class DescribeUserScramCredentialsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -50,7 +50,7 @@ public sealed class DescribeUserScramCredentialsRequest : IMessage
     }
 }
 
-/// <summary>Tells which SCRAM credentials users have. Version 0.</summary>
+/// <summary>Lists the SCRAM credentials that users have. Version 0.</summary>
 public sealed class DescribeUserScramCredentialsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Lets partitions elect a leader. Versions 0 to 2.</summary>
+/// <summary>Triggers a leader election for partitions. Versions 0 to 2.</summary>
 public sealed class ElectLeadersRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -89,7 +89,7 @@ public sealed class ElectLeadersRequest : IMessage
     }
 }
 
-/// <summary>Lets partitions elect a leader. Versions 0 to 2.</summary>
+/// <summary>Triggers a leader election for partitions. Versions 0 to 2.</summary>
 public sealed class ElectLeadersResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>What stands in the transaction is in force. Record type 24 of __cluster_metadata. Version 0.</summary>
+/// <summary>Commits a metadata transaction: its records take effect. Record type 24 of __cluster_metadata. Version 0.</summary>
 public sealed class EndTransactionRecord : IMessage
 {
     public const short LowestVersion = 0;

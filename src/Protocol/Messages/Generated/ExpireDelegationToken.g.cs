@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Ends a delegation token. Versions 1 to 2.</summary>
+/// <summary>Expires a delegation token, immediately or after a given period. Versions 1 to 2.</summary>
 public sealed class ExpireDelegationTokenRequest : IMessage
 {
     public const short LowestVersion = 1;
@@ -37,7 +37,7 @@ public sealed class ExpireDelegationTokenRequest : IMessage
     }
 }
 
-/// <summary>Ends a delegation token. Versions 1 to 2.</summary>
+/// <summary>Expires a delegation token, immediately or after a given period. Versions 1 to 2.</summary>
 public sealed class ExpireDelegationTokenResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 1;

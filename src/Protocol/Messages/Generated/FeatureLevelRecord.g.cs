@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The level of a feature that the whole cluster keeps to; 0 removes it. Record type 12 of __cluster_metadata. Version 0.</summary>
+/// <summary>The cluster-wide finalized level of a feature; 0 removes the feature. Record type 12 of __cluster_metadata. Version 0.</summary>
 public sealed class FeatureLevelRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Reads record batches, waiting for them if asked to. Versions 4 to 18.</summary>
+/// <summary>Reads record batches from partitions, optionally waiting for data to arrive. Versions 4 to 18.</summary>
 public sealed class FetchRequest : IMessage, IRecyclable
 {
     public const short LowestVersion = 4;
@@ -461,7 +461,7 @@ public sealed class FetchRequest : IMessage, IRecyclable
     }
 }
 
-/// <summary>Reads record batches, waiting for them if asked to. Versions 4 to 18.</summary>
+/// <summary>Reads record batches from partitions, optionally waiting for data to arrive. Versions 4 to 18.</summary>
 public sealed class FetchResponse : IMessage, IRecyclable, IThrottled
 {
     public const short LowestVersion = 4;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Names the broker that coordinates a group, transaction or share partition. Versions 0 to 6.</summary>
+/// <summary>Returns the broker that coordinates a group, transaction or share partition. Versions 0 to 6.</summary>
 public sealed class FindCoordinatorRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -64,7 +64,7 @@ public sealed class FindCoordinatorRequest : IMessage
     }
 }
 
-/// <summary>Names the broker that coordinates a group, transaction or share partition. Versions 0 to 6.</summary>
+/// <summary>Returns the broker that coordinates a group, transaction or share partition. Versions 0 to 6.</summary>
 public sealed class FindCoordinatorResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Asks which metrics a client shall push (KIP-714). Version 0.</summary>
+/// <summary>Returns the metrics that a client should push (KIP-714). Version 0.</summary>
 public sealed class GetTelemetrySubscriptionsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -25,7 +25,7 @@ public sealed class GetTelemetrySubscriptionsRequest : IMessage
     }
 }
 
-/// <summary>Asks which metrics a client shall push (KIP-714). Version 0.</summary>
+/// <summary>Returns the metrics that a client should push (KIP-714). Version 0.</summary>
 public sealed class GetTelemetrySubscriptionsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Keeps a classic member alive. Versions 0 to 4.</summary>
+/// <summary>Keeps the session of a classic group's member alive. Versions 0 to 4.</summary>
 public sealed class HeartbeatRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -51,7 +51,7 @@ public sealed class HeartbeatRequest : IMessage
     }
 }
 
-/// <summary>Keeps a classic member alive. Versions 0 to 4.</summary>
+/// <summary>Keeps the session of a classic group's member alive. Versions 0 to 4.</summary>
 public sealed class HeartbeatResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

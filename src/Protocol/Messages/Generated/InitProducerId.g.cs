@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Gives out a producer id, or fences a transactional one. Versions 0 to 6.</summary>
+/// <summary>Allocates a producer id, or fences the previous producer of a transactional id. Versions 0 to 6.</summary>
 public sealed class InitProducerIdRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -77,7 +77,7 @@ public sealed class InitProducerIdRequest : IMessage
     }
 }
 
-/// <summary>Gives out a producer id, or fences a transactional one. Versions 0 to 6.</summary>
+/// <summary>Allocates a producer id, or fences the previous producer of a transactional id. Versions 0 to 6.</summary>
 public sealed class InitProducerIdResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

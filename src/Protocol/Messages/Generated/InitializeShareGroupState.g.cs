@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Begins the state of a share group in partitions (KIP-932). Version 0.</summary>
+/// <summary>Initializes a share group's state for the given partitions (KIP-932). Version 0.</summary>
 public sealed class InitializeShareGroupStateRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -85,7 +85,7 @@ public sealed class InitializeShareGroupStateRequest : IMessage
     }
 }
 
-/// <summary>Begins the state of a share group in partitions (KIP-932). Version 0.</summary>
+/// <summary>Initializes a share group's state for the given partitions (KIP-932). Version 0.</summary>
 public sealed class InitializeShareGroupStateResponse : IMessage
 {
     public const short LowestVersion = 0;

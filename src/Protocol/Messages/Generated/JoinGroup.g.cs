@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Enters a classic group and waits for its next generation. Versions 0 to 9.</summary>
+/// <summary>Joins a classic group and waits for its next generation. Versions 0 to 9.</summary>
 public sealed class JoinGroupRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -113,7 +113,7 @@ public sealed class JoinGroupRequest : IMessage
     }
 }
 
-/// <summary>Enters a classic group and waits for its next generation. Versions 0 to 9.</summary>
+/// <summary>Joins a classic group and waits for its next generation. Versions 0 to 9.</summary>
 public sealed class JoinGroupResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The version of the metadata quorum: 0 has fixed voters, 1 has them in the log. Control record type 5 of __cluster_metadata. Version 0.</summary>
+/// <summary>The version of the metadata quorum: 0 has a static voter set, 1 stores the voters in the log. Control record type 5 of __cluster_metadata. Version 0.</summary>
 public sealed class KRaftVersionRecord : IMessage
 {
     public const short LowestVersion = 0;

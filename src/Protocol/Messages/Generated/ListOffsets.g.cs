@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Finds offsets by time, or the ends of a partition. Versions 1 to 11.</summary>
+/// <summary>Looks up a partition's offset by timestamp, or its earliest or latest offset. Versions 1 to 11.</summary>
 public sealed class ListOffsetsRequest : IMessage
 {
     public const short LowestVersion = 1;
@@ -135,7 +135,7 @@ public sealed class ListOffsetsRequest : IMessage
     }
 }
 
-/// <summary>Finds offsets by time, or the ends of a partition. Versions 1 to 11.</summary>
+/// <summary>Looks up a partition's offset by timestamp, or its earliest or latest offset. Versions 1 to 11.</summary>
 public sealed class ListOffsetsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 1;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Lists the partitions that are being moved. Version 0.</summary>
+/// <summary>Lists the partition reassignments in progress. Version 0.</summary>
 public sealed class ListPartitionReassignmentsRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -63,7 +63,7 @@ public sealed class ListPartitionReassignmentsRequest : IMessage
     }
 }
 
-/// <summary>Lists the partitions that are being moved. Version 0.</summary>
+/// <summary>Lists the partition reassignments in progress. Version 0.</summary>
 public sealed class ListPartitionReassignmentsResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

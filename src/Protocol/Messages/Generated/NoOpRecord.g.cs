@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Nothing; it moves the end of the log. Record type 20 of __cluster_metadata. Version 0.</summary>
+/// <summary>Changes no metadata; only advances the log end offset. Record type 20 of __cluster_metadata. Version 0.</summary>
 public sealed class NoOpRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Stores a group's positions. Versions 2 to 10.</summary>
+/// <summary>Commits a group's offsets. Versions 2 to 10.</summary>
 public sealed class OffsetCommitRequest : IMessage
 {
     public const short LowestVersion = 2;
@@ -163,7 +163,7 @@ public sealed class OffsetCommitRequest : IMessage
     }
 }
 
-/// <summary>Stores a group's positions. Versions 2 to 10.</summary>
+/// <summary>Commits a group's offsets. Versions 2 to 10.</summary>
 public sealed class OffsetCommitResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 2;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Deletes a group's positions in partitions. Version 0.</summary>
+/// <summary>Deletes a group's committed offsets for the given partitions. Version 0.</summary>
 public sealed class OffsetDeleteRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -71,7 +71,7 @@ public sealed class OffsetDeleteRequest : IMessage
     }
 }
 
-/// <summary>Deletes a group's positions in partitions. Version 0.</summary>
+/// <summary>Deletes a group's committed offsets for the given partitions. Version 0.</summary>
 public sealed class OffsetDeleteResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

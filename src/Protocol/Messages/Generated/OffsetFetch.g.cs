@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Reads a group's positions. Versions 1 to 10.</summary>
+/// <summary>Returns a group's committed offsets. Versions 1 to 10.</summary>
 public sealed class OffsetFetchRequest : IMessage
 {
     public const short LowestVersion = 1;
@@ -253,7 +253,7 @@ public sealed class OffsetFetchRequest : IMessage
     }
 }
 
-/// <summary>Reads a group's positions. Versions 1 to 10.</summary>
+/// <summary>Returns a group's committed offsets. Versions 1 to 10.</summary>
 public sealed class OffsetFetchResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 1;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>What changed of a partition; a leader that is named begins a new epoch. Record type 5 of __cluster_metadata. Versions 0 to 2.</summary>
+/// <summary>The changed fields of a partition; setting the leader starts a new leader epoch. Record type 5 of __cluster_metadata. Versions 0 to 2.</summary>
 public sealed class PartitionChangeRecord : IMessage
 {
     public const short LowestVersion = 0;

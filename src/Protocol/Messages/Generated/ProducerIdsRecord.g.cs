@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A block of producer ids was given to a broker. Record type 15 of __cluster_metadata. Version 0.</summary>
+/// <summary>A block of producer ids was allocated to a broker. Record type 15 of __cluster_metadata. Version 0.</summary>
 public sealed class ProducerIdsRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Reads the state of a share group in partitions (KIP-932). Version 0.</summary>
+/// <summary>Reads a share group's state for the given partitions (KIP-932). Version 0.</summary>
 public sealed class ReadShareGroupStateRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -81,7 +81,7 @@ public sealed class ReadShareGroupStateRequest : IMessage
     }
 }
 
-/// <summary>Reads the state of a share group in partitions (KIP-932). Version 0.</summary>
+/// <summary>Reads a share group's state for the given partitions (KIP-932). Version 0.</summary>
 public sealed class ReadShareGroupStateResponse : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Reads where a share group begins in partitions (KIP-932). Versions 0 to 1.</summary>
+/// <summary>Reads a summary of a share group's state, including its start offset, per partition (KIP-932). Versions 0 to 1.</summary>
 public sealed class ReadShareGroupStateSummaryRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -81,7 +81,7 @@ public sealed class ReadShareGroupStateSummaryRequest : IMessage
     }
 }
 
-/// <summary>Reads where a share group begins in partitions (KIP-932). Versions 0 to 1.</summary>
+/// <summary>Reads a summary of a share group's state, including its start offset, per partition (KIP-932). Versions 0 to 1.</summary>
 public sealed class ReadShareGroupStateSummaryResponse : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A broker came: where it listens, what it can do, which directories it has. Record type 0 of __cluster_metadata. Versions 0 to 4.</summary>
+/// <summary>A broker registered, with its endpoints, supported features and log directories. Record type 0 of __cluster_metadata. Versions 0 to 4.</summary>
 public sealed class RegisterBrokerRecord : IMessage
 {
     public const short LowestVersion = 0;

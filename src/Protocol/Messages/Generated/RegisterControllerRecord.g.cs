@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A controller came: where it listens and what it can do. Record type 27 of __cluster_metadata. Version 0.</summary>
+/// <summary>A controller registered, with its endpoints and supported features. Record type 27 of __cluster_metadata. Version 0.</summary>
 public sealed class RegisterControllerRecord : IMessage
 {
     public const short LowestVersion = 0;

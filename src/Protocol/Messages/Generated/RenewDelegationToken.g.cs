@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Prolongs a delegation token. Versions 1 to 2.</summary>
+/// <summary>Extends the expiry time of a delegation token. Versions 1 to 2.</summary>
 public sealed class RenewDelegationTokenRequest : IMessage
 {
     public const short LowestVersion = 1;
@@ -37,7 +37,7 @@ public sealed class RenewDelegationTokenRequest : IMessage
     }
 }
 
-/// <summary>Prolongs a delegation token. Versions 1 to 2.</summary>
+/// <summary>Extends the expiry time of a delegation token. Versions 1 to 2.</summary>
 public sealed class RenewDelegationTokenResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 1;

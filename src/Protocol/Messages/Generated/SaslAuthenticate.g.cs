@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Carries the bytes of an authentication. Versions 0 to 2.</summary>
+/// <summary>Carries one step of a SASL authentication exchange. Versions 0 to 2.</summary>
 public sealed class SaslAuthenticateRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -33,7 +33,7 @@ public sealed class SaslAuthenticateRequest : IMessage
     }
 }
 
-/// <summary>Carries the bytes of an authentication. Versions 0 to 2.</summary>
+/// <summary>Carries one step of a SASL authentication exchange. Versions 0 to 2.</summary>
 public sealed class SaslAuthenticateResponse : IMessage
 {
     public const short LowestVersion = 0;

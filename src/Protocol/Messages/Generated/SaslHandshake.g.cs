@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Chooses the mechanism of the authentication that follows. Versions 0 to 1.</summary>
+/// <summary>Selects the SASL mechanism for the authentication that follows. Versions 0 to 1.</summary>
 public sealed class SaslHandshakeRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -23,7 +23,7 @@ public sealed class SaslHandshakeRequest : IMessage
     }
 }
 
-/// <summary>Chooses the mechanism of the authentication that follows. Versions 0 to 1.</summary>
+/// <summary>Selects the SASL mechanism for the authentication that follows. Versions 0 to 1.</summary>
 public sealed class SaslHandshakeResponse : IMessage
 {
     public const short LowestVersion = 0;

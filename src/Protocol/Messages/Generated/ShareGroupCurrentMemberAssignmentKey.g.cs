@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of what a member of a share group has, in __consumer_offsets; record type 14. Version 0.</summary>
+/// <summary>Key of a share group member's current assignment, in __consumer_offsets; record type 14. Version 0.</summary>
 public sealed class ShareGroupCurrentMemberAssignmentKey : IMessage
 {
     public const short LowestVersion = 0;

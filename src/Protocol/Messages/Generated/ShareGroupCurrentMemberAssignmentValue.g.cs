@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>What a member of a share group has. Version 0.</summary>
+/// <summary>A share group member's current assignment. Version 0.</summary>
 public sealed class ShareGroupCurrentMemberAssignmentValue : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Joins, keeps up and leaves a share group (KIP-932). Version 1.</summary>
+/// <summary>Joins or leaves a share group, or keeps the membership alive (KIP-932). Version 1.</summary>
 public sealed class ShareGroupHeartbeatRequest : IMessage
 {
     public const short LowestVersion = 1;
@@ -49,7 +49,7 @@ public sealed class ShareGroupHeartbeatRequest : IMessage
     }
 }
 
-/// <summary>Joins, keeps up and leaves a share group (KIP-932). Version 1.</summary>
+/// <summary>Joins or leaves a share group, or keeps the membership alive (KIP-932). Version 1.</summary>
 public sealed class ShareGroupHeartbeatResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 1;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A member of a share group: who it is and what it subscribes to. Version 0.</summary>
+/// <summary>A share group member's identity and subscription. Version 0.</summary>
 public sealed class ShareGroupMemberMetadataValue : IMessage
 {
     public const short LowestVersion = 0;

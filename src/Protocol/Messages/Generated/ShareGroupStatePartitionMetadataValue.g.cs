@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The partitions whose state the share coordinator keeps, or is to begin or end to keep. Version 0.</summary>
+/// <summary>A share group's partitions whose state in the share coordinator is initializing, initialized or being deleted. Version 0.</summary>
 public sealed class ShareGroupStatePartitionMetadataValue : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of what a member of a share group is to get, in __consumer_offsets; record type 13. Version 0.</summary>
+/// <summary>Key of a share group member's target assignment, in __consumer_offsets; record type 13. Version 0.</summary>
 public sealed class ShareGroupTargetAssignmentMemberKey : IMessage
 {
     public const short LowestVersion = 0;

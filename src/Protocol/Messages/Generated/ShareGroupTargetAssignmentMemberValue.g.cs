@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The partitions that a member of a share group is to get. Version 0.</summary>
+/// <summary>The partitions in a share group member's target assignment. Version 0.</summary>
 public sealed class ShareGroupTargetAssignmentMemberValue : IMessage
 {
     public const short LowestVersion = 0;

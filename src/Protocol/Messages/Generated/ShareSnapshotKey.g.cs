@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of the whole state of a share partition in __share_group_state; record type 0. Version 0.</summary>
+/// <summary>Key of a share partition's state snapshot in __share_group_state; record type 0. Version 0.</summary>
 public sealed class ShareSnapshotKey : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The whole state of a share partition: which records were delivered how often, and how that ended. Version 0.</summary>
+/// <summary>The full state of a share partition: the delivery count and delivery state of its records. Version 0.</summary>
 public sealed class ShareSnapshotValue : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of a change of a share partition's state in __share_group_state; record type 1. Version 0.</summary>
+/// <summary>Key of an update to a share partition's state in __share_group_state; record type 1. Version 0.</summary>
 public sealed class ShareUpdateKey : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>What changed in the state of a share partition since its snapshot. Version 0.</summary>
+/// <summary>An update to a share partition's state since its last snapshot. Version 0.</summary>
 public sealed class ShareUpdateValue : IMessage
 {
     public const short LowestVersion = 0;

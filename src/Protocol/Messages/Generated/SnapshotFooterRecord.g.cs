@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The end of a metadata snapshot: without it the file is not whole. Control record type 4 of __cluster_metadata. Version 0.</summary>
+/// <summary>The end of a metadata snapshot: without it the file is incomplete. Control record type 4 of __cluster_metadata. Version 0.</summary>
 public sealed class SnapshotFooterRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Where a member of a streams group is on its way to the target assignment. Version 0.</summary>
+/// <summary>A streams group member's current assignment and its progress toward the target assignment. Version 0.</summary>
 public sealed class StreamsGroupCurrentMemberAssignmentValue : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Joins, keeps up and leaves a streams group (KIP-1071). Versions 0 to 1.</summary>
+/// <summary>Joins or leaves a streams group, or keeps the membership alive (KIP-1071). Versions 0 to 1.</summary>
 public sealed class StreamsGroupHeartbeatRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -401,7 +401,7 @@ public sealed class StreamsGroupHeartbeatRequest : IMessage
     }
 }
 
-/// <summary>Joins, keeps up and leaves a streams group (KIP-1071). Versions 0 to 1.</summary>
+/// <summary>Joins or leaves a streams group, or keeps the membership alive (KIP-1071). Versions 0 to 1.</summary>
 public sealed class StreamsGroupHeartbeatResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A member of a streams group: who it is and where it can be asked. Version 0.</summary>
+/// <summary>A streams group member's identity and its endpoint for interactive queries. Version 0.</summary>
 public sealed class StreamsGroupMemberMetadataValue : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Key of what a member of a streams group is to get, in __consumer_offsets; record type 21. Version 0.</summary>
+/// <summary>Key of a streams group member's target assignment, in __consumer_offsets; record type 21. Version 0.</summary>
 public sealed class StreamsGroupTargetAssignmentMemberKey : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>The tasks that a member of a streams group is to get. Version 0.</summary>
+/// <summary>The tasks in a streams group member's target assignment. Version 0.</summary>
 public sealed class StreamsGroupTargetAssignmentMemberValue : IMessage
 {
     public const short LowestVersion = 0;

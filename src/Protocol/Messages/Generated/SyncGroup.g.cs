@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Distributes the leader's assignment. Versions 0 to 5.</summary>
+/// <summary>Distributes the group leader's assignment to the members of a classic group. Versions 0 to 5.</summary>
 public sealed class SyncGroupRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -109,7 +109,7 @@ public sealed class SyncGroupRequest : IMessage
     }
 }
 
-/// <summary>Distributes the leader's assignment. Versions 0 to 5.</summary>
+/// <summary>Distributes the group leader's assignment to the members of a classic group. Versions 0 to 5.</summary>
 public sealed class SyncGroupResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Where the transaction of a transactional id stands. Versions 0 to 1.</summary>
+/// <summary>The transaction state of a transactional id. Versions 0 to 1.</summary>
 public sealed class TransactionLogValue : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Stores a group's positions within a transaction. Versions 0 to 6.</summary>
+/// <summary>Commits a group's offsets as part of a transaction. Versions 0 to 6.</summary>
 public sealed class TxnOffsetCommitRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -177,7 +177,7 @@ public sealed class TxnOffsetCommitRequest : IMessage
     }
 }
 
-/// <summary>Stores a group's positions within a transaction. Versions 0 to 6.</summary>
+/// <summary>Commits a group's offsets as part of a transaction. Versions 0 to 6.</summary>
 public sealed class TxnOffsetCommitResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A broker is in service; written by versions before 3.3. Record type 8 of __cluster_metadata. Version 0.</summary>
+/// <summary>A broker was unfenced; written by Kafka before 3.3. Record type 8 of __cluster_metadata. Version 0.</summary>
 public sealed class UnfenceBrokerRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A broker is gone for good. Record type 1 of __cluster_metadata. Version 0.</summary>
+/// <summary>A broker was unregistered from the cluster. Record type 1 of __cluster_metadata. Version 0.</summary>
 public sealed class UnregisterBrokerRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>A controller is gone for good. Record type 29 of __cluster_metadata. Version 0.</summary>
+/// <summary>A controller was unregistered from the cluster. Record type 29 of __cluster_metadata. Version 0.</summary>
 public sealed class UnregisterControllerRecord : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Raises or lowers the finalized features. Versions 0 to 2.</summary>
+/// <summary>Raises or lowers the levels of finalized features. Versions 0 to 2.</summary>
 public sealed class UpdateFeaturesRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -85,7 +85,7 @@ public sealed class UpdateFeaturesRequest : IMessage
     }
 }
 
-/// <summary>Raises or lowers the finalized features. Versions 0 to 2.</summary>
+/// <summary>Raises or lowers the levels of finalized features. Versions 0 to 2.</summary>
 public sealed class UpdateFeaturesResponse : IMessage, IThrottled
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>Writes the state of a share group in partitions (KIP-932). Versions 0 to 1.</summary>
+/// <summary>Writes a share group's state for the given partitions (KIP-932). Versions 0 to 1.</summary>
 public sealed class WriteShareGroupStateRequest : IMessage
 {
     public const short LowestVersion = 0;
@@ -137,7 +137,7 @@ public sealed class WriteShareGroupStateRequest : IMessage
     }
 }
 
-/// <summary>Writes the state of a share group in partitions (KIP-932). Versions 0 to 1.</summary>
+/// <summary>Writes a share group's state for the given partitions (KIP-932). Versions 0 to 1.</summary>
 public sealed class WriteShareGroupStateResponse : IMessage
 {
     public const short LowestVersion = 0;

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Protocol.Messages;
 
-/// <summary>How far a migration from ZooKeeper is. Record type 21 of __cluster_metadata. Version 0.</summary>
+/// <summary>The state of a migration from ZooKeeper. Record type 21 of __cluster_metadata. Version 0.</summary>
 public sealed class ZkMigrationStateRecord : IMessage
 {
     public const short LowestVersion = 0;
