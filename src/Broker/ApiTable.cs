@@ -18,9 +18,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker;
 
-/// <summary>
-/// The one table of APIs that a node serves, and what their handlers work with. Built once.
-/// </summary>
+/// <summary>The table of APIs that a node serves, and the dependencies of their handlers. Built once.</summary>
 internal sealed class ApiTable
 {
     public required NodeIdentity Node { get; init; }
@@ -66,7 +64,7 @@ internal sealed class ApiTable
         return dispatcher;
     }
 
-    /// <summary>All but ApiVersions, which tells of the table itself.</summary>
+    /// <summary>Creates all handlers except that of ApiVersions, which describes this table itself.</summary>
     public Dictionary<ApiKey, RequestHandler> Handlers()
     {
         var verifier = new TransactionVerifier(Transactions);

@@ -6,18 +6,18 @@ using Millrace.Protocol;
 
 namespace Millrace.Broker;
 
-/// <summary>What a broker runs on: the machine's own, or that of a simulated machine.</summary>
+/// <summary>The disk, threads and randomness that a broker runs on, real or simulated.</summary>
 internal sealed record BrokerMachine
 {
-    /// <summary>Takes no more writes after one that failed.</summary>
+    /// <summary>The data directory. It rejects writes after a failed flush.</summary>
     public required IDisk Disk { get; init; }
 
     public required IFlushQueue FlushQueue { get; init; }
 
-    /// <summary>Of the controller, and of what the coordinators have due.</summary>
+    /// <summary>The loop of the controller and of the coordinators' timers.</summary>
     public required ILoop Background { get; init; }
 
-    /// <summary>Of checkpoints and retention, which wait for the disk.</summary>
+    /// <summary>The loop for checkpoints and retention, which block on the disk.</summary>
     public required ILoop Maintenance { get; init; }
 
     public required ILoop Cleaner { get; init; }
@@ -28,9 +28,9 @@ internal sealed record BrokerMachine
 
     public required ILogDirectory LogDirectory { get; init; }
 
-    /// <summary>Hears what the operator is told.</summary>
+    /// <summary>Receives the messages for the server log.</summary>
     public required Action<Notice> Log { get; init; }
 
-    /// <summary>A file of the disk is never written again.</summary>
+    /// <summary>Marks a file on the disk as read-only.</summary>
     public Action<string> MakeReadOnly { get; init; } = _ => { };
 }

@@ -11,12 +11,10 @@ using Millrace.Core.Quotas;
 namespace Millrace.Broker;
 
 /// <summary>
-/// The parts of a broker between its machine and its table of APIs: built with constructors, then recovered, then at
-/// work, then closed.
+/// The components of a broker between its machine and its API table. They are constructed, recovered, started and
+/// closed, in that order.
+/// Owned by the node, real or simulated, so simulations use the same wiring as production.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the node, or by a simulated one: what is simulated is composed as what is served.</para>
-/// </remarks>
 internal sealed class BrokerParts
 {
     private readonly BrokerMachine _machine;
@@ -76,11 +74,11 @@ internal sealed class BrokerParts
 
     public ClientTelemetry Telemetry { get; }
 
-    /// <summary>Takes up the metadata and loads the coordinators; other logs are opened when they are used.</summary>
+    /// <summary>Loads the metadata and the coordinators. Other logs are opened on first use.</summary>
     /// <exception cref="IOException">A log can't be read or written.</exception>
     public void Recover(NodeState node) => Controller.Start(node, new PartitionFolders(_machine.Disk, _machine.Log));
 
-    /// <summary>Begins what is done now and then.</summary>
+    /// <summary>Starts the periodic background tasks.</summary>
     public void StartTasks()
     {
         _opening.Start(_retention.Start);
@@ -107,19 +105,19 @@ internal sealed class BrokerParts
     };
 
     /// <summary>
-    /// Gives up a cleaning that is under way. When its loop has ended, and before the flush queue does.
+    /// Aborts a running compaction. Call it after the cleaner's loop has stopped and before the flush queue stops.
     /// </summary>
     public void StopCleaner() => _cleaner.Dispose();
 
     /// <summary>
-    /// Flushes and closes every log, when nothing else runs any more. False if not all could be closed in order.
+    /// Flushes and closes every log, after all other work has stopped. Returns false unless all closed cleanly.
     /// </summary>
     public bool Close()
     {
         var isClean = !_publisher.HasFailed;
         foreach (var partition in Topics.Topics.SelectMany(topic => topic.Partitions))
         {
-            // One that nobody has used is as it was at the start.
+            // A log that was never opened is unchanged since startup.
             if (partition.IsOpen || (_opening.AreToBeChecked && !partition.IsNew))
                 isClean &= partition.TryOpen() && partition.Log.Close(clean: true);
         }

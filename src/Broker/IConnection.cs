@@ -13,10 +13,10 @@ internal interface IConnection
 
     int ClientPort { get; }
 
-    /// <summary>What the client says that it is (KIP-511).</summary>
+    /// <summary>The client software that the client reported (KIP-511).</summary>
     ClientSoftware Software { get; set; }
 
-    /// <summary>The address by which the client came, which is a good one to advertise to it.</summary>
+    /// <summary>The local address that the client connected to, which is safe to advertise to it.</summary>
     string LocalHost { get; }
 
     int LocalPort { get; }
@@ -25,33 +25,33 @@ internal interface IConnection
     string ListenerName => BrokerListener.DefaultName;
 
     /// <summary>
-    /// Hands on no more requests, so that those behind this one can't overtake what it does later. On the loop, while a
-    /// request is handled.
+    /// Stops dispatching requests, so that later ones cannot overtake the current one. Call on the loop, while a
+    /// request is being handled.
     /// </summary>
     void HoldBack();
 
-    /// <summary>Goes on with them, once it is called as often as they were held back. On the loop.</summary>
+    /// <summary>Undoes one pause; dispatching resumes when none is left. Call on the loop.</summary>
     void GoOn();
 
-    /// <summary>Sends the response when those before it have gone. From any thread, once a request.</summary>
+    /// <summary>Sends the response after all earlier ones. Call once per request, from any thread.</summary>
     void Complete(PendingRequest request, IMessage response);
 
-    /// <summary>The request takes no response, as a Produce with acks=0. From any thread, once a request.</summary>
+    /// <summary>Completes a request without a response (acks=0). Call once per request, from any thread.</summary>
     void CompleteSilently(PendingRequest request);
 
-    /// <summary>Sends what is due before this request, then closes. From any thread.</summary>
+    /// <summary>Sends the responses to earlier requests, then closes the connection. Thread-safe.</summary>
     void CloseAfter(PendingRequest request, string reason);
 
-    /// <summary>Puts into the server's log who changed what. From any thread.</summary>
+    /// <summary>Writes an audit entry with the client and its change to the server log. Thread-safe.</summary>
     void Audit(PendingRequest request, string change)
     {
     }
 
-    /// <summary>The listener hears when the connection has ended. On the loop.</summary>
+    /// <summary>Notifies the listener when the connection closes. Call on the loop.</summary>
     void Listen(IConnectionListener listener);
 }
 
-/// <summary>Waits for connections to end.</summary>
+/// <summary>Is notified when connections close.</summary>
 internal interface IConnectionListener
 {
     /// <summary>Called once for a connection, on its loop.</summary>

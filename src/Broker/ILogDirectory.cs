@@ -1,11 +1,11 @@
 namespace Millrace.Broker;
 
-/// <summary>Where the logs are, as it is told to clients.</summary>
+/// <summary>The log directory, as reported to clients.</summary>
 internal interface ILogDirectory
 {
-    /// <summary>Absolute.</summary>
+    /// <summary>The absolute path.</summary>
     string Path { get; }
 
-    /// <summary>Bytes of the volume, and of what may still be written to it; -1 where that is not known.</summary>
+    /// <summary>Returns the volume's total and usable bytes; -1 if unknown.</summary>
     (long Total, long Usable) Space();
 }

@@ -3,34 +3,35 @@ using Millrace.Core.Model;
 namespace Millrace.Broker;
 
 /// <summary>
-/// One thread of the broker, or in a simulation the one seeded queue: it runs everything that belongs to its
-/// connections, one piece of work at a time.
+/// An event loop: one broker thread, or the single seeded queue of a simulation. It runs the work of its connections
+/// one item at a time.
 /// </summary>
 internal interface ILoop : IClock
 {
     /// <summary>True when the caller runs on this loop.</summary>
     bool IsCurrent { get; }
 
-    /// <summary>Waits for reads from the disk in this one's place; itself where none is to be waited for.</summary>
+    /// <summary>The loop that runs blocking disk reads for this one; this loop itself if reads never block.</summary>
     ILoop Reader => this;
 
-    /// <summary>Runs <paramref name="work"/> on this loop, after what it does now. From any thread.</summary>
+    /// <summary>Runs <paramref name="work"/> on this loop, after the current item. Thread-safe.</summary>
     void Post(Action work);
 
     /// <summary>
-    /// Runs <paramref name="work"/> on this loop once <see cref="IClock.Steady"/> has come. From any thread.
+    /// Runs <paramref name="work"/> on this loop when <see cref="IClock.Steady"/> reaches the deadline. Thread-safe.
     /// </summary>
     ITimer Schedule(Instant deadline, Action work);
 }
 
-/// <summary>A scheduled piece of work that may be called off, and scheduled again.</summary>
+/// <summary>Scheduled work that can be cancelled or rescheduled.</summary>
 internal interface ITimer
 {
-    /// <summary>It does not run, and is forgotten, where it is called on the loop; at the latest at the
-    /// deadline.</summary>
+    /// <summary>
+    /// Cancels the work. The timer is removed at once if called on the loop, otherwise at its deadline.
+    /// </summary>
     void Cancel();
 
-    /// <summary>Runs the same work at another time, instead of at the former one. On the loop.</summary>
+    /// <summary>Reschedules the work for a new deadline. Call on the loop.</summary>
     void Restart(Instant deadline);
 }
 
@@ -40,6 +41,6 @@ internal interface IClock
     /// <summary>The wall clock, for timestamps in records.</summary>
     Instant Now { get; }
 
-    /// <summary>Never jumps: the wall clock at the start plus the time that has passed. For deadlines.</summary>
+    /// <summary>A monotonic clock for deadlines: the wall clock at startup plus the elapsed time.</summary>
     Instant Steady { get; }
 }

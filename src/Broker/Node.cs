@@ -13,14 +13,11 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker;
 
 /// <summary>
-/// One broker in this process: builds its machine and its parts with constructors, starts them in order, and stops them
-/// in reverse.
+/// One broker in this process. It constructs its components, starts them in order and stops them in reverse.
+/// 1. It accepts connections only after the coordinators are loaded.
+/// 2. A log is recovered before it is read or written.
+/// 3. <see cref="Dispose"/> flushes and closes every log, and marks a clean shutdown if all of that succeeds.
 /// </summary>
-/// <remarks>
-/// <para>1. It listens only when the coordinators are loaded. 2. A log is recovered before it is read or written. 3.
-/// <see cref="Dispose"/> flushes and closes every log, then marks the directory as left in order if all of that
-/// succeeded.</para>
-/// </remarks>
 public sealed class Node : IDisposable
 {
     private const int CommitterThreads = 4;
@@ -100,22 +97,24 @@ public sealed class Node : IDisposable
     /// <summary>The number of HTTP connections that the limit of open files leaves room for.</summary>
     public static int MaxHttpConnections => OpenFiles.ForHttp;
 
-    /// <summary>The clients that were heard of their metrics, with what each pushed last (KIP-714).</summary>
+    /// <summary>The clients known to client telemetry, with their latest pushed metrics (KIP-714).</summary>
     public IReadOnlyList<ClientState> Clients => _parts.Telemetry.States();
 
-    /// <summary>Makes the runtime ready for the start, on another thread than what comes before it.</summary>
+    /// <summary>
+    /// Warms up the JIT for startup. Call on a separate thread, in parallel with earlier startup work.
+    /// </summary>
     public static void Prepare() => Rehearsal.Run();
 
     /// <summary>All metrics of the broker: <see cref="BrokerMetrics.Tables"/>. From any thread.</summary>
     public IEnumerable<MetricFamily> ReadMetrics() => _metrics.Read();
 
-    /// <summary>How far each group is behind, by partition. From any thread.</summary>
+    /// <summary>Reads each group's lag by partition. Thread-safe.</summary>
     public IReadOnlyList<GroupLag> ReadLags() => _metrics.ReadLags();
 
-    /// <summary>What a disk has failed to do, which makes the node useless; null while all is well.</summary>
+    /// <summary>A description of a disk failure that makes the node unusable; null if there is none.</summary>
     public string? Failure => _metrics.Failure;
 
-    /// <summary>Ends when each thread that serves clients has got round to new work.</summary>
+    /// <summary>Completes once every network loop has run a newly posted work item.</summary>
     public Task PassLoops() => Task.WhenAll(_loops.Select(loop =>
     {
         var passed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -127,7 +126,7 @@ public sealed class Node : IDisposable
     public static Node Start(string path, IPEndPoint address, BrokerSettings settings, Action<Notice> log) =>
         Start(path, [new BrokerListener(BrokerListener.DefaultName, address)], settings, log);
 
-    /// <summary>Starts a broker on the logs in <paramref name="path"/>, which is made if it is not there.</summary>
+    /// <summary>Starts a broker on the directory <paramref name="path"/>, which is created if necessary.</summary>
     /// <param name="trace">Takes a line for each request; null for none.</param>
     /// <exception cref="DataDirectoryException">The directory can't be used.</exception>
     /// <exception cref="InvalidConfigException">A setting can't be used.</exception>
@@ -191,11 +190,11 @@ public sealed class Node : IDisposable
             if (isClean)
                 _directory.MarkCleanShutdown(_parts.Controller.BrokerEpoch);
             else
-                _log("Not every log could be closed in order: the next start reads them again.");
+                _log("Unclean shutdown: not every log could be closed, so the next start recovers the logs.");
         }
         catch (IOException failure)
         {
-            _log($"The shutdown could not be noted, so the next start reads the logs again: "
+            _log($"Cannot write the clean shutdown marker, so the next start recovers the logs: "
                 + $"{failure.Message.As("failure_message")}");
         }
     }

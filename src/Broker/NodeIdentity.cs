@@ -1,6 +1,6 @@
 namespace Millrace.Broker;
 
-/// <summary>Who this node is, and where clients find it.</summary>
+/// <summary>This node's ids and listeners.</summary>
 /// <param name="ClusterId">The cluster's id, made when the data directory was first used.</param>
 /// <param name="NodeId">The node's number.</param>
 internal sealed record NodeIdentity(string ClusterId, int NodeId)

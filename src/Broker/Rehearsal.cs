@@ -14,8 +14,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker;
 
 /// <summary>
-/// Goes through the metadata of an imagined cluster, so that the runtime has loaded and compiled what the real start
-/// needs. Nothing comes of it, and nothing depends on it.
+/// JIT warm-up: processes the metadata of a dummy cluster, so that the runtime has loaded and compiled the startup
+/// code. It has no side effects, and nothing depends on it.
 /// </summary>
 internal static class Rehearsal
 {
@@ -43,7 +43,9 @@ internal static class Rehearsal
         Load<Partition>();
     }
 
-    /// <summary>What can't run without a disk or a client is made ready to, in the order in which it will.</summary>
+    /// <summary>
+    /// Precompiles a type that cannot run without a disk or a client. Call in the order of first use.
+    /// </summary>
     private static void Load<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.AllMethods)] T>()
     {
         const BindingFlags Own = BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic

@@ -5,14 +5,14 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster;
 
-/// <summary>What somebody changed in the cluster, in words for whoever asks later.</summary>
+/// <summary>Describes an administrative change to the cluster for the audit log.</summary>
 internal static class AdministrativeChange
 {
     private const sbyte TopicConfigs = 2;
 
-    /// <param name="records">Of one decision.</param>
-    /// <param name="before">The cluster as it was.</param>
-    /// <returns>Empty if nobody needs to know.</returns>
+    /// <param name="records">The records of one controller decision.</param>
+    /// <param name="before">The cluster image before the change.</param>
+    /// <returns>An empty string if there is nothing to audit.</returns>
     public static string Describe(IEnumerable<IMessage> records, ClusterImage before) =>
         string.Join(", ", records.Select(record => Describe(record, before)).OfType<string>());
 

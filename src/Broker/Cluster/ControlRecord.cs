@@ -15,14 +15,14 @@ internal enum ControlRecordType : short
 }
 
 /// <summary>
-/// A record of the quorum itself: its key is two int16, the key's version 0 and the type; its value begins with the
-/// version that it is written in.
+/// A control record of the quorum. Its key is two int16 values: the key version (0) and the type. Its value starts with
+/// the value's version.
 /// </summary>
 internal static class ControlRecord
 {
     private const int KeySize = 4;
 
-    /// <exception cref="IOException">The key is none of a control record.</exception>
+    /// <exception cref="IOException">The key is not that of a control record.</exception>
     public static ControlRecordType TypeOf(ReadOnlySpan<byte> key) => key.Length >= KeySize
         ? (ControlRecordType)BinaryPrimitives.ReadInt16BigEndian(key[2..])
         : throw new IOException("A control record has no type.");
@@ -34,7 +34,7 @@ internal static class ControlRecord
         return reader.Struct<T>(value.Length < 2 ? (short)0 : BinaryPrimitives.ReadInt16BigEndian(value));
     }
 
-    /// <summary>Appends a record in its version 0.</summary>
+    /// <summary>Appends a control record in version 0.</summary>
     public static void Append(RecordBatchBuilder batch, long timestamp, ControlRecordType type, IMessage record)
     {
         Span<byte> key = stackalloc byte[KeySize];

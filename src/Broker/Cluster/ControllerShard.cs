@@ -10,14 +10,13 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// Runs the controller on its own loop: decide, append, replay, publish, reply.
+/// Runs the controller on its own loop: decide, append, replay, publish, reply. Owned by the node.
+/// 1. All work runs on the loop, one item at a time.
+/// 2. A response is sent after its records are durable and published, so the client can use the result at once.
+/// 3. A failed append ends the process, because the log's content is then unknown. An append that finds the disk full
+/// writes nothing, and its request is rejected.
+/// 4. A change that needs disk space outside the metadata log is appended only if that space is available.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the node. 1. All work is done on the loop, one piece at a time. 2. A reply goes after its records are
-/// durable and published, so that what it tells can be used at once. 3. After a failed append the process ends: what
-/// the log holds is then unknown. One that finds the disk full has appended nothing, and its request is refused. 4.
-/// What needs room besides the metadata log's own is not appended where there is none.</para>
-/// </remarks>
 internal sealed class ControllerShard
 {
     private const long RetryMs = 5000;
@@ -43,10 +42,8 @@ internal sealed class ControllerShard
         _settings = settings;
     }
 
-    /// <summary>
-    /// Takes up what the metadata log says, decides what this node must, and publishes it. Before anything else.
-    /// </summary>
-    /// <exception cref="IOException">The metadata is damaged, or can't be served.</exception>
+    /// <summary>Replays the metadata log, activates this node and publishes the image. Must be called first.</summary>
+    /// <exception cref="IOException">The metadata is corrupt or cannot be served.</exception>
     public void Start(NodeState node, PartitionFolders folders)
     {
         var deleted = Load();
@@ -60,11 +57,11 @@ internal sealed class ControllerShard
             },
             records);
         if (!TryStore(records, isUrgent: true))
-            throw new IOException("The disk is full: free some space, then start again.");
+            throw new IOException("The disk is full: free some space, then restart the broker.");
         Image = _controller.Image;
         folders.PutInOrder(Image, deleted);
         foreach (var file in _publisher.Checkpoints.Damaged)
-            _log($"{file.As("file")} was damaged, and is made again: what it said is not known. Look after the disk.");
+            _log($"{file.As("file")} was damaged and has been recreated; its contents are lost. Check the disk.");
         _publisher.Checkpoints.Forget([.. _publisher.Checkpoints.Partitions.Where(
             it => it.Topic != TopicName.ClusterMetadata && !PartitionFolders.IsKnown(it, Image))]);
         _publisher.Folders = folders;
@@ -73,7 +70,7 @@ internal sealed class ControllerShard
     }
 
     /// <summary>
-    /// Tells the metadata that this node stops in order, after everything else. False if it could not.
+    /// Records a clean shutdown in the metadata log. Must be called last. Returns false if the append fails.
     /// </summary>
     public bool Stop()
     {
@@ -93,19 +90,19 @@ internal sealed class ControllerShard
     /// <summary>The broker epoch of this node's registration.</summary>
     public long BrokerEpoch => Image.Brokers.Brokers.GetValueOrDefault(_settings.NodeId)?.Epoch ?? -1;
 
-    /// <summary>How far the metadata log goes, in which epoch, and when that was so. On the loop.</summary>
+    /// <summary>The metadata log's epoch and end offset, and the current time. Call on the loop.</summary>
     public (LeaderEpoch Epoch, Offset End, Instant Now) MetadataLogEnd =>
         (_metadataLog.LeaderEpoch, _metadataLog.EndOffset, _loop.Now);
 
     /// <summary>The published image.</summary>
     public ClusterImage Image { get; private set; } = ClusterImage.Empty;
 
-    /// <summary>The last change was refused, since there was no room for it. From any thread.</summary>
+    /// <summary>Whether the last change was rejected because the disk is full. Thread-safe.</summary>
     public bool IsDiskFull => _isDiskFull;
 
     /// <summary>
-    /// Decides on the loop, and replies when the decision can be seen; with what <paramref name="refuse"/> makes of the
-    /// response where there is no room to store the decision.
+    /// Runs a decision on the loop and replies once it is published. If the disk is too full to store the decision,
+    /// <paramref name="refuse"/> first turns the response into an error.
     /// </summary>
     public void Run<TResponse>(
         Func<Controller, List<IMessage>, TResponse> decide, Action<TResponse> reply,
@@ -119,7 +116,7 @@ internal sealed class ControllerShard
             reply(response);
         });
 
-    /// <summary>The same for a request, which is refused if deciding fails.</summary>
+    /// <summary>Runs a decision for a client's request. Closes the connection if the decision throws.</summary>
     public void Run<TResponse>(PendingRequest pending, Func<Controller, List<IMessage>, TResponse> decide)
         where TResponse : IMessage
     {
@@ -130,7 +127,7 @@ internal sealed class ControllerShard
                 try
                 {
                     var response = decide(core, records);
-                    HoldToQuota(pending, response, records);
+                    EnforceQuota(pending, response, records);
                     change = AdministrativeChange.Describe(records, Image);
                     return response;
                 }
@@ -160,10 +157,10 @@ internal sealed class ControllerShard
     }
 
     /// <summary>
-    /// Refuses to create and delete partitions for who has done too much of it, or has it wait if it knows no such
-    /// refusal.
+    /// Enforces controller_mutation_rate: rejects partition creations and deletions over the quota, or only throttles
+    /// the client if its request version has no such error.
     /// </summary>
-    private void HoldToQuota(PendingRequest pending, IMessage response, List<IMessage> records)
+    private void EnforceQuota(PendingRequest pending, IMessage response, List<IMessage> records)
     {
         if (pending.Quota?.Changed is not { } credit || response is not IThrottled throttled)
             return;
@@ -185,14 +182,14 @@ internal sealed class ControllerShard
         {
             records.Clear();
             Refusals.Refuse(response, ErrorCode.ThrottlingQuotaExceeded,
-                "The client has created and deleted too many partitions of late: see controller_mutation_rate.");
+                "The client's partition creations and deletions exceed its controller_mutation_rate quota.");
         }
 
         throttled.ThrottleTimeMs = waitMs;
     }
 
     /// <summary>
-    /// Creates a topic with the broker's defaults, unless who asks for it has created too much; nobody waits for it.
+    /// Creates a topic with the broker's defaults in the background, unless the client is over its mutation quota.
     /// </summary>
     public void CreateTopic(string name, MutationCredit? credit)
     {
@@ -215,8 +212,7 @@ internal sealed class ControllerShard
     }
 
     /// <summary>
-    /// Makes the internal topic if it is not there yet, then goes on. Its replication factor is that of one broker,
-    /// whatever is set.
+    /// Creates the internal topic if it does not exist, then calls back. The replication factor is always 1.
     /// </summary>
     public void CreateInternalTopic(string name, Action then)
     {
@@ -227,15 +223,12 @@ internal sealed class ControllerShard
             _ => then());
     }
 
-    /// <summary>
-    /// The features that the cluster keeps to, and an epoch that grows with what the metadata log holds. From any
-    /// thread.
-    /// </summary>
+    /// <summary>The finalized features, and an epoch that grows with the metadata log. Thread-safe.</summary>
     public (FeaturesImage Features, long Epoch) FinalizedFeatures => (Image.Features, _metadataLog.EndOffset.Value - 1);
 
     /// <summary>
-    /// Calls <paramref name="use"/> with the first id and the size of a block that nobody else gets; the size is 0
-    /// where there is no room to store it.
+    /// Calls <paramref name="use"/> with the first id and the size of a new block of producer ids. The size is 0 if the
+    /// disk is too full to store the allocation.
     /// </summary>
     public void AllocateProducerIds(Action<long, int> use)
     {
@@ -246,7 +239,7 @@ internal sealed class ControllerShard
             _ => count = 0);
     }
 
-    /// <summary>Replays the log; the topics whose deletion stands in it.</summary>
+    /// <summary>Replays the log and returns the ids of the topics that it deletes.</summary>
     private HashSet<Uuid> Load()
     {
         var deleted = new HashSet<Uuid>();
@@ -261,8 +254,8 @@ internal sealed class ControllerShard
             catch (InvariantBrokenException broken)
             {
                 throw new IOException(
-                    $"The metadata is damaged: a {record.GetType().Name} does not fit what is before it "
-                    + $"({broken.Message}). Restore {LocalMetadataLog.Folder} from a copy.", broken);
+                    $"The metadata is damaged: a {record.GetType().Name} conflicts with earlier records "
+                    + $"({broken.Message}). Restore {LocalMetadataLog.Folder} from a backup.", broken);
             }
         }
 
@@ -278,7 +271,7 @@ internal sealed class ControllerShard
         var isUrgent = records.TrueForAll(record => record is RemoveTopicRecord);
         var isStored = TryStore(records, isUrgent);
         if (!isUrgent)
-            Tell(isDiskFull: !isStored);
+            ReportDiskFull(isDiskFull: !isStored);
         if (!isStored)
             return false;
         Image = _controller.Image;
@@ -287,7 +280,9 @@ internal sealed class ControllerShard
         return true;
     }
 
-    /// <summary>A topic never begins where a former one of its name has ended.</summary>
+    /// <summary>
+    /// Removes deleted topics from the checkpoints, so that a new topic never inherits their offsets.
+    /// </summary>
     private bool AreFormerTopicsForgotten()
     {
         try
@@ -297,24 +292,26 @@ internal sealed class ControllerShard
         }
         catch (IOException failure)
         {
-            _log($"The checkpoint files can't be written, and no topic created until they are: "
+            _log($"The checkpoint files can't be written, so topics can't be created: "
                 + $"{failure.Message.As("failure_message")}");
             return false;
         }
     }
 
-    private void Tell(bool isDiskFull)
+    private void ReportDiskFull(bool isDiskFull)
     {
         if (_isDiskFull == isDiskFull)
             return;
         _isDiskFull = isDiskFull;
         if (isDiskFull)
-            _log("The disk is full: the cluster takes no changes but deletions.");
+            _log("The disk is full: metadata changes are rejected, except topic deletions.");
         else
-            _log.Info("The cluster takes changes again.");
+            _log.Info("Metadata changes are accepted again.");
     }
 
-    /// <summary>What can't be put into effect yet, as on a full disk, is not known to clients until it is.</summary>
+    /// <summary>
+    /// Publishes the image. Clients see a change only once it is applied, which a full disk can delay.
+    /// </summary>
     private void Publish(IReadOnlyList<Uuid>? changed = null)
     {
         try
@@ -324,7 +321,7 @@ internal sealed class ControllerShard
         }
         catch (IOException failure)
         {
-            _log($"The metadata is stored but not all of it could be put into effect: "
+            _log($"A metadata change is stored but could not be fully applied, and will be retried: "
                 + $"{failure.Message.As("failure_message")}");
         }
 

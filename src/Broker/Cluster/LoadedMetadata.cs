@@ -7,31 +7,31 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// What was read of the metadata, batch by batch: the records for the controller, and what the control records say of
-/// the quorum. A batch that is not sound is refused as a whole.
+/// The metadata read so far: the records for the controller, and the quorum state from the control records. A corrupt
+/// batch is rejected as a whole.
 /// </summary>
 internal sealed class LoadedMetadata
 {
-    private const int MostDecompressedBytes = 1 << 28;
+    private const int MaxDecompressedBytes = 1 << 28;
 
     public List<IMessage> Records { get; } = [];
 
-    /// <summary>0: the voters are configured. 1: they stand in the log (KIP-853).</summary>
+    /// <summary>0 if the voters are configured statically; 1 if they are stored in the log (KIP-853).</summary>
     public short KRaftVersion { get; private set; }
 
     public VotersRecord? Voters { get; private set; }
 
     public long LastTimestamp { get; set; }
 
-    /// <summary>The end of a snapshot was seen.</summary>
+    /// <summary>Whether a snapshot footer was read.</summary>
     public bool IsWhole { get; private set; }
 
-    /// <summary>False, with nothing taken over, where the batch's checksum or records are wrong.</summary>
-    /// <exception cref="UnknownRecordException">A newer program wrote it.</exception>
+    /// <summary>Adds a batch. Returns false if its checksum or its records are invalid.</summary>
+    /// <exception cref="UnknownRecordException">A newer version wrote the batch.</exception>
     public bool TryAdd(RecordBatch batch)
     {
         if (!batch.IsCrcValid || Codec.TryDecompress(
-            batch.Compression, batch.RecordBytes, MostDecompressedBytes, out var content) != DecompressResult.Ok)
+            batch.Compression, batch.RecordBytes, MaxDecompressedBytes, out var content) != DecompressResult.Ok)
             return false;
         using (content)
         {

@@ -10,31 +10,30 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster;
 
-/// <summary>Whose metadata log it is, and when it is shortened.</summary>
+/// <summary>The owner of a metadata log and its snapshot policy.</summary>
 internal sealed record MetadataLogOptions(int NodeId)
 {
-    /// <summary>Up to where the log is known to have been on stable storage: it must not end before.</summary>
+    /// <summary>The offset up to which the log is known to have been flushed. It must not end earlier.</summary>
     public Offset RecoveryPoint { get; init; }
 
     /// <summary>metadata.log.max.record.bytes.between.snapshots</summary>
     public long BytesBetweenSnapshots { get; init; } = 20_971_520;
 
-    /// <summary>Takes from a file, by its path in the data directory, the right to be written.</summary>
+    /// <summary>Makes a file read-only, given its path in the data directory.</summary>
     public Action<string> MakeReadOnly { get; init; } = _ => { };
 
     public required Action<Notice> Log { get; init; }
 }
 
 /// <summary>
-/// The metadata log of a single node: <c>__cluster_metadata-0</c> in the data directory, with its snapshots, as Kafka's
-/// KRaft has them (KIP-595, KIP-630).
+/// The metadata log of a single node: <c>__cluster_metadata-0</c> in the data directory, with its snapshots, in Kafka's
+/// KRaft format (KIP-595, KIP-630). Owned by the controller shard.
+/// 1. Records are on stable storage when <see cref="TryAppend"/> returns true.
+/// 2. Each open starts a new leader epoch.
+/// 3. Unless the log starts at 0, a complete snapshot exists at or above its start. The two newest snapshots are kept,
+/// and the log from the older one on.
+/// 4. Only urgent records may use up the disk space reserved after the log's end.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the controller shard. 1. What <see cref="TryAppend"/> returned from is on stable storage. 2. Each
-/// opening begins a leader epoch that no batch has yet. 3. There is always a whole snapshot at or above the log's
-/// start, if that is not 0: the two newest are kept, and the log from the older one on. 4. Only urgent records use the
-/// last of what is reserved on the disk ahead of the log's end.</para>
-/// </remarks>
 internal sealed class LocalMetadataLog : IMetadataLog
 {
     public const string Folder = $"{TopicName.ClusterMetadata}-0";
@@ -76,8 +75,8 @@ internal sealed class LocalMetadataLog : IMetadataLog
 
     public bool IsEmpty { get; private set; }
 
-    /// <summary>Opens or makes the log, and begins a leader epoch in it.</summary>
-    /// <exception cref="IOException">The metadata can't be read, is damaged, or is not of a single node.</exception>
+    /// <summary>Opens or creates the log, and starts a new leader epoch in it.</summary>
+    /// <exception cref="IOException">The metadata is unreadable, corrupt or not that of a single node.</exception>
     public static LocalMetadataLog Open(IDisk disk, MetadataLogOptions options, Instant now)
     {
         disk.CreateDirectory(Folder);
@@ -90,15 +89,15 @@ internal sealed class LocalMetadataLog : IMetadataLog
             snapshots = [SnapshotId.Bootstrap];
         }
 
-        var loaded = NewestSound(disk, snapshots, options.Log, out var snapshot);
+        var loaded = NewestValid(disk, snapshots, options.Log, out var snapshot);
         var log = OpenLog(disk, options, snapshot?.EndOffset ?? Offset.Zero, now);
         try
         {
             if (log.LogStartOffset > (snapshot?.EndOffset ?? Offset.Zero))
             {
                 throw new IOException(
-                    $"{Folder} begins at offset {log.LogStartOffset}, and no sound snapshot of what was before is "
-                    + "there: restore the folder from a copy.");
+                    $"{Folder} starts at offset {log.LogStartOffset}, and no valid snapshot covers the earlier "
+                    + "records. Restore the folder from a backup.");
             }
 
             var opened = new LocalMetadataLog(disk, options, log, loaded);
@@ -138,11 +137,11 @@ internal sealed class LocalMetadataLog : IMetadataLog
             MetadataSnapshot.Write(_disk, id, image.Records(), _quorum, now);
             _options.MakeReadOnly(id.Path);
             _log.Roll(now);
-            DropWhatIsOld(now);
+            DeleteObsolete(now);
         }
         catch (IOException failure) when (!_log.IsOffline)
         {
-            _options.Log($"No snapshot of the metadata could be written, the log goes on growing: "
+            _options.Log($"Cannot write a metadata snapshot, so the metadata log keeps growing: "
                 + $"{failure.Message.As("failure_message")}");
         }
     }
@@ -166,7 +165,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    private static LoadedMetadata NewestSound(
+    private static LoadedMetadata NewestValid(
         IDisk disk, List<SnapshotId> snapshots, Action<Notice> log, out SnapshotId? found)
     {
         foreach (var id in snapshots.AsEnumerable().Reverse())
@@ -177,7 +176,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
                 return loaded;
             }
 
-            log($"The metadata snapshot {id.Path.As("id_path")} is damaged: the one before it is used.");
+            log($"The metadata snapshot {id.Path.As("id_path")} is damaged; using the previous one.");
         }
 
         found = null;
@@ -185,18 +184,18 @@ internal sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <summary>
-    /// The log is read whole, however it was closed: that is quick, since it begins at a snapshot. One that ends before
-    /// the snapshot has nothing to add, and is begun anew behind it.
+    /// Opens the log with a full recovery, even after a clean shutdown, which is fast because the log starts at a
+    /// snapshot. A log that ends before the snapshot adds nothing, and is restarted at the snapshot's end.
     /// </summary>
     private static PartitionLog OpenLog(IDisk disk, MetadataLogOptions options, Offset snapshotEnd, Instant now)
     {
         if (MetadataLogCheck.SoundEnd(disk) is var end && Offset.Max(end, snapshotEnd) < options.RecoveryPoint)
         {
             throw new IOException(
-                $"{Folder} ends at offset {Offset.Max(end, snapshotEnd)} and had {options.RecoveryPoint}: what is "
-                + "missing decided on topics and settings. Restore the folder from a copy. To start without it, delete "
-                + $"the line of {TopicName.ClusterMetadata} from {LogCheckpoints.RecoveryPointPath}: folders of topics "
-                + "that are not known then are renamed, not deleted.");
+                $"{Folder} ends at offset {Offset.Max(end, snapshotEnd)} but was flushed up to "
+                + $"{options.RecoveryPoint}: changes to topics and settings are missing. Restore the folder from a "
+                + $"backup. To start without them, delete the line of {TopicName.ClusterMetadata} from "
+                + $"{LogCheckpoints.RecoveryPointPath}; folders of unknown topics are then renamed, not deleted.");
         }
 
         var opening = new LogOpening(CleanlyClosed: false, Offset.Zero, snapshotEnd) { Report = options.Log };
@@ -237,14 +236,15 @@ internal sealed class LocalMetadataLog : IMetadataLog
             foreach (var batch in RecordBatch.Enumerate(chunk.AsSpan(0, slice.Length)))
             {
                 if (batch.LastOffset >= offset.Value && !_quorum.TryAdd(batch))
-                    throw new IOException($"{Folder} is damaged at offset {batch.BaseOffset}: restore it from a copy.");
+                    throw new IOException(
+                        $"{Folder} is damaged at offset {batch.BaseOffset}: restore it from a backup.");
                 next = new Offset(batch.LastOffset + 1);
             }
 
             ArrayPool<byte>.Shared.Return(chunk);
             _bytesSinceSnapshot += slice.Length;
             if (next <= offset)
-                throw new IOException($"{Folder} is damaged at offset {offset}: restore it from a copy.");
+                throw new IOException($"{Folder} is damaged at offset {offset}: restore it from a backup.");
             offset = next;
         }
 
@@ -260,8 +260,8 @@ internal sealed class LocalMetadataLog : IMetadataLog
         if (voters.Any(voter => voter != _options.NodeId))
         {
             throw new UnservableMetadataException(
-                $"The metadata quorum has the voters {string.Join(", ", voters)}, and this is node {_options.NodeId}, "
-                + "which is alone: reduce the quorum to it before.");
+                $"The metadata quorum has the voters {string.Join(", ", voters)}, but node {_options.NodeId} runs "
+                + "alone. Reduce the quorum to this node first.");
         }
 
         var seen = Math.Max(state?.Epoch.Value ?? 0, Math.Max(snapshotEpoch.Value, _log.LatestEpoch.Value));
@@ -272,7 +272,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
         }
         catch (DiskFullException)
         {
-            // The batches say the epoch too, and Kafka believes them where the file is behind.
+            // The batches carry the epoch too, and Kafka trusts them if the file is out of date.
         }
 
         using var batch = new RecordBatchBuilder { IsControl = true };
@@ -284,10 +284,10 @@ internal sealed class LocalMetadataLog : IMetadataLog
             GrantingVoters = [self],
         };
 
-        // Version 0 whatever the quorum's version is: Kafka reads no other.
+        // Always version 0, because Kafka reads no other.
         ControlRecord.Append(batch, now.Milliseconds, ControlRecordType.LeaderChange, change);
         if (!TryWrite(batch.Build(), now, isUrgent: true))
-            throw new IOException("The disk is full: free some space, then start again.");
+            throw new IOException("The disk is full: free some space, then restart the broker.");
     }
 
     private bool TryWrite(Span<byte> batch, Instant now, bool isUrgent)
@@ -298,7 +298,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
         if (result.Error == ErrorCode.KafkaStorageError && !_log.IsOffline)
             return false;
         if (result.Error != ErrorCode.None)
-            throw new IOException(_log.Failure?.Message ?? $"{Folder} refuses records: {result.Error}.");
+            throw new IOException(_log.Failure?.Message ?? $"{Folder} rejected an append: {result.Error}.");
         if (_log.Flush() != ErrorCode.None)
             throw new IOException(_log.Failure?.Message ?? $"{Folder} can't be flushed.");
         _bytesSinceSnapshot += batch.Length;
@@ -306,7 +306,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
         return true;
     }
 
-    /// <summary>Keeps room on the disk for this batch, and behind it for urgent ones.</summary>
+    /// <summary>Reserves disk space for this batch and for later urgent ones.</summary>
     private bool TryReserve(int batchBytes)
     {
         var active = _log.Segments[^1];
@@ -327,15 +327,15 @@ internal sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Older snapshots than the kept ones, and the log before the oldest of these.</summary>
-    private void DropWhatIsOld(Instant now)
+    /// <summary>Deletes all but the newest snapshots, and the log before the oldest one that is kept.</summary>
+    private void DeleteObsolete(Instant now)
     {
         var snapshots = MetadataSnapshot.Find(_disk);
         if (snapshots.Count < SnapshotsKept)
             return;
         if (_log.AdvanceLogStartOffset(snapshots[^SnapshotsKept].EndOffset))
         {
-            _log.DurableStartOffset = _log.LogStartOffset; // the snapshot says so
+            _log.DurableStartOffset = _log.LogStartOffset; // The snapshot makes the new start durable.
             _log.DeleteObsolete(now);
         }
 

@@ -6,16 +6,17 @@ using Millrace.Protocol.Records;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// Tells a torn end of the metadata log, which a crash leaves and recovery cuts, from damage before sound records: each
-/// append was on stable storage before the next, so what stands before a sound batch was decided and must not be lost.
+/// Distinguishes a torn tail of the metadata log, which a crash leaves and recovery truncates, from corruption before
+/// valid records. Each append is flushed before the next, so everything before a valid batch was committed and must not
+/// be lost.
 /// </summary>
 internal static class MetadataLogCheck
 {
     private const int MagicAt = 16;
     private const int LengthAt = 8;
 
-    /// <summary>Where the sound records end; 0 if there are none.</summary>
-    /// <exception cref="IOException">Sound records stand behind damage.</exception>
+    /// <summary>Returns the end offset of the valid records; 0 if there are none.</summary>
+    /// <exception cref="IOException">Valid records follow a corrupt range.</exception>
     public static Offset SoundEnd(IDisk disk)
     {
         var files = disk.List(LocalMetadataLog.Folder).Where(name => name.EndsWith(".log", StringComparison.Ordinal))
@@ -24,33 +25,33 @@ internal static class MetadataLogCheck
         foreach (var file in files)
         {
             var bytes = DiskFiles.ReadAll(disk, file);
-            var sound = SoundBytes(bytes, ref next);
-            if (sound < bytes.Length && (file != files[^1] || HasSoundBatch(bytes.AsSpan(sound), next)))
+            var valid = ValidBytes(bytes, ref next);
+            if (valid < bytes.Length && (file != files[^1] || HasValidBatch(bytes.AsSpan(valid), next)))
             {
                 throw new IOException(
-                    $"{file} is damaged at position {sound}, offset {next}, and sound records stand behind that: they "
-                    + $"would be lost. Restore {LocalMetadataLog.Folder} from a copy.");
+                    $"{file} is damaged at position {valid}, offset {next}, and the valid records after that "
+                    + $"would be lost. Restore {LocalMetadataLog.Folder} from a backup.");
             }
         }
 
         return new Offset(next);
     }
 
-    private static int SoundBytes(ReadOnlySpan<byte> bytes, ref long next)
+    private static int ValidBytes(ReadOnlySpan<byte> bytes, ref long next)
     {
-        var sound = 0;
+        var valid = 0;
         foreach (var batch in RecordBatch.Enumerate(bytes))
         {
             if (!batch.IsCrcValid || batch.BaseOffset < next)
                 break;
-            sound += batch.SizeInBytes;
+            valid += batch.SizeInBytes;
             next = batch.LastOffset + 1;
         }
 
-        return sound;
+        return valid;
     }
 
-    private static bool HasSoundBatch(ReadOnlySpan<byte> bytes, long next)
+    private static bool HasValidBatch(ReadOnlySpan<byte> bytes, long next)
     {
         for (var at = 0; at <= bytes.Length - RecordBatch.HeaderSize; at++)
         {

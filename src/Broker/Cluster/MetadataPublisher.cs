@@ -12,51 +12,50 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// Makes this node what the metadata says: hosts new partitions, whose logs it opens when they are first used, drops
-/// those of deleted topics, gives each its leader epoch and settings.
+/// Applies the metadata to this node: hosts new partitions (their logs open on first use), drops those of deleted
+/// topics, and sets leader epochs and settings. Owned by the controller shard and called only on its loop; logs may be
+/// opened on any thread.
+/// 1. A partition that a lookup returns has an open log.
+/// 2. A deleted topic disappears from lookups before its files are deleted.
+/// 3. A topic never gets the records of an earlier topic with the same name.
+/// 4. A disk error affects one partition: it is logged, the lookup fails, and the next lookup retries.
+/// 5. A coordinator's topic is hosted only when all its logs are open and loaded.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the controller shard and called on its loop alone; logs are opened on any thread. 1. A partition
-/// that can be found has an open log. 2. A deleted topic can't be found before its files go. 3. A topic never gets the
-/// records of a former one of its name. 4. What the disk refuses concerns one partition: it is told, it can't be found,
-/// the next who looks for it tries again. 5. A coordinator's topic is hosted only when all its logs are open and
-/// loaded.</para>
-/// </remarks>
 internal sealed class MetadataPublisher(
     IDisk disk, TopicPartitions topics, IReadOnlyList<ICoordinators> coordinators, IFlushQueue flushQueue,
     BrokerSettings settings, IClock clock)
 {
     private const string Probe = "room.tmp";
     private const long ProbeBytes = 64 << 10;
-    private const long OpensAgainAfterMs = 5000;
+    private const long ReopenBackoffMs = 5000;
 
-    /// <summary>What the files and the folder of a new partition take, in whole blocks.</summary>
+    /// <summary>The disk space for the files and folder of a new partition, in whole blocks.</summary>
     private const long PartitionBytes = 16 << 10;
 
     private ClusterImage _published = ClusterImage.Empty;
     private ClusterImage? _first;
     private bool _isCaughtUp; // the last call applied its whole image
-    private LogOpener? _open; // one for all
+    private LogOpener? _open; // shared by all partitions
 
-    /// <summary>Whether the logs that exist were closed in order.</summary>
+    /// <summary>Whether the existing logs were closed by a clean shutdown.</summary>
     public bool WereLogsClosed { get; init; }
 
     public required LogCheckpoints Checkpoints { get; init; }
 
-    /// <summary>Looks at the folders that were there at the start before they are used.</summary>
+    /// <summary>Checks the folders that existed at startup before they are used.</summary>
     public PartitionFolders? Folders { get; set; }
 
-    /// <summary>Learns what is set for clients.</summary>
+    /// <summary>Receives the client quotas from the metadata.</summary>
     public ClientQuotas? Quotas { get; init; }
 
     public required Action<Notice> Log { get; init; }
 
     private RepeatedWork Work => field ??= new RepeatedWork(Log);
 
-    /// <summary>A log could not be opened yet: it is not known to be in order when the others are.</summary>
+    /// <summary>Whether a log could not be opened yet. A shutdown then does not count as clean.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>Whether the disk has room for a change that makes so many partitions.</summary>
+    /// <summary>Whether the disk has space for a change that creates this many partitions.</summary>
     public bool HasRoom(int partitions)
     {
         try
@@ -93,7 +92,7 @@ internal sealed class MetadataPublisher(
                 Drop(hosted);
         }
 
-        // In the order of the names, so that a run can be repeated.
+        // Sorted by name, so that runs are reproducible.
         var current = changed?.Select(image.Find).OfType<TopicImage>() ?? image.Topics.Values;
         foreach (var topic in current.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
@@ -138,7 +137,7 @@ internal sealed class MetadataPublisher(
 
         topics.Set(new HostedTopic(topic.Name, topic.Id, opened.ToImmutable()));
         foreach (var partition in opened.Where(it => it.IsOpen))
-            topics.Unsettled.Add(partition); // it was no partition of a topic when it was opened
+            topics.Unsettled.Add(partition); // It belonged to no hosted topic when it was opened.
         return true;
     }
 
@@ -160,7 +159,8 @@ internal sealed class MetadataPublisher(
     }
 
     /// <summary>
-    /// Opens the logs that can't wait: a coordinator's, and all while it is not known where the cleaner left gaps.
+    /// Opens the logs that cannot wait for first use: those of a coordinator, and all logs while the offset gaps left
+    /// by compaction are unknown.
     /// </summary>
     private bool TryServe(string topic, ImmutableArray<Partition>.Builder partitions)
     {
@@ -182,7 +182,7 @@ internal sealed class MetadataPublisher(
             "can't be opened", "is open");
         if (log is not null)
             return log;
-        partition.OpensAgainAt = clock.Now + OpensAgainAfterMs;
+        partition.OpensAgainAt = clock.Now + ReopenBackoffMs;
         throw new IOException($"{partition.Id} can't be opened.");
     }
 
@@ -194,12 +194,12 @@ internal sealed class MetadataPublisher(
         var log = PartitionLog.Open(disk, id, logSettings, clock.Now, opening);
         Checkpoints.NoteGaps(log, log.GapsBelow);
         if (opening.GapsBelow is { } before && before != new Offset(long.MaxValue) && log.GapsBelow < before)
-            Checkpoints.Write(); // what is missing there is lost, and must not look as if it had been cleaned
+            Checkpoints.Write(); // Records missing there are lost, and must not look as if they were compacted.
         if (log.TopicId == topicId)
             return log;
         if (!log.TopicId.IsZero)
         {
-            // The files of a former topic of this name could not be deleted. Its points go with them.
+            // An earlier topic with this name left its files. Delete them and their checkpoint entries.
             log.Delete();
             log.Close(clean: false);
             Checkpoints.Forget([id]);

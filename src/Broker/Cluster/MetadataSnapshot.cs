@@ -7,19 +7,19 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster;
 
-/// <summary>Which snapshot: it holds all below an offset of the log, as of a leader epoch.</summary>
+/// <summary>Identifies a snapshot by the log offset that it ends before and by its leader epoch.</summary>
 internal readonly record struct SnapshotId(Offset EndOffset, LeaderEpoch Epoch) : IComparable<SnapshotId>
 {
     public const string Suffix = ".checkpoint";
 
     private const int OffsetDigits = 20;
 
-    /// <summary>That of a new cluster, which holds what the log begins with.</summary>
+    /// <summary>The snapshot of a new cluster, which holds its initial records.</summary>
     public static readonly SnapshotId Bootstrap = new(Offset.Zero, LeaderEpoch.Zero);
 
     public string Path => $"{LocalMetadataLog.Folder}/{EndOffset.Value:D20}-{Epoch.Value:D10}{Suffix}";
 
-    /// <summary>Reads a file's name; false where it is of no snapshot.</summary>
+    /// <summary>Parses a file name. Returns false if it is not that of a snapshot.</summary>
     public static bool TryParse(string name, out SnapshotId id)
     {
         id = default;
@@ -39,15 +39,15 @@ internal readonly record struct SnapshotId(Offset EndOffset, LeaderEpoch Epoch) 
 }
 
 /// <summary>
-/// A metadata snapshot (KIP-630): a file of batches whose offsets count from 0. A header, records that make the image,
-/// a footer. 1. A file of that name is whole: it gets the name when all of it is on stable storage.
+/// A metadata snapshot (KIP-630): a file of batches with offsets from 0, holding a header, the image's records and a
+/// footer. The file gets its final name only after it is completely flushed.
 /// </summary>
 internal static class MetadataSnapshot
 {
     private const string Unfinished = ".part";
-    private const int RecordsABatch = 1000;
+    private const int RecordsPerBatch = 1000;
 
-    /// <summary>What the snapshot holds; null where the file is not whole and sound.</summary>
+    /// <summary>Reads a snapshot. Returns null if the file is incomplete or corrupt.</summary>
     public static LoadedMetadata? TryRead(IDisk disk, SnapshotId id)
     {
         var bytes = DiskFiles.ReadAll(disk, id.Path);
@@ -62,7 +62,7 @@ internal static class MetadataSnapshot
         return loaded.IsWhole && batches.Rest.IsEmpty ? loaded : null;
     }
 
-    /// <exception cref="IOException">It could not be written: what was there before is in force.</exception>
+    /// <exception cref="IOException">The write failed; the previous snapshot remains valid.</exception>
     public static void Write(
         IDisk disk, SnapshotId id, IEnumerable<IMessage> records, LoadedMetadata quorum, Instant now)
     {
@@ -80,7 +80,7 @@ internal static class MetadataSnapshot
                 ControlRecord.Append(batch, now.Milliseconds, ControlRecordType.KRaftVersion, version);
                 ControlRecord.Append(batch, now.Milliseconds, ControlRecordType.KRaftVoters, voters);
             });
-            foreach (var chunk in records.Chunk(RecordsABatch))
+            foreach (var chunk in records.Chunk(RecordsPerBatch))
                 output.Write(control: false, batch => LocalMetadataLog.Fill(batch, chunk, now));
             output.Write(control: true, batch => ControlRecord.Append(
                 batch, now.Milliseconds, ControlRecordType.SnapshotFooter, new SnapshotFooterRecord()));
@@ -91,7 +91,7 @@ internal static class MetadataSnapshot
         disk.FlushDirectory(LocalMetadataLog.Folder);
     }
 
-    /// <summary>The snapshots that are there, oldest first. What was not finished goes.</summary>
+    /// <summary>Lists the snapshots, oldest first, and deletes unfinished ones.</summary>
     public static List<SnapshotId> Find(IDisk disk)
     {
         var found = new List<SnapshotId>();
@@ -109,7 +109,7 @@ internal static class MetadataSnapshot
         return found;
     }
 
-    /// <summary>Batches one behind the other.</summary>
+    /// <summary>Writes batches sequentially to a file.</summary>
     private sealed class Output(IDiskFile file, LeaderEpoch epoch)
     {
         private long _offset;

@@ -10,26 +10,24 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// The folders of partitions in a data directory, before their logs are opened: what is there is made to agree with
-/// the metadata, or the metadata with it where there is none.
+/// Reconciles the partition folders of a data directory with the metadata before their logs are opened. If there is no
+/// metadata, derives it from the folders.
+/// 1. A folder is deleted only if its name marks it for deletion or the metadata records its topic's deletion.
+/// 2. A folder that is not in the metadata is renamed as stray and never opened.
+/// 3. A folder is read only if it is used or unknown.
 /// </summary>
-/// <remarks>
-/// <para>1. A folder is deleted only if its name says that it was being deleted, or the metadata that its topic was.
-/// 2. A folder that the metadata does not know is kept under a name that nobody opens. 3. Only a folder that is used,
-/// or not known, is looked into.</para>
-/// </remarks>
 internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
 {
     private const string Deleted = "-delete";
     private const string Stray = "-stray";
     private const int IdDigits = 32;
 
-    private bool _isAdopting; // topics of a time before partition.metadata
+    private bool _isAdopting; // adopted topics may predate partition.metadata
     private IReadOnlySet<Uuid> _deletedTopics = new HashSet<Uuid>();
 
     /// <summary>
-    /// The topics of a directory without metadata, as one of Kafka with ZooKeeper is, where settings and numbers of
-    /// partitions were kept elsewhere.
+    /// Derives the topics of a directory without metadata, such as one from Kafka with ZooKeeper, which stored settings
+    /// and partition counts elsewhere.
     /// </summary>
     public ImmutableArray<AdoptedTopic> Adopt()
     {
@@ -43,15 +41,15 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
             log("The directory has no metadata: its "
                 + (topics.Length == 1 ? "topic is adopted " : $"{topics.Length} topics are adopted ")
                 + $"({string.Join(", ", topics.Select(topic => $"{topic.Name} {topic.Epochs.Length}"))}), with the "
-                + "default settings, but nothing is deleted by time until retention.ms is set.");
+                + "default settings, except that time-based retention is off until retention.ms is set.");
         }
 
         return topics;
     }
 
     /// <summary>
-    /// Deletes what was being deleted, and puts aside what the metadata does not know by its name. Those that it knows
-    /// are looked at by <see cref="Admit"/>.
+    /// Finishes pending deletions and renames folders whose names are not in the metadata. <see cref="Admit"/> checks
+    /// the known ones.
     /// </summary>
     public void PutInOrder(ClusterImage image, IReadOnlySet<Uuid> deletedTopics)
     {
@@ -77,8 +75,8 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         image.Find(partition.Topic)?.Partitions.Length > partition.Partition;
 
     /// <summary>
-    /// Before the log of a partition is opened that was there at the start: whether its folder is the topic's. One of
-    /// another topic is put out of the way.
+    /// Checks that a folder that existed at startup belongs to the topic, before its log is opened. A folder of another
+    /// topic is renamed or deleted.
     /// </summary>
     public bool Admit(TopicPartition partition, Uuid topicId)
     {
@@ -89,9 +87,8 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         {
             if (!_isAdopting && HasRecords(folder))
             {
-                log($"{folder.Name.As("folder_name")}/partition.metadata was damaged or missing, and is made again "
-                    + $"with the topic's id: "
-                    + $"look after the disk.");
+                log($"{folder.Name.As("folder_name")}/partition.metadata was damaged or missing and is recreated "
+                    + $"with the topic's id. Check the disk.");
             }
 
             return true;
@@ -99,7 +96,7 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
 
         var isDamaged = PartitionMetadata.IsDamaged(folder.TopicId, topicId);
         if (isDamaged)
-            Mend(folder, topicId);
+            Repair(folder, topicId);
         else
             Remove(folder);
         disk.FlushDirectory("");
@@ -111,7 +108,7 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         if (_deletedTopics.Contains(folder.TopicId))
             disk.DeleteDirectory(folder.Name);
         else
-            PutAside(folder);
+            RenameAsStray(folder);
     }
 
     private static bool IsDeleted(string name) =>
@@ -119,23 +116,21 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         && name.LastIndexOf('.') is var dot and > 0 && name.Length - Deleted.Length - dot - 1 == IdDigits
         && name.AsSpan(dot + 1, IdDigits).IndexOfAnyExcept("0123456789abcdef") < 0;
 
-    private void Mend(PartitionFolder folder, Uuid topicId)
+    private void Repair(PartitionFolder folder, Uuid topicId)
     {
         PartitionMetadata.Write(disk, folder.Name, topicId);
-        log($"{folder.Name.As("folder_name")}/partition.metadata was damaged and is mended: it said "
-            + $"{Named(folder.TopicId)}, which is "
-            + $"{topicId.As("topic_id")} but for a few bits.");
+        log($"{folder.Name.As("folder_name")}/partition.metadata was damaged and has been repaired: it held "
+            + $"{Named(folder.TopicId)}, which differs from {topicId.As("topic_id")} in a few bits.");
     }
 
-    private void PutAside(PartitionFolder folder)
+    private void RenameAsStray(PartitionFolder folder)
     {
         var aside = $"{folder.Name}.{folder.TopicId.High:x16}{folder.TopicId.Low:x16}{Stray}";
         while (disk.Exists(aside))
             aside = "_" + aside;
         disk.Rename(folder.Name, aside);
-        log($"The metadata does not know {folder.Name.As("folder_name")} ({Named(folder.TopicId)}): it is now "
-            + $"{aside.As("aside")}. Delete it if "
-            + $"nobody misses its records.");
+        log($"The folder {folder.Name.As("folder_name")} ({Named(folder.TopicId)}) is not in the metadata and was "
+            + $"renamed to {aside.As("aside")}. Delete it if its records are not needed.");
     }
 
     private static string Named(Uuid topicId) => topicId.IsZero ? "no topic id" : $"topic id {topicId}";
@@ -149,15 +144,15 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         if (folders.Count < count)
         {
             var present = folders.Select(folder => folder.Partition.Partition);
-            log($"{topic.As("topic")} has no folder of the partitions "
-                + $"{string.Join(", ", Enumerable.Range(0, count).Except(present))}: they begin empty.");
+            log($"{topic.As("topic")} has no folder for the partitions "
+                + $"{string.Join(", ", Enumerable.Range(0, count).Except(present))}: they start empty.");
         }
 
         return new AdoptedTopic(topic, folders[0].TopicId, [.. epochs], Configs(topic, folders, cleaned));
     }
 
     /// <summary>
-    /// What the data shows of a topic's settings. Nothing is deleted that somebody may have meant to keep.
+    /// Infers a topic's settings from its data, conservatively, so that no record that may be wanted is deleted.
     /// </summary>
     private ImmutableSortedDictionary<string, string> Configs(
         string topic, List<PartitionFolder> folders, OffsetCheckpoint cleaned)
@@ -206,7 +201,7 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         return false;
     }
 
-    /// <summary>The folders named TOPIC-PARTITION, but for that of the metadata, in the order of the numbers.</summary>
+    /// <summary>Lists the folders named TOPIC-PARTITION, except the metadata log's, by partition number.</summary>
     private List<TopicPartition> Find()
     {
         var folders = new List<TopicPartition>();

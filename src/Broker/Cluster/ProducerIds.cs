@@ -1,8 +1,8 @@
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// Gives out producer ids from blocks that the controller allots. 1. No id is given out twice, even over a crash:
-/// what is left of a block is then skipped.
+/// Hands out producer ids from blocks that the controller allocates. No id is used twice: after a crash the rest of the
+/// block is skipped.
 /// </summary>
 internal sealed class ProducerIds(ControllerShard controller)
 {
@@ -11,8 +11,8 @@ internal sealed class ProducerIds(ControllerShard controller)
     private long _end;
 
     /// <summary>
-    /// Calls <paramref name="use"/> with a new id: at once, or when the controller has allotted more; with -1 where it
-    /// can't.
+    /// Calls <paramref name="use"/> with a new id, at once or after the controller has allocated a block. The id is -1
+    /// if the allocation fails.
     /// </summary>
     public void Next(Action<long> use)
     {

@@ -8,15 +8,17 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Cluster;
 
 /// <summary>
-/// <c>quorum-state</c>: the leader epoch of the metadata quorum that this node has seen, as Kafka writes it. Version 0
-/// of the file is of a quorum with configured voters, version 1 of one that has them in its log (KIP-853).
+/// The <c>quorum-state</c> file in Kafka's format: the latest leader epoch of the metadata quorum that this node has
+/// seen. Version 0 is for static voters, version 1 for voters stored in the log (KIP-853).
 /// </summary>
 internal sealed record QuorumState(LeaderEpoch Epoch, ImmutableArray<int> Voters)
 {
     private const string Path = $"{LocalMetadataLog.Folder}/quorum-state";
 
-    /// <summary>Null where there is no file, or none that can be read: the log knows its epochs too.</summary>
-    /// <remarks>Mostly it is what this node wrote in its last epoch: the start then loads no reader of JSON.</remarks>
+    /// <summary>
+    /// Reads the file. Returns null if it is missing or unreadable, which is safe because the log also holds its
+    /// epochs. The text usually equals this node's last write, so startup need not load a JSON parser.
+    /// </summary>
     public static QuorumState? Read(IDisk disk, LeaderEpoch last, int nodeId, short kraftVersion)
     {
         if (!disk.Exists(Path))
@@ -25,7 +27,7 @@ internal sealed record QuorumState(LeaderEpoch Epoch, ImmutableArray<int> Voters
         return text == Text(last, nodeId, kraftVersion) ? new QuorumState(last, [nodeId]) : Parse(text);
     }
 
-    /// <summary>Notes that the node leads the quorum in an epoch.</summary>
+    /// <summary>Records that this node leads the quorum in an epoch.</summary>
     public static void Write(IDisk disk, LeaderEpoch epoch, int nodeId, short kraftVersion) =>
         DiskFiles.WriteAtomically(disk, Path, Text(epoch, nodeId, kraftVersion));
 

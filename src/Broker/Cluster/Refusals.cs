@@ -4,14 +4,14 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Cluster;
 
-/// <summary>Makes a response of the controller say why nothing came of what it grants.</summary>
+/// <summary>Turns a successful controller response into an error when its change is not applied.</summary>
 internal static class Refusals
 {
-    /// <summary>There was no room to store it.</summary>
+    /// <summary>Fails the response because the disk is too full to store the change.</summary>
     public static void RefuseForDisk(IMessage response) =>
         Refuse(response, ErrorCode.KafkaStorageError, "The disk is full: free some space, or delete topics.");
 
-    /// <summary>Entries that were refused before keep their error.</summary>
+    /// <summary>Sets the error on all successful entries. Entries that already failed keep their error.</summary>
     public static void Refuse(IMessage response, ErrorCode error, string message)
     {
         switch (response)

@@ -6,13 +6,13 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Broker.Cluster;
 
-/// <summary>What a topic's settings mean to its logs.</summary>
+/// <summary>Translates a topic's configuration into log settings.</summary>
 internal static class TopicLogSettings
 {
-    private const int LeastDecompressedBytes = 16 << 20;
-    private const int MostDecompressedBytes = 128 << 20;
+    private const int MinDecompressedLimit = 16 << 20;
+    private const int MaxDecompressedLimit = 128 << 20;
     private const int Expansion = 16;
-    private const long WriteBehindBytes = 8 << 20; // a few milliseconds of the disk
+    private const long WriteBehindBytes = 8 << 20; // a few milliseconds of disk throughput
 
     public static LogSettings Of(TopicImage topic, ConfigsImage cluster, BrokerSettings settings)
     {
@@ -62,11 +62,11 @@ internal static class TopicLogSettings
     }
 
     /// <summary>
-    /// How far a good batch may expand; it grows with the size that the topic allows. In whole MiB: a few bytes above
-    /// 16, as Kafka's default would give, take a buffer of 32.
+    /// The limit on a batch's decompressed size, which grows with max.message.bytes. It is rounded down to whole MiB:
+    /// Kafka's default would give just over 16 MiB and need a 32 MiB buffer.
     /// </summary>
     private static int DecompressedBytes(int messageBytes) =>
-        (int)Math.Clamp((long)Expansion * messageBytes >> 20 << 20, LeastDecompressedBytes, MostDecompressedBytes);
+        (int)Math.Clamp((long)Expansion * messageBytes >> 20 << 20, MinDecompressedLimit, MaxDecompressedLimit);
 
     private static CompressionType? Codec(string name) => name switch
     {

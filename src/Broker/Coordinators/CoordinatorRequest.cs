@@ -5,14 +5,14 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Coordinators;
 
-/// <summary>A question to a coordinator, as its core knows it.</summary>
+/// <summary>A request to a coordinator, as the token that its core replies to.</summary>
 internal class CoordinatorRequest(Action<IMessage> answer) : PendingReply
 {
-    /// <summary>Called once, from any thread, with no lock held.</summary>
+    /// <summary>Delivers the response. Called once, from any thread, with no lock held.</summary>
     public Action<IMessage> Answer { get; } = answer;
 }
 
-/// <summary>A request of a client to the group coordinator.</summary>
+/// <summary>A client's request to the group coordinator.</summary>
 internal sealed class GroupRequest(PendingRequest pending) : CoordinatorRequest(pending.Reply)
 {
     public RequestContext Context => new(pending.Version, pending.Header.ClientId, pending.Connection.ClientHost);

@@ -8,18 +8,18 @@ using Millrace.Protocol.Records;
 namespace Millrace.Broker.Coordinators;
 
 /// <summary>
-/// The shell of one coordinator: it calls the core, appends what the core decides to the coordinator's partition,
-/// replays it, and answers when it is on stable storage.
+/// The shell around one coordinator core: calls the core, appends its records to the coordinator's partition, replays
+/// them, and responds once they are on stable storage. Owned by the coordinators of its kind.
+/// 1. The core is called under one lock, which is never held while waiting or responding.
+/// 2. A record is replayed after it is appended and before the next call.
+/// 3. A response that depends on appended records is sent after they are flushed.
+/// 4. After a failed append, all waiting requests fail and the core is reloaded from the log, unless the log is
+/// offline.
+/// 5. If the log cannot be read completely, nothing is served, because partial state may be wrong.
+/// 6. On a full disk, reads continue. Changes and expirations are retried once a second, because each failed attempt
+/// costs a reload.
+/// 7. Messages are sent after all earlier decisions are on stable storage.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the coordinators of its kind. 1. The core is called under one lock, which is never held while
-/// waiting or replying. 2. A record is replayed after it was appended, before the next call. 3. An answer that
-/// depends on appended records goes when these are flushed. 4. After a failed append everything that waits is refused
-/// and a new core is loaded from the log; when the storage has failed, none is. 5. Where the log can't be read whole,
-/// nothing is served: what a part of it says may be wrong. 6. On a full disk reads go on; changes are tried again
-/// every second, for each attempt that fails costs a loading; so is what is due, if the log refuses that. 7. Messages
-/// go when all that was decided before is on stable storage.</para>
-/// </remarks>
 internal sealed class CoordinatorShard<TCore>
     where TCore : class, ICoordinatorCore
 {
@@ -35,7 +35,7 @@ internal sealed class CoordinatorShard<TCore>
     private readonly Effects _effects = new();
     private readonly Action<CoordinatorShard<TCore>, CoordinatorMessage> _send;
     private Outbox _due = new([], []);
-    private TCore? _core; // null once nothing is served
+    private TCore? _core; // null once the shard is unavailable
     private ITimer? _timer;
     private bool _isFull;
     private Instant _wakeAt = Instant.Never;
@@ -55,8 +55,8 @@ internal sealed class CoordinatorShard<TCore>
     }
 
     /// <summary>
-    /// Lets the core decide, and does what it wants done. False, with nothing done, once the partition is closed, its
-    /// storage has failed or its log can't be read, and for a while after the disk was full.
+    /// Runs a decision on the core and applies its effects. Returns false, having done nothing, if the partition is
+    /// closed, offline or unreadable, and during the backoff after a full disk.
     /// </summary>
     public bool Run(Action<TCore, Instant, Effects> decide)
     {
@@ -67,8 +67,8 @@ internal sealed class CoordinatorShard<TCore>
     }
 
     /// <summary>
-    /// As <see cref="Run"/>, for who holds a lock: what is to be sent, also to others, goes a little later, from the
-    /// loop. An answer may have its connection run the next request.
+    /// Like <see cref="Run"/>, for callers that hold a lock. Responses and messages are sent later from the loop,
+    /// because a response may make its connection run the next request.
     /// </summary>
     public bool RunLocked(Action<TCore, Instant, Effects> decide)
     {
@@ -89,11 +89,11 @@ internal sealed class CoordinatorShard<TCore>
                 return false;
             if (now < _pausedUntil)
             {
-                Arm(_pausedUntil); // the timer that was armed before may be the one that calls
+                Arm(_pausedUntil); // This call may come from the timer that was armed before.
                 return false;
             }
 
-            TellIfFull(_core);
+            LogIfFull(_core);
             Decide(decide, _core, now);
             if (Apply(_core, now))
                 Expire(_core, now);
@@ -103,16 +103,16 @@ internal sealed class CoordinatorShard<TCore>
         return true;
     }
 
-    /// <summary>Most requests have no field in which a client could be told why it is refused.</summary>
-    private void TellIfFull(TCore core)
+    /// <summary>Logs when a limit is reached, because most responses have no field for the reason.</summary>
+    private void LogIfFull(TCore core)
     {
         if (core.LimitReached is { } setting && !_isFull)
-            _log($"{_partition.Id.As("partition_id")} has all the {TCore.Kept.As("t_core_kept")} that "
+            _log($"{_partition.Id.As("partition_id")} has the maximum number of {TCore.Kept.As("t_core_kept")} that "
                 + $"{setting.As("setting")} allows: new ones are refused.");
         _isFull = core.LimitReached is not null;
     }
 
-    /// <summary>What is due. If the log refuses that, it is tried again after a while.</summary>
+    /// <summary>Runs the expirations that are due. If the append fails, retries after a backoff.</summary>
     private void Expire(TCore core, Instant now)
     {
         if (now < _expiresAgainAt)
@@ -128,22 +128,22 @@ internal sealed class CoordinatorShard<TCore>
             _expiresAgainAt = now + RetryMs;
     }
 
-    /// <summary>Tells the core what it needs to know; while changes are refused too.</summary>
-    public void Tell(Action<TCore, Instant> tell)
+    /// <summary>Passes an update to the core, even while changes are rejected.</summary>
+    public void Tell(Action<TCore, Instant> update)
     {
         lock (_lock)
         {
             if (_core is not null)
-                tell(_core, _timers.Steady);
+                update(_core, _timers.Steady);
         }
 
         Run((_, _, _) => { });
     }
 
-    /// <summary>The listener hears when all that was decided by now is on stable storage.</summary>
+    /// <summary>Notifies the listener when all decisions so far are on stable storage.</summary>
     public void AwaitFlush(IFlushListener listener) => _partition.AwaitFlush(listener);
 
-    /// <summary>Reads the core, which must not change by it; null where nothing is served.</summary>
+    /// <summary>Reads the core, which must not be modified. Returns null if the shard is unavailable.</summary>
     public TResult? Read<TResult>(Func<TCore, TResult?> read)
         where TResult : class
     {
@@ -151,7 +151,7 @@ internal sealed class CoordinatorShard<TCore>
             return _core is null ? null : read(_core);
     }
 
-    /// <summary>The same for a number; 0 where nothing is served.</summary>
+    /// <summary>Reads a count from the core. Returns 0 if the shard is unavailable.</summary>
     public long Count(Func<TCore, long> count)
     {
         lock (_lock)
@@ -159,8 +159,8 @@ internal sealed class CoordinatorShard<TCore>
     }
 
     /// <summary>
-    /// Ends a producer's transaction in the partition, as <see cref="Partition.AppendMarker"/> does. What was decided
-    /// in it counts from then on, or never did.
+    /// Ends a producer's transaction in the partition, like <see cref="Partition.AppendMarker"/>. The transaction's
+    /// records then take effect or are discarded.
     /// </summary>
     public ErrorCode EndTransaction(
         ProducerIdAndEpoch producer, TransactionMarker marker, bool raisesEpoch, IFlushListener durable)
@@ -174,7 +174,7 @@ internal sealed class CoordinatorShard<TCore>
         }
     }
 
-    /// <summary>Serves no more: everything that waits is told to look for its coordinator anew.</summary>
+    /// <summary>Stops serving and fails all waiting requests with NOT_COORDINATOR.</summary>
     public void Close()
     {
         Outbox due;
@@ -189,7 +189,7 @@ internal sealed class CoordinatorShard<TCore>
         Send(due);
     }
 
-    /// <summary>What a call that fails has wanted done so far is dropped: nobody must get it for another's.</summary>
+    /// <summary>Calls the core. If it throws, drops its partial effects so that no later call applies them.</summary>
     private void Decide(Action<TCore, Instant, Effects> decide, TCore core, Instant now)
     {
         try
@@ -203,7 +203,7 @@ internal sealed class CoordinatorShard<TCore>
         }
     }
 
-    /// <summary>False when the append failed: the core that decided is not that of the shard any more.</summary>
+    /// <summary>Applies the effects. Returns false if the append failed, in which case the core is discarded.</summary>
     private bool Apply(TCore core, Instant now)
     {
         var error = ErrorCode.None;
@@ -236,7 +236,7 @@ internal sealed class CoordinatorShard<TCore>
         return false;
     }
 
-    /// <summary>What waits is refused.</summary>
+    /// <summary>Fails all waiting requests.</summary>
     private void Resign(TCore core, ErrorCode error)
     {
         _effects.Clear();
@@ -245,7 +245,7 @@ internal sealed class CoordinatorShard<TCore>
         _effects.Clear();
     }
 
-    /// <summary>Goes on from what the log holds, unless the log is lost.</summary>
+    /// <summary>Reloads the core from the log, unless the log is offline.</summary>
     private void Recover(ErrorCode error, Instant now)
     {
         _core = null;
@@ -287,8 +287,8 @@ internal sealed class CoordinatorShard<TCore>
         catch (IOException failure)
         {
             _log.Error(
-                $"The {TCore.Kept.As("t_core_kept")} of {_partition.Id.As("partition_id")} are not served, for they "
-                    + $"can't be told: {failure.Message.As("failure_message")}");
+                $"Cannot load the {TCore.Kept.As("t_core_kept")} of {_partition.Id.As("partition_id")}, which are "
+                + $"unavailable until the log is repaired: {failure.Message.As("failure_message")}");
             return;
         }
 
@@ -308,7 +308,7 @@ internal sealed class CoordinatorShard<TCore>
             core.Replay(key, record.Value);
     }
 
-    /// <summary>An empty one stays: the next call may fill it while this one sends.</summary>
+    /// <summary>Takes the outbox. An empty one is not handed out: the next call may fill it during the send.</summary>
     private Outbox TakeDue()
     {
         if (_due.IsEmpty)
@@ -342,13 +342,13 @@ internal sealed class CoordinatorShard<TCore>
             _send(this, message);
     }
 
-    /// <summary>What goes out once the lock is released.</summary>
+    /// <summary>Responses and messages to send once the lock is released.</summary>
     private readonly record struct Outbox(List<CoordinatorReply> Replies, List<CoordinatorMessage> Messages)
     {
         public bool IsEmpty => Replies.Count == 0 && Messages.Count == 0;
     }
 
-    /// <summary>What goes out when the records before it are on stable storage.</summary>
+    /// <summary>Sends an outbox once the records before it are on stable storage.</summary>
     private sealed class Commit(CoordinatorShard<TCore> shard, Outbox held) : IFlushListener
     {
         public void OnFlushed(ErrorCode error)
@@ -361,7 +361,7 @@ internal sealed class CoordinatorShard<TCore>
                     TCore.Fail(reply.Response, CoordinatorErrors.For(error));
             }
 
-            // Where nothing had to be flushed this is called back at once, under the lock.
+            // If nothing had to be flushed, this runs synchronously, under the lock.
             if (shard._lock.IsHeldByCurrentThread)
             {
                 shard._due.Replies.AddRange(held.Replies);

@@ -18,24 +18,24 @@ internal sealed class GroupCoordinators(ILoop timers, BrokerSettings settings, I
 
     private volatile CoordinatorShard<GroupCoordinator>[] _shards = [];
 
-    /// <summary>Hears of groups that can't be served.</summary>
+    /// <summary>Receives messages about groups that cannot be served.</summary>
     public Action<Notice> Log { get; init; } = _ => { };
 
-    /// <summary>Gets what groups want done elsewhere.</summary>
+    /// <summary>Receives the groups' messages to other components.</summary>
     public Action<CoordinatorMessage> Send { get; set; } = _ => { };
 
     public string Topic => TopicName.ConsumerOffsets;
 
     public IReadOnlyList<CoordinatorShard<GroupCoordinator>> Shards => _shards;
 
-    /// <summary>The shard that keeps the group; null while there is no <c>__consumer_offsets</c>.</summary>
+    /// <summary>Returns the group's shard; null until <c>__consumer_offsets</c> exists.</summary>
     public CoordinatorShard<GroupCoordinator>? Find(string groupId)
     {
         var shards = _shards;
         return shards.Length == 0 ? null : shards[GroupPartition.For(groupId, shards.Length)];
     }
 
-    /// <summary>The number of the partition that keeps the group; null while there is none.</summary>
+    /// <summary>Returns the group's partition number; null until <c>__consumer_offsets</c> exists.</summary>
     public int? PartitionOf(string groupId) =>
         _shards.Length is var count and > 0 ? GroupPartition.For(groupId, count) : null;
 
@@ -61,7 +61,7 @@ internal sealed class GroupCoordinators(ILoop timers, BrokerSettings settings, I
             shard.Tell((core, now) => core.OnMetadata(image, now));
     }
 
-    /// <summary>A topic is deleted, and with it what groups know of it.</summary>
+    /// <summary>Removes a deleted topic from the state of all groups.</summary>
     public void Forget(string topic)
     {
         foreach (var shard in _shards)

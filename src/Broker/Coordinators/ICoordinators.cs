@@ -6,13 +6,13 @@ namespace Millrace.Broker.Coordinators;
 /// <summary>The coordinators of one kind, a shard for each partition of their topic.</summary>
 internal interface ICoordinators
 {
-    /// <summary>The internal topic that holds what they decide.</summary>
+    /// <summary>The internal topic that stores the coordinators' state.</summary>
     string Topic { get; }
 
     /// <summary>Loads a shard for each partition that has none yet; with no partitions, closes all.</summary>
     void Serve(IReadOnlyList<Partition> partitions);
 
-    /// <summary>Tells all shards of the cluster's topics and settings.</summary>
+    /// <summary>Passes the cluster's topics and settings to all shards.</summary>
     void Publish(ClusterImage image)
     {
     }

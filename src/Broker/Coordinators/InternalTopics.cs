@@ -7,8 +7,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Coordinators;
 
 /// <summary>
-/// Has the controller create the topics that streams applications need for themselves. Those that are there already
-/// stay as they are; what can't be created is told to the operator, and asked for again by the next heartbeat.
+/// Creates the internal topics of streams applications through the controller. Existing topics are left unchanged. A
+/// failure is logged, and the next heartbeat retries.
 /// </summary>
 internal sealed class InternalTopics(ControllerShard controller, Action<Notice> log)
 {
@@ -19,10 +19,12 @@ internal sealed class InternalTopics(ControllerShard controller, Action<Notice> 
         if (message is not CreateInternalTopics create)
             return;
         var request = new CreateTopicsRequest { Topics = [.. create.Topics], TimeoutMs = TimeoutMs };
-        controller.Run((core, records) => core.CreateTopics(request, records), response => Tell(create, response));
+        controller.Run(
+            (core, records) => core.CreateTopics(request, records),
+            response => LogFailures(create, response));
     }
 
-    private void Tell(CreateInternalTopics create, CreateTopicsResponse response)
+    private void LogFailures(CreateInternalTopics create, CreateTopicsResponse response)
     {
         foreach (var topic in response.Topics)
             if (topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))

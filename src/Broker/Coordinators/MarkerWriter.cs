@@ -8,20 +8,19 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Coordinators;
 
 /// <summary>
-/// Writes the markers that end transactions into the partitions, again and again until they are on stable storage.
+/// Writes transaction markers to the partitions, retrying until they are on stable storage. Owned by the node.
+/// 1. A transaction is complete when, for each partition, the marker is flushed, the partition is deleted, or a higher
+/// producer epoch has already ended the transaction there.
+/// 2. Completion is reported on the loop, with no lock held.
+/// 3. A marker for a group's offsets passes through the group's shard.
+/// 4. No other coordinator exists, so if an operator ended a transaction of the producer with a higher coordinator
+/// epoch, the markers use that epoch.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the node. 1. A transaction is reported as ended when every marker is on stable storage, or its
-/// partition does not exist any more, or knows the producer with a higher epoch, which has ended the transaction. 2.
-/// The report comes on the loop, with no lock held. 3. A marker for a group's offsets goes through the shard that keeps
-/// the group. 4. There is no other coordinator: where an operator has ended a transaction of the producer with a higher
-/// coordinator epoch, the markers carry that one.</para>
-/// </remarks>
 internal sealed class MarkerWriter(TopicPartitions topics, GroupCoordinators groups, ILoop loop)
 {
     private const int RetryMs = 100;
 
-    /// <summary>The metadata, which knows topics before and after they can be found.</summary>
+    /// <summary>The cluster image, which also lists topics whose partitions are not hosted at the moment.</summary>
     public Func<ClusterImage> Image { get; set; } = () => ClusterImage.Empty;
 
     /// <summary>Writes the markers of one transaction, and calls back once when all are done.</summary>
@@ -58,7 +57,7 @@ internal sealed class MarkerWriter(TopicPartitions topics, GroupCoordinators gro
         }
     }
 
-    /// <summary>Writes one marker; the result comes once, from any thread, and perhaps with locks held.</summary>
+    /// <summary>Writes one marker. The callback runs once, on any thread, possibly with locks held.</summary>
     public void Write(
         TopicPartition id, ProducerIdAndEpoch producer, TransactionMarker marker, bool raisesEpoch,
         Action<ErrorCode> written)
@@ -72,7 +71,7 @@ internal sealed class MarkerWriter(TopicPartitions topics, GroupCoordinators gro
             written(error);
     }
 
-    /// <summary>A topic that the metadata knows may not be open yet: it is not gone.</summary>
+    /// <summary>Whether no retry is needed. A topic that is in the metadata but not open yet is retried.</summary>
     private bool IsFinal(TopicPartition partition, ErrorCode error) => error switch
     {
         ErrorCode.None or ErrorCode.InvalidProducerEpoch => true,

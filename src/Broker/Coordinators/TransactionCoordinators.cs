@@ -12,8 +12,8 @@ namespace Millrace.Broker.Coordinators;
 /// The shards of the transaction coordinator, one for each partition of <c>__transaction_state</c>. The metadata
 /// publisher alone sets them; readers take no lock.
 /// </summary>
-/// <param name="timers">Where what is due is done.</param>
-/// <param name="settings">The broker's.</param>
+/// <param name="timers">The loop that runs the coordinators' timers.</param>
+/// <param name="settings">The broker's settings.</param>
 internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings settings) : ICoordinators
 {
     private readonly TransactionSettings _settings = new()
@@ -27,7 +27,7 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
     private readonly Dictionary<string, List<Action>> _waiting = []; // by transactional id; its own lock
     private volatile CoordinatorShard<TransactionCoordinator>[] _shards = [];
 
-    /// <summary>Hears of transactions that can't be served.</summary>
+    /// <summary>Receives messages about transactions that cannot be served.</summary>
     public Action<Notice> Log { get; init; } = _ => { };
 
     /// <summary>
@@ -40,7 +40,7 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
 
     public IReadOnlyList<CoordinatorShard<TransactionCoordinator>> Shards => _shards;
 
-    /// <summary>The shard that keeps the transactional id; null while there is no <c>__transaction_state</c>.</summary>
+    /// <summary>Returns the transactional id's shard; null until <c>__transaction_state</c> exists.</summary>
     public CoordinatorShard<TransactionCoordinator>? Find(string transactionalId)
     {
         var shards = _shards;
@@ -48,13 +48,12 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
     }
 
     /// <summary>
-    /// Goes on once, on the loop on which it is called: when the transaction that the id is ending is complete, or at
-    /// the deadline.
+    /// Calls back once, on the given loop, when the id's ending transaction is complete or the deadline passes.
     /// </summary>
     public void AwaitEnd(string transactionalId, ILoop loop, Instant deadline, Action then)
     {
         ITimer? timer = null;
-        timer = loop.Schedule(deadline, GoOn);
+        timer = loop.Schedule(deadline, Resume);
         lock (_waiting)
         {
             _waiting.TryAdd(transactionalId, []);
@@ -64,9 +63,9 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
         if (Find(transactionalId)?.Read(core => core.Ending(transactionalId)) is null)
             Wake();
 
-        void Wake() => loop.Post(GoOn);
+        void Wake() => loop.Post(Resume);
 
-        void GoOn()
+        void Resume()
         {
             lock (_waiting)
             {
@@ -101,7 +100,8 @@ internal sealed class TransactionCoordinators(ILoop timers, BrokerSettings setti
             Write(shard, partition.LeaderEpoch.Value, (TransactionMarkers)message));
 
     /// <summary>
-    /// The shard hears when they are written. If it has no room to note that, it loads anew and sends them again.
+    /// Writes the markers, then completes the transaction in the shard. If the disk is too full for that, the shard
+    /// reloads and sends the markers again.
     /// </summary>
     private void Write(
         CoordinatorShard<TransactionCoordinator> shard, int coordinatorEpoch, TransactionMarkers message) =>

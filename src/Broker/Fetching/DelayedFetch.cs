@@ -6,17 +6,15 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Fetching;
 
 /// <summary>
-/// A Fetch that waits for enough bytes: it hears of appends to its partitions and reads again on its own loop.
+/// A Fetch that waits for enough bytes. It is notified of appends to its partitions and reads again on its own loop.
+/// Owned by its connection's loop; only <see cref="OnAppended"/> is called from other threads.
+/// 1. The fetch completes once, on enough bytes, an error or its deadline; or never, if the client disconnects.
+/// 2. At most one read attempt is posted at a time, however many appends arrive.
+/// 3. It is reused only when no attempt is posted, and partitions do not call it after it has unregistered.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the loop of its connection; <see cref="OnAppended"/> alone comes from elsewhere. 1. Its fetch is
-/// answered once, by enough bytes, by an error, or by its deadline; or never, if the client goes. 2. However many
-/// appends come, at most one look is posted. 3. It is used again only when no look of it is posted: a partition that it
-/// has left does not call it.</para>
-/// </remarks>
 internal sealed class DelayedFetch : IAppendListener, IAbandonable, IRecyclable
 {
-    private const int MostKeptPartitions = 256;
+    private const int MaxKeptPartitions = 256;
 
     private readonly Action _look;
     private readonly Action _lookLast;
@@ -32,7 +30,7 @@ internal sealed class DelayedFetch : IAppendListener, IAbandonable, IRecyclable
         _lookLast = () => Look(isLast: true);
     }
 
-    /// <summary>What the fetch reads, to be filled before <see cref="Wait"/>.</summary>
+    /// <summary>The partitions to watch. Fill the list before <see cref="Wait"/>.</summary>
     public List<Partition> Partitions => _partitions;
 
     public void Wait(Fetch fetch, PendingRequest pending, Instant deadline)
@@ -45,9 +43,9 @@ internal sealed class DelayedFetch : IAppendListener, IAbandonable, IRecyclable
             _timer.Restart(deadline);
         _loop = pending.Loop;
         foreach (var partition in _partitions)
-            partition.Listen(this); // which may call at once, from elsewhere
+            partition.Listen(this); // It may call back at once, from another thread.
 
-        // What was appended between the first look and the listening would otherwise be missed.
+        // Read again to catch appends between the first read and the registration.
         Look(isLast: false);
     }
 
@@ -70,7 +68,7 @@ internal sealed class DelayedFetch : IAppendListener, IAbandonable, IRecyclable
     public void Clear()
     {
         Abandon();
-        if (_partitions.Count > MostKeptPartitions)
+        if (_partitions.Count > MaxKeptPartitions)
             _partitions = [];
         else
             _partitions.Clear();

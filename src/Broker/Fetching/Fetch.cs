@@ -6,22 +6,24 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Fetching;
 
-/// <summary>One request for records: it reads its session's partitions until there is enough to reply.</summary>
-/// <remarks>
-/// <para>Owned by the loop of its connection. 1. It replies once. 2. The session is changed only by the look that
-/// replies. 3. A session that another request has moved on from is not told anything. 4. A session that is not kept is
-/// recycled with it.</para>
-/// </remarks>
+/// <summary>
+/// One Fetch request. It reads its session's partitions until there is enough data to respond. Owned by its
+/// connection's loop.
+/// 1. It responds once.
+/// 2. Only the read attempt that responds changes the session.
+/// 3. It does not update a session that a later request has advanced.
+/// 4. A session that is not cached is recycled with it.
+/// </summary>
 internal sealed class Fetch : IRecyclable
 {
-    private const int MostKeptPartitions = 256;
+    private const int MaxKeptPartitions = 256;
 
     private List<(FetchPartition Partition, FetchedPartition Found)> _found = [];
     private PendingRequest _pending = null!;
     private FetchRequest _request = null!;
     private FetchSession? _session;
     private FetchResponse? _response;
-    private int _mostBytes;
+    private int _maxBytes;
     private int _epoch;
     private bool _isFull;
     private bool _isToKeep;
@@ -30,16 +32,18 @@ internal sealed class Fetch : IRecyclable
 
     public FetchSessions Sessions { get; set; } = null!;
 
-    /// <summary>No more is read at once than the client's quota ever allows: it would get nothing.</summary>
-    public void Begin(PendingRequest pending, FetchRequest request, int mostBytes)
+    /// <summary>
+    /// Initializes the fetch. Reads are capped at the quota's burst, or the client would never get data.
+    /// </summary>
+    public void Begin(PendingRequest pending, FetchRequest request, int maxBytes)
     {
-        var burst = pending.Quota?.Fetched?.Burst ?? mostBytes;
-        (_pending, _request, _mostBytes) = (pending, request, (int)Math.Clamp(burst, 1, mostBytes));
+        var burst = pending.Quota?.Fetched?.Burst ?? maxBytes;
+        (_pending, _request, _maxBytes) = (pending, request, (int)Math.Clamp(burst, 1, maxBytes));
     }
 
     public void Refuse(ErrorCode error) => _pending.Reply(new FetchResponse { ErrorCode = error });
 
-    /// <summary>Fetches all that the request names; the session is kept for the next if there is room.</summary>
+    /// <summary>Starts a full fetch. The session is cached for the next request if wanted and there is space.</summary>
     public void Start(FetchSession session, bool isToKeep)
     {
         _isFull = true;
@@ -47,8 +51,8 @@ internal sealed class Fetch : IRecyclable
         Run(session, session.Epoch);
     }
 
-    /// <summary>Fetches what is new in a session that took the request.</summary>
-    public void GoOn(FetchSession session) => Run(session, FetchSession.Next(_request.SessionEpoch));
+    /// <summary>Starts an incremental fetch in a session that has accepted the request.</summary>
+    public void Continue(FetchSession session) => Run(session, FetchSession.Next(_request.SessionEpoch));
 
     /// <summary>Replies, or waits for more records.</summary>
     public void Serve()
@@ -66,7 +70,8 @@ internal sealed class Fetch : IRecyclable
     }
 
     /// <summary>
-    /// Reads; true if there is enough, or nothing more is to be waited for: then <see cref="Reply"/> is due.
+    /// Reads the partitions. Returns true if there is enough data or no reason to wait; the caller must then call
+    /// <see cref="Reply"/>.
     /// </summary>
     public bool CanReply(bool isLast)
     {
@@ -81,12 +86,12 @@ internal sealed class Fetch : IRecyclable
         return _response is not null;
     }
 
-    /// <summary>Replies what was read. The fetch must not be used afterwards.</summary>
+    /// <summary>Sends the response. The fetch must not be used afterwards.</summary>
     public void Reply() => _pending.Reply(_response!);
 
     public void Clear()
     {
-        if (_found.Count > MostKeptPartitions)
+        if (_found.Count > MaxKeptPartitions)
             _found = [];
         else
             _found.Clear();
@@ -109,7 +114,7 @@ internal sealed class Fetch : IRecyclable
         lock (session.Gate)
         {
             session.Resolve(Topics);
-            prefetch = Prefetch.For(session, _pending, Math.Clamp(_request.MaxBytes, 0, _mostBytes));
+            prefetch = Prefetch.For(session, _pending, Math.Clamp(_request.MaxBytes, 0, _maxBytes));
         }
 
         if (prefetch is null)
@@ -121,7 +126,7 @@ internal sealed class Fetch : IRecyclable
     private FetchResponse? Look(FetchSession session, bool isLast)
     {
         session.Resolve(Topics);
-        var reader = new FetchReader(_request, _mostBytes);
+        var reader = new FetchReader(_request, _maxBytes);
         _found.Clear();
         var (hasFailed, isBehind) = (false, false);
         foreach (var partition in session.Partitions)
@@ -134,12 +139,12 @@ internal sealed class Fetch : IRecyclable
         }
 
         // Waiting for fetch.min.bytes would only slow down a consumer that has more to read already.
-        var minBytes = Math.Min(_request.MinBytes, isBehind ? 1 : _mostBytes);
+        var minBytes = Math.Min(_request.MinBytes, isBehind ? 1 : _maxBytes);
         var isEnough = hasFailed || reader.Read >= minBytes || session.Count == 0;
-        return isLast || isEnough ? Tell(session, reader.Read) : null;
+        return isLast || isEnough ? BuildResponse(session, reader.Read) : null;
     }
 
-    private FetchResponse Tell(FetchSession session, long bytes)
+    private FetchResponse BuildResponse(FetchSession session, long bytes)
     {
         var response = _pending.Use<FetchResponse>();
         if (_pending.Quota is { } quota)
@@ -167,7 +172,7 @@ internal sealed class Fetch : IRecyclable
             topic.Partitions.Add(found.Response(key.Partition));
             if (found.Slice.Length > 0)
                 partition.Leader!.OnFetched(found.Slice.Length);
-            partition.Tell(found);
+            partition.MarkSent(found);
             partition.HasGot = !_isFull && found.Slice.Length > 0;
         }
 

@@ -6,10 +6,10 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Fetching;
 
-/// <summary>What a partition is named by in fetches: its topic's name, or from version 13 on the topic's id.</summary>
+/// <summary>Identifies a partition in a fetch: by topic name, or from version 13 by topic id.</summary>
 internal readonly record struct FetchKey(string Topic, Uuid TopicId, int Partition);
 
-/// <summary>What a client wants of a partition; -1 where it does not say.</summary>
+/// <summary>A client's fetch parameters for one partition; -1 if not specified.</summary>
 internal readonly record struct WantedRecords(
     long FetchOffset, int PartitionMaxBytes, int CurrentLeaderEpoch, int LastFetchedEpoch)
 {
@@ -18,40 +18,40 @@ internal readonly record struct WantedRecords(
 }
 
 /// <summary>
-/// A partition that a fetch reads: where the client is, and for a session what the client was told of it last.
+/// A partition in a fetch: the client's position and, in a session, the offsets last sent to the client.
 /// </summary>
 internal sealed class FetchPartition : IRecyclable
 {
-    private const int NameCharactersAUnit = 64;
+    private const int NameCharactersPerUnit = 64;
 
-    private Offset _toldHighWatermark = Offset.None;
-    private Offset _toldLogStartOffset = Offset.None;
+    private Offset _sentHighWatermark = Offset.None;
+    private Offset _sentLogStartOffset = Offset.None;
     private bool _isNamedById;
 
     public FetchKey Key { get; private set; }
 
-    /// <summary>As the client gave it last.</summary>
+    /// <summary>The client's latest fetch parameters.</summary>
     public WantedRecords Wanted { get; set; }
 
-    /// <summary>It has got records, and has yet to go behind the others for that.</summary>
+    /// <summary>Whether the partition returned records and must still be moved to the end of the session.</summary>
     public bool HasGot { get; set; }
 
-    /// <summary>Null where there is no such partition.</summary>
+    /// <summary>The hosted partition; null if it does not exist.</summary>
     public Partition? Leader { get; private set; }
 
-    /// <summary>What is wrong where there is none.</summary>
+    /// <summary>The error to return when <see cref="Leader"/> is null.</summary>
     public ErrorCode Missing { get; private set; }
 
-    /// <summary>The share that it takes of what sessions may hold in memory: 1 for a usual name.</summary>
-    public int Weight => 1 + (Key.Topic.Length / NameCharactersAUnit);
+    /// <summary>The partition's share of the session cache's memory: 1 for a typical topic name.</summary>
+    public int Weight => 1 + (Key.Topic.Length / NameCharactersPerUnit);
 
     private bool WasKnown { get; set; }
 
-    /// <summary>From now on it is about this partition.</summary>
+    /// <summary>Initializes this object for a partition.</summary>
     public void Begin(FetchKey key, bool isNamedById, WantedRecords wanted) =>
         (Key, _isNamedById, Wanted) = (key, isNamedById, wanted);
 
-    /// <summary>Looks the partition up; a topic that was known by its id and is gone is no unknown id.</summary>
+    /// <summary>Looks up the partition. A topic id that was known and is now deleted is not UNKNOWN_TOPIC_ID.</summary>
     public void Resolve(TopicPartitions topics)
     {
         var topic = _isNamedById ? topics.Find(Key.TopicId) : topics.Find(Key.Topic);
@@ -62,22 +62,26 @@ internal sealed class FetchPartition : IRecyclable
             : ErrorCode.UnknownTopicOrPartition;
     }
 
-    /// <summary>Whether an incremental fetch tells this: records, an error, or another end or start than
-    /// last.</summary>
+    /// <summary>
+    /// Whether an incremental response includes the partition: it has records, an error, or a changed high watermark or
+    /// log start offset.
+    /// </summary>
     public bool IsNews(in FetchedPartition found) =>
         found.Slice.Length > 0 || found.IsFailure
-        || found.HighWatermark != _toldHighWatermark || found.LogStartOffset != _toldLogStartOffset;
+        || found.HighWatermark != _sentHighWatermark || found.LogStartOffset != _sentLogStartOffset;
 
-    /// <summary>The client is told this. Behind an error everything is news.</summary>
-    public void Tell(in FetchedPartition found)
+    /// <summary>
+    /// Records the offsets sent to the client. After an error, the next response includes the partition.
+    /// </summary>
+    public void MarkSent(in FetchedPartition found)
     {
-        _toldHighWatermark = found.IsFailure ? Offset.None : found.HighWatermark;
-        _toldLogStartOffset = found.LogStartOffset;
+        _sentHighWatermark = found.IsFailure ? Offset.None : found.HighWatermark;
+        _sentLogStartOffset = found.LogStartOffset;
     }
 
     public void Clear()
     {
-        (_toldHighWatermark, _toldLogStartOffset) = (Offset.None, Offset.None);
+        (_sentHighWatermark, _sentLogStartOffset) = (Offset.None, Offset.None);
         (Key, Wanted, Leader, Missing) = (default, default, null, ErrorCode.None);
         (_isNamedById, HasGot, WasKnown) = (false, false, false);
     }

@@ -7,10 +7,10 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Fetching;
 
 /// <summary>
-/// Reads partitions for one look of a fetch, in the order of the calls, within what the request allows. What has no
-/// news costs no memory.
+/// Reads partitions for one attempt of a fetch, in call order and within the request's limits. A partition without new
+/// data allocates nothing.
 /// </summary>
-internal ref struct FetchReader(FetchRequest request, int mostBytes)
+internal ref struct FetchReader(FetchRequest request, int maxBytes)
 {
     private const sbyte ReadCommitted = 1;
 
@@ -57,7 +57,7 @@ internal ref struct FetchReader(FetchRequest request, int mostBytes)
             return FetchedPartition.Failed(ErrorCode.OffsetOutOfRange);
         if (from < log.LogEndOffset && (wanted.PartitionMaxBytes < 0 || request.MaxBytes < 0))
             return FetchedPartition.Failed(ErrorCode.UnknownServerError);
-        var left = Math.Max(Math.Min(request.MaxBytes, mostBytes) - Read, 0);
+        var left = Math.Max(Math.Min(request.MaxBytes, maxBytes) - Read, 0);
         var visible = isCommitted ? found.LastStableOffset : found.HighWatermark;
         var slice = log.Read(from, (int)Math.Clamp(wanted.PartitionMaxBytes, 0, left), visible, Read == 0);
         if (slice.Error != ErrorCode.None)
@@ -67,7 +67,7 @@ internal ref struct FetchReader(FetchRequest request, int mostBytes)
             return found with { Slice = slice };
         try
         {
-            // The client drops the records of these.
+            // The client discards the records of aborted transactions.
             return found with { Slice = slice, Aborted = log.AbortedTransactions(from, slice.EndOffset) };
         }
         catch (IOException)

@@ -5,17 +5,15 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Fetching;
 
 /// <summary>
-/// The partitions that a client fetches again and again, kept so that a request says only what changes, and a response
-/// only what is new (KIP-227).
+/// An incremental fetch session (KIP-227): the partitions that a client fetches repeatedly, cached so that requests and
+/// responses carry only changes. Owned by <see cref="FetchSessions"/>; fetches use it under its lock.
+/// 1. Each key occurs once.
+/// 2. Partitions that returned records move after those that did not.
+/// 3. Only a change to the session allocates memory.
 /// </summary>
-/// <remarks>
-/// <para>Owned by <see cref="FetchSessions"/>, used by the fetches that name it, under its lock. 1. A key stands in it
-/// once. 2. Who got records goes behind those who got none. 3. A fetch finds all it needs in place: only what changes
-/// the session takes memory.</para>
-/// </remarks>
 internal sealed class FetchSession : IRecyclable
 {
-    private const int MostKeptPartitions = 256;
+    private const int MaxKeptPartitions = 256;
 
     private Dictionary<FetchKey, FetchPartition> _byKey = [];
     private List<FetchPartition> _partitions = [];
@@ -25,23 +23,23 @@ internal sealed class FetchSession : IRecyclable
     /// <summary>Held while the session is read or changed; never while waiting.</summary>
     public Lock Gate { get; } = new();
 
-    /// <summary>0 until the session is kept.</summary>
+    /// <summary>The session id; 0 until the session is cached.</summary>
     public int Id { get; set; }
 
-    /// <summary>Of the request that comes next.</summary>
+    /// <summary>The epoch expected in the next request.</summary>
     public int Epoch { get; private set; } = 1;
 
     public bool UsesTopicIds { get; set; }
 
     public int Count => _partitions.Count;
 
-    /// <summary>What it takes of the memory that sessions may have.</summary>
+    /// <summary>The session's share of the cache's memory.</summary>
     public long Weight { get; private set; }
 
-    /// <summary>In the order in which they are read.</summary>
+    /// <summary>The partitions in read order.</summary>
     public List<FetchPartition> Partitions => _partitions;
 
-    /// <summary>Takes what the request adds, changes and forgets.</summary>
+    /// <summary>Applies the request's added, changed and forgotten partitions.</summary>
     public void Update(FetchRequest request)
     {
         foreach (var topic in request.Topics)
@@ -69,14 +67,14 @@ internal sealed class FetchSession : IRecyclable
             _resolvedBy = null;
     }
 
-    /// <summary>The next request must name the next epoch.</summary>
+    /// <summary>Advances the epoch that the next request must have.</summary>
     public void Advance() => Epoch = Next(Epoch);
 
-    /// <summary>Behind the last epoch comes 1.</summary>
+    /// <summary>Returns the next epoch, wrapping around to 1.</summary>
     public static int Next(int epoch) => epoch == int.MaxValue ? 1 : epoch + 1;
 
     /// <summary>
-    /// Looks all partitions up where that has changed, and again where one is missing: its log may open later.
+    /// Looks up all partitions if the topics have changed, or if one is missing, because its log may open later.
     /// </summary>
     public void Resolve(TopicPartitions topics)
     {
@@ -88,7 +86,7 @@ internal sealed class FetchSession : IRecyclable
         _resolvedBy = _partitions.TrueForAll(partition => partition.Leader is not null) ? generation : null;
     }
 
-    /// <summary>Adds the partitions of this node among them.</summary>
+    /// <summary>Adds the session's hosted partitions to the list.</summary>
     public void AddLeaders(TopicPartitions topics, List<Partition> leaders)
     {
         Resolve(topics);
@@ -99,7 +97,7 @@ internal sealed class FetchSession : IRecyclable
         }
     }
 
-    /// <summary>Puts those that got records behind the others, which are served first then.</summary>
+    /// <summary>Moves the partitions that returned records to the end, so that the others are served first.</summary>
     public void MoveBehind()
     {
         var front = 0;
@@ -124,7 +122,7 @@ internal sealed class FetchSession : IRecyclable
     public void Clear()
     {
         _partitions = RecycledList.Emptied(_partitions);
-        if (_byKey.Count > MostKeptPartitions)
+        if (_byKey.Count > MaxKeptPartitions)
             _byKey = [];
         else
             _byKey.Clear();

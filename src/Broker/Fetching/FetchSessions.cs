@@ -3,20 +3,18 @@ using Millrace.Core.Model;
 namespace Millrace.Broker.Fetching;
 
 /// <summary>
-/// The fetch sessions of this node, so many and no more (KIP-227).
+/// The node's bounded cache of fetch sessions (KIP-227). Owned by the fetch handler and used from any loop.
+/// 1. It holds at most <paramref name="slots"/> sessions, with a total weight of at most <see cref="MostWeight"/>.
+/// 2. A new session evicts the least recently used one if that was idle for <see cref="IdleMs"/>; otherwise the
+/// smallest that is older than that and smaller than the new one.
+/// 3. If nothing can be evicted, the client fetches without a session.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the fetch handler, used from any loop. 1. At most <paramref name="slots"/> sessions, which together
-/// weigh at most <see cref="MostWeight"/>. 2. A session gives way to a new one when it was not used for
-/// <see cref="IdleMs"/>, the least used first; or when it is older than that and smaller than the new one, the smallest
-/// first. Who finds no room fetches without a session.</para>
-/// </remarks>
 internal sealed class FetchSessions(int slots, IRandomness randomness)
 {
-    /// <summary>Partitions with usual names that all sessions may hold together.</summary>
+    /// <summary>The maximum number of partitions in all sessions, given typical topic names.</summary>
     public const long MostWeight = 1_000_000;
 
-    /// <summary>The setting that says how many.</summary>
+    /// <summary>The name of the setting for the maximum number of sessions.</summary>
     public const string Slots = "max.incremental.fetch.session.cache.slots";
 
     private const long IdleMs = 120_000;
@@ -49,7 +47,7 @@ internal sealed class FetchSessions(int slots, IRandomness randomness)
             RemoveSlot(id);
     }
 
-    /// <summary>Keeps the session, under an id of its own; or leaves it at 0.</summary>
+    /// <summary>Caches the session and assigns its id. If the cache is full, the id stays 0.</summary>
     public void TryAdd(FetchSession session, Instant now)
     {
         lock (_gate)
@@ -64,8 +62,7 @@ internal sealed class FetchSessions(int slots, IRandomness randomness)
         }
     }
 
-    /// <summary>The session was used, and changed perhaps. False where it had to go, because it has grown too much.
-    /// </summary>
+    /// <summary>Records a use of the session. Returns false if it grew too large and was evicted.</summary>
     public bool Touch(FetchSession session, Instant now)
     {
         lock (_gate)

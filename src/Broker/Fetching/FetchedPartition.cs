@@ -7,7 +7,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Fetching;
 
-/// <summary>What one look at a partition found, before it is known whether the client is told.</summary>
+/// <summary>The result of one read of a partition, which may or may not be sent to the client.</summary>
 internal readonly record struct FetchedPartition()
 {
     public ErrorCode Error { get; init; }
@@ -18,15 +18,15 @@ internal readonly record struct FetchedPartition()
 
     public Offset LogStartOffset { get; init; } = Offset.None;
 
-    /// <summary>Where the client's log has left ours (KIP-595).</summary>
+    /// <summary>Where the client's log diverges from this one (KIP-595).</summary>
     public EpochEndOffset Diverging { get; init; } = EpochEndOffset.None;
 
     public LogSlice Slice { get; init; }
 
-    /// <summary>Null unless read_committed is asked for.</summary>
+    /// <summary>The aborted transactions; null unless the isolation level is read_committed.</summary>
     public IReadOnlyList<AbortedTransaction>? Aborted { get; init; }
 
-    /// <summary>It ends the wait, and a session tells it each time.</summary>
+    /// <summary>Whether the result ends the wait. A session includes such a result in every response.</summary>
     public bool IsFailure => Error != ErrorCode.None || Diverging.EndOffset >= Offset.Zero;
 
     public static FetchedPartition Failed(ErrorCode error) => new() { Error = error };

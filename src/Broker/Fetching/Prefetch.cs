@@ -6,42 +6,42 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Fetching;
 
 /// <summary>
-/// Has what a Fetch wants from the disk brought into memory by a reader's loop, so that a consumer that is far behind
-/// holds up none of the clients that share its own. While that is sent, as much again is read for the next Fetch.
+/// Reads a Fetch's data into the page cache on a reader loop, so that a lagging consumer does not block the other
+/// clients of its loop. While the response is sent, the same amount is read ahead for the next Fetch. Owned by the
+/// connection's loop and handed to the reader loop.
+/// 1. The fetch resumes once, on its own loop; or never, if the client disconnects.
+/// 2. Prefetching does not affect the result: the fetch reads the log itself afterwards.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the loop of its connection, lent to the reader's. 1. The fetch goes on once, on its own loop; or
-/// never, if the client goes. 2. It decides nothing: the fetch reads for itself afterwards, whatever has changed.
-/// </para>
-/// </remarks>
 internal sealed class Prefetch : IAbandonable, IRecyclable
 {
-    /// <summary>The reader's own: it goes on with them when the request may be recycled already.</summary>
+    /// <summary>
+    /// The reader thread's own queue, because read-ahead continues after the request may be recycled.
+    /// </summary>
     [ThreadStatic]
     private static Queue<LogSlice>? s_slices;
 
     private readonly Action _read;
-    private readonly Action _goOn;
+    private readonly Action _resume;
     private List<(PartitionLog Log, Offset From, int Bytes)> _wanted = [];
     private volatile Fetch? _fetch;
     private ILoop? _loop;
     private int _bytesLeft;
 
-    public Prefetch() => (_read, _goOn) = (Read, () => _fetch?.Serve());
+    public Prefetch() => (_read, _resume) = (Read, () => _fetch?.Serve());
 
-    /// <summary>Of a session that is resolved, under its lock; null if all that it wants is in memory.</summary>
-    public static Prefetch? For(FetchSession session, PendingRequest pending, int mostBytes)
+    /// <summary>Returns the prefetch for a resolved session; null if all data is cached. Call under its lock.</summary>
+    public static Prefetch? For(FetchSession session, PendingRequest pending, int maxBytes)
     {
         Prefetch? prefetch = null;
         foreach (var partition in session.Partitions)
         {
             var from = new Offset(partition.Wanted.FetchOffset);
-            var bytes = Math.Min(partition.Wanted.PartitionMaxBytes, mostBytes);
+            var bytes = Math.Min(partition.Wanted.PartitionMaxBytes, maxBytes);
             if (partition.Leader is not { } leader || from >= leader.HighWatermark || leader.Log.IsCached(from, bytes))
                 continue;
             prefetch ??= pending.Use<Prefetch>();
             prefetch._wanted.Add((leader.Log, from, Math.Max(bytes, 0)));
-            prefetch._bytesLeft = mostBytes;
+            prefetch._bytesLeft = maxBytes;
         }
 
         return prefetch;
@@ -79,7 +79,7 @@ internal sealed class Prefetch : IAbandonable, IRecyclable
         }
         finally
         {
-            _loop!.Post(_goOn);
+            _loop!.Post(_resume);
         }
 
         while (slices.TryDequeue(out var slice))

@@ -1,39 +1,37 @@
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// Bounds what the files of a <see cref="FileDisk"/> take of the page cache by being written, or by being read from
-/// the disk: what came the longest time ago, over all files, is let go when it is more than the budget. Who reads
-/// behind the writers by less than their budget finds all in memory; and memory that is used again is several times
-/// faster than such that a virtual machine never touched.
+/// Bounds the page cache that the files of a <see cref="FileDisk"/> occupy through writes or disk reads: beyond the
+/// budget, the oldest ranges of all files are evicted. A consumer that lags by less than the budget reads from memory,
+/// and reused memory is several times faster than memory that a virtual machine has never touched.
+/// Owned by the disk and thread-safe; the lock is never held during I/O.
+/// 1. Only ranges that were read or successfully flushed are tracked, so their pages are clean and have no pending
+/// writeback error.
+/// 2. Nothing here waits for the disk or consumes its errors, which the kernel reports only once and fdatasync must
+/// see.
+/// 3. Ranges are whole blocks; a file's partial last block is left to the kernel.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the disk; any thread may use it; the lock is never held during I/O.
-/// 1. Only what was read, or what a flush that succeeded has covered, stands here: its pages are as the disk has
-/// them, and no error of writing them back is still to be told. 2. Nothing here waits for the disk or asks it for
-/// errors: those are told once, and to fdatasync. 3. Counted in whole blocks: what is behind a file's last is left to
-/// the system.</para>
-/// </remarks>
-/// <param name="budget">Bytes that stay; negative for all.</param>
+/// <param name="budget">The bytes to keep cached; negative for no limit.</param>
 internal sealed class CachedPages(long budget)
 {
-    /// <summary>As large as a huge page: the system lets no part of a page go.</summary>
+    /// <summary>The size of a huge page, because the kernel does not evict part of a page.</summary>
     public const long Block = 2 << 20;
 
-    private const long LeastBudget = 64 << 20;
+    private const long MinBudget = 64 << 20;
     private const int DefaultShare = 32;
 
     private readonly Lock _lock = new();
     private readonly Queue<(FileDiskFile File, long From, long To)> _ranges = new();
     private long _bytes;
 
-    /// <summary>What log.page.cache.bytes = 0 means: a share of the memory.</summary>
+    /// <summary>The budget for log.page.cache.bytes=0: a share of the available memory.</summary>
     public static long DefaultBudget =>
-        Math.Max(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / DefaultShare, LeastBudget);
+        Math.Max(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / DefaultShare, MinBudget);
 
-    /// <summary>So many bytes stand here.</summary>
+    /// <summary>The total size of the tracked ranges.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>The range of the file was flushed, or read from the disk.</summary>
+    /// <summary>Tracks a range that was flushed or read from the disk.</summary>
     public void Add(FileDiskFile file, long from, long to)
     {
         if (budget < 0)
@@ -45,7 +43,7 @@ internal sealed class CachedPages(long budget)
         }
     }
 
-    /// <summary>Lets go what is beyond the budget. It takes some microseconds for each block.</summary>
+    /// <summary>Evicts the ranges beyond the budget, at a few microseconds per block.</summary>
     public void Trim()
     {
         while (TryTake(out var file, out var from, out var to))

@@ -23,7 +23,7 @@ internal sealed class Randomness : IRandomness
     public static readonly Randomness Machine = new();
 
     /// <summary>
-    /// A random id whose text does not begin with a dash, which command lines would take for an option.
+    /// Returns a random id that does not start with a dash, which a command line would read as an option.
     /// </summary>
     public Uuid NewUuid()
     {

@@ -7,15 +7,14 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// Group commit: a few threads that flush partitions. While one flush of a partition runs, what is appended gathers,
-/// and the next flush serves all of it.
+/// Group commit: a few threads that flush partitions. Appends accumulate while a partition is being flushed, and the
+/// next flush covers them all. Owned by the node.
+/// 1. A partition is queued at most once and is flushed by one thread at a time.
+/// 2. An append that is enqueued before a flush starts is covered by that flush or the next.
+/// 3. Scheduling is fair: a continuously written partition is requeued after those that are waiting.
+/// 4. A hanging flush blocks only its own thread.
+/// 5. An idle thread sleeps and never spins.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the node. 1. A partition stands in the queue at most once and is flushed by one thread at a time.
-/// 2. An append that is enqueued before a flush begins is covered by it or by the next one. 3. Partitions take turns:
-/// one that is written to without pause goes behind those that wait. 4. A flush that hangs takes its thread and no
-/// other. 5. A thread without work sleeps and never spins.</para>
-/// </remarks>
 internal sealed class Committer : IFlushQueue, IDisposable
 {
     private const int Idle = 0;
@@ -43,10 +42,10 @@ internal sealed class Committer : IFlushQueue, IDisposable
         }
     }
 
-    /// <summary>Called behind each flush, when all who waited for it have been answered.</summary>
+    /// <summary>Called after each flush, once all its waiters have been notified.</summary>
     public Action AfterFlush { get; init; } = () => { };
 
-    /// <summary>How long the flushes took, of all threads. From any thread.</summary>
+    /// <summary>The flush durations of all threads. Thread-safe.</summary>
     public Histogram Durations
     {
         get
@@ -60,7 +59,7 @@ internal sealed class Committer : IFlushQueue, IDisposable
 
     public void Enqueue(Partition partition)
     {
-        Interlocked.MemoryBarrier(); // what was appended is seen by a flush that begins after the state is read
+        Interlocked.MemoryBarrier(); // Makes the append visible to a flush that starts after this read.
         while (true)
         {
             var state = Volatile.Read(ref partition.FlushState);
@@ -75,7 +74,7 @@ internal sealed class Committer : IFlushQueue, IDisposable
         }
     }
 
-    /// <summary>Flushes what is queued, then ends.</summary>
+    /// <summary>Flushes the queued partitions, then stops the threads.</summary>
     public void Dispose()
     {
         foreach (var _ in _threads)
@@ -92,11 +91,11 @@ internal sealed class Committer : IFlushQueue, IDisposable
         {
             do
             {
-                // A full fence: whoever finds the partition queued before this appended before the flush looks.
+                // A full fence: a thread that saw the partition as queued has appended before the flush starts.
                 Interlocked.Exchange(ref partition.FlushState, Flushing);
                 Flush(partition, durations);
             }
-            while (IsWantedAgain(partition) && !TryQueueBehind(partition));
+            while (IsWantedAgain(partition) && !TryRequeue(partition));
         }
     }
 
@@ -107,7 +106,7 @@ internal sealed class Committer : IFlushQueue, IDisposable
         _turns.Release();
     }
 
-    /// <summary>Null when all is flushed and no more is to come.</summary>
+    /// <summary>Waits for the next partition. Returns null at shutdown, once the queue is empty.</summary>
     private Partition? Take()
     {
         _turns.Wait();
@@ -118,8 +117,10 @@ internal sealed class Committer : IFlushQueue, IDisposable
     private static bool IsWantedAgain(Partition partition) =>
         Interlocked.CompareExchange(ref partition.FlushState, Idle, Flushing) != Flushing;
 
-    /// <summary>False if nobody waits: then it is flushed again at once.</summary>
-    private bool TryQueueBehind(Partition partition)
+    /// <summary>
+    /// Requeues the partition. Returns false if the queue is empty; the caller then flushes it again.
+    /// </summary>
+    private bool TryRequeue(Partition partition)
     {
         lock (_lock)
         {

@@ -45,7 +45,7 @@ internal sealed partial class Connection
             return;
         }
 
-        var isBusy = _heldBack > 0 || _inFlight.Any(request => !request.IsDone);
+        var isBusy = _pauseCount > 0 || _inFlight.Any(request => !request.IsDone);
         var leftMs = _limits.IdleMs <= 0 ? long.MaxValue
             : _limits.IdleMs - (isBusy ? 0 : (long)Stopwatch.GetElapsedTime(ActiveAt).TotalMilliseconds);
         if (leftMs > 0)

@@ -14,33 +14,38 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// One client: cuts its bytes into frames, hands each to the dispatcher, and sends the responses in the order of the
-/// requests.
+/// One client connection: splits the received bytes into frames, dispatches each, and sends the responses in request
+/// order. Owned by its loop.
+/// 1. Everything except <see cref="Complete"/>, <see cref="CompleteSilently"/>, <see cref="CloseAfter"/> and
+/// <see cref="Take"/> runs on the loop.
+/// 2. Responses are sent in request order.
+/// 3. Backpressure: no frame is parsed while in-flight requests or unsent bytes exceed their limits, or while a handler
+/// has paused reads.
+/// 4. A frame's memory grows with the bytes received, never with its announced size.
+/// 5. An idle connection holds no buffer.
+/// 6. A handler's objects are recycled on the loop when its response is written.
+/// 7. A request is handled only when <see cref="RequestOrder"/> allows it.
 /// </summary>
-/// <remarks>
-/// <para>Owned by its loop. 1. Everything but <see cref="Complete"/>, <see cref="CompleteSilently"/>,
-/// <see cref="CloseAfter"/> and <see cref="Take"/> runs on the loop. 2. Responses leave in the order in which the
-/// requests came. 3. A frame is not parsed while the client leaves more than the limits unanswered or unread, or a
-/// handler holds it back. 4. Memory for a frame grows with the bytes that have come, never by the announced size. 5. An
-/// idle connection holds no buffer. 6. What a handler used is recycled when its answer is written, on the loop.
-/// 7. A request is handled only when <see cref="RequestOrder"/> allows it.</para>
-/// </remarks>
 internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
 {
     private const int SizeBytes = 4;
 
-    /// <summary>To copy less than this is faster than to wait until it is handled.</summary>
-    private const int LeastToWaitFor = 32 * 1024;
+    /// <summary>Below this size, copying in-process requests is faster than waiting until they are handled.</summary>
+    private const int MinZeroCopyBytes = 32 * 1024;
 
-    /// <summary>From here on a frame is received into memory of its own, and little of the next with it.</summary>
+    /// <summary>
+    /// A frame of this size or more gets its own buffer, and little of the next frame is read with it.
+    /// </summary>
     private const int LargeFrameBytes = Io.Loop.ReceiveBytes;
-    private const int BytesBehindLargeFrame = 16 * 1024;
+    private const int BytesAfterLargeFrame = 16 * 1024;
 
-    /// <summary>About what an element of a request's arrays takes in memory, with its part of the answer.</summary>
+    /// <summary>
+    /// The approximate memory for one array element of a request, including its part of the response.
+    /// </summary>
     private const int ParsedElementBytes = 256;
 
-    /// <summary>Of requests without a response, after which nothing more is read.</summary>
-    private const int MostParsedBytes = 16 << 20;
+    /// <summary>Reads pause when the parsed in-flight requests take this much memory.</summary>
+    private const int MaxParsedBytes = 16 << 20;
 
     private static readonly List<ErrorCode> NoErrors = [];
 
@@ -55,7 +60,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     private readonly RequestTrace? _trace;
     private readonly Queue<PendingRequest> _inFlight = new();
     private readonly Queue<(Memory<byte> Requests, TaskCompletionSource? Taken)> _given = new();
-    private Task? _lastGiven; // by the client's thread, for which alone it is
+    private Task? _lastGiven; // used only by the in-process client's thread
     private bool _isOfThisProcess;
     private HashSet<IConnectionListener>? _listeners;
     private ReceiveBuffer? _in;
@@ -67,9 +72,9 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     private int _responseBytes;
     private uint _interest = Epoll.Readable;
     private bool _isHandling;
-    private int _postedAnswers; // on their way from other threads: the last to come sends them all
-    private int _heldBack;
-    private bool _isNextWaiting; // a whole request waits for the responses to those before it
+    private int _postedResponses; // responses posted by other threads; the last to arrive sends them all
+    private int _pauseCount;
+    private bool _isNextWaiting; // a complete request waits for the responses to earlier ones
     private bool _isEnding;
     private bool _isClosed;
 
@@ -100,12 +105,12 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
 
     private long UnsentBytes => _out?.Unsent ?? 0;
 
-    private bool IsOverLimit => _heldBack > 0 || _inFlight.Count >= (_isNextWaiting ? 1 : _limits.InFlight)
-        || _parsedBytes >= MostParsedBytes || UnsentBytes >= _limits.UnsentBytes;
+    private bool IsOverLimit => _pauseCount > 0 || _inFlight.Count >= (_isNextWaiting ? 1 : _limits.InFlight)
+        || _parsedBytes >= MaxParsedBytes || UnsentBytes >= _limits.UnsentBytes;
 
     public bool IsBetween(IPEndPoint client, IPEndPoint server) => IsSame(client, _client) && IsSame(server, _local);
 
-    /// <summary>Begins to serve the socket. On the loop.</summary>
+    /// <summary>Starts serving the socket. Call on the loop.</summary>
     public void Start()
     {
         try
@@ -144,7 +149,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     {
         if (_lastGiven is not null)
             _loop.WaitFor(_lastGiven);
-        var taken = requests.Length < LeastToWaitFor ? null : new TaskCompletionSource();
+        var taken = requests.Length < MinZeroCopyBytes ? null : new TaskCompletionSource();
         _lastGiven = taken?.Task;
         if (requests.IsEmpty)
             return;
@@ -163,11 +168,11 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
 
     public void Leave() => _loop.Post(Close);
 
-    public void HoldBack() => _heldBack++;
+    public void HoldBack() => _pauseCount++;
 
     public void GoOn()
     {
-        _heldBack--;
+        _pauseCount--;
         ActiveAt = Stopwatch.GetTimestamp();
         Settle();
     }
@@ -186,15 +191,15 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
             return;
         }
 
-        Interlocked.Increment(ref _postedAnswers);
+        Interlocked.Increment(ref _postedResponses);
         _loop.Post(request.Continuation ??= Continuation(request));
     }
 
-    /// <summary>Not where it is used: there each request that is answered at once would pay for the closure.</summary>
+    /// <summary>A separate method, so that requests that complete synchronously allocate no closure.</summary>
     private static Action Continuation(PendingRequest request) => () =>
     {
         var connection = (Connection)request.Connection;
-        Interlocked.Decrement(ref connection._postedAnswers);
+        Interlocked.Decrement(ref connection._postedResponses);
         connection.CompleteOnLoop(request);
     };
 
@@ -218,13 +223,13 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         request.IsDone = true;
         if (_isClosed)
             request.Recycle();
-        else if (Volatile.Read(ref _postedAnswers) == 0)
+        else if (Volatile.Read(ref _postedResponses) == 0)
             Settle();
     }
 
     /// <summary>
-    /// Writes the responses that are next in order, as long as the client takes them: one that waits holds no bytes of
-    /// the records it will carry.
+    /// Encodes the next completed responses while the client keeps reading. A response that waits holds none of its
+    /// records in memory.
     /// </summary>
     private void WriteResponses()
     {
@@ -245,8 +250,8 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     }
 
     /// <summary>
-    /// False, with the connection closed, when the response can't be written: its records can't be read from disk, or
-    /// something in it does not fit its field.
+    /// Encodes a response. Closes the connection and returns false if its records cannot be read from disk or a value
+    /// does not fit its field.
     /// </summary>
     private bool TryEncode(PendingRequest request, IMessage response)
     {
@@ -269,13 +274,13 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         }
     }
 
-    /// <summary>When work begins for a client that may have only so much of it; 0 for others.</summary>
+    /// <summary>Returns the start timestamp for the request-time quota; 0 if the client has none.</summary>
     private static long Begin(ClientQuota? quota) => quota?.Worked is null ? 0 : Stopwatch.GetTimestamp();
 
     private void Charge(ClientQuota? quota, long begun) =>
         quota?.Worked?.Add(100 * Stopwatch.GetElapsedTime(begun).TotalSeconds, _loop.Steady);
 
-    /// <summary>Its answer is written, of which the size is 0 if there is none.</summary>
+    /// <summary>Records metrics and traces for a completed request. The size is 0 if it has no response.</summary>
     private void Answered(PendingRequest request, int bytes, List<ErrorCode> errors)
     {
         ActiveAt = Stopwatch.GetTimestamp();
@@ -285,7 +290,9 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         RequestSpans.Answered(request, bytes, duration, errors);
     }
 
-    /// <summary>Sends what can be sent, goes on with frames that were held back, and closes when all is said.</summary>
+    /// <summary>
+    /// Sends pending responses, handles buffered frames, and closes an ending connection once drained.
+    /// </summary>
     private void Settle()
     {
         if (_isClosed || _isHandling)
@@ -301,9 +308,8 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         if (!_isClosed && !TryHold())
         {
             var setting = _out is null ? "queued.max.request.bytes" : "queued.max.response.bytes";
-            _log($"The connection of {ClientHost.As("client_host")} is closed: clients leave more in memory than "
-                + $"{setting.As("setting")} allows, and "
-                + $"it wants more.");
+            _log($"Closed the connection from {ClientHost.As("client_host")}: it needs more memory, and the "
+                + $"buffers of other clients already exceed {setting.As("setting")}.");
             Close();
         }
 
@@ -322,13 +328,13 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     }
 
     /// <summary>
-    /// False for who takes more memory while the others have too much. Who is held back takes no more, and is not to
-    /// blame for what waits.
+    /// Returns false if this connection needs more memory while the loop's budget is exhausted. Paused connections are
+    /// exempt from the request budget.
     /// </summary>
     private bool TryHold()
     {
         var requestBytes = (int)Math.Min((long)_parsedBytes + (_in?.End ?? 0), int.MaxValue);
-        return (_loop.Requests.TryHold(ref _requestBytes, requestBytes) || _heldBack > 0)
+        return (_loop.Requests.TryHold(ref _requestBytes, requestBytes) || _pauseCount > 0)
             & _loop.Responses.TryHold(ref _responseBytes, _out?.Capacity ?? 0);
     }
 
@@ -353,7 +359,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
 
     private void ReceiveFirst()
     {
-        var buffer = _isInLarge ? _loop.ReceiveBuffer[..BytesBehindLargeFrame] : _loop.ReceiveBuffer;
+        var buffer = _isInLarge ? _loop.ReceiveBuffer[..BytesAfterLargeFrame] : _loop.ReceiveBuffer;
         var received = Received(Sockets.Receive(_descriptor, buffer.Span));
         if (received < buffer.Length)
             _isInLarge = false;
@@ -361,15 +367,15 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
             HandleShared(buffer[..received]);
     }
 
-    /// <summary>The rest of a frame goes behind what is there of it, what follows into the loop's buffer.</summary>
+    /// <summary>Receives the rest of a partial frame into its buffer, and later bytes into the loop's buffer.</summary>
     private void ReceiveMore(ReceiveBuffer buffer)
     {
         var frameBytes = FrameBytes(buffer.Received.Span);
         if (buffer.Start + frameBytes > buffer.Capacity)
             buffer = _in = _loop.ReceiveBuffers.Move(buffer, frameBytes);
         _isInLarge = frameBytes >= LargeFrameBytes;
-        var room = buffer.Room(Math.Max(buffer.Start + frameBytes, buffer.End));
-        var shared = _isInLarge ? _loop.ReceiveBuffer[..BytesBehindLargeFrame] : _loop.ReceiveBuffer;
+        var room = buffer.FreeSpace(Math.Max(buffer.Start + frameBytes, buffer.End));
+        var shared = _isInLarge ? _loop.ReceiveBuffer[..BytesAfterLargeFrame] : _loop.ReceiveBuffer;
         var received = Received(Sockets.Receive(_descriptor, room, shared.Span));
         if (received == 0)
             return;
@@ -388,7 +394,9 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         _in.Append(shared.Span);
     }
 
-    /// <summary>0 when nothing has come, or the client is gone, which closes.</summary>
+    /// <summary>
+    /// Returns the byte count; 0 if nothing arrived or the peer is gone, which closes the connection.
+    /// </summary>
     private int Received(int count)
     {
         if (count > 0)
@@ -402,7 +410,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         return 0;
     }
 
-    /// <summary>Handles bytes in the loop's buffer; what must wait is moved to one of the connection's own.</summary>
+    /// <summary>Handles bytes in the loop's buffer, and moves the remainder to the connection's own buffer.</summary>
     private void HandleShared(Memory<byte> bytes)
     {
         var rest = bytes.Span[Handle(bytes)..];
@@ -413,8 +421,8 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     }
 
     /// <summary>
-    /// Handles what was kept, up to the limits; false when nothing came of it. Responses that are sent at once make
-    /// room for more, and nothing else would ever bring the connection back to the frames that are left.
+    /// Handles buffered frames up to the limits; returns false if none was handled. The caller repeats this: responses
+    /// sent at once free capacity, and no socket event would trigger the remaining frames.
     /// </summary>
     private bool HandleKept(ReceiveBuffer buffer)
     {
@@ -427,7 +435,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         return consumed > 0;
     }
 
-    /// <summary>The same for what a client in this process has given.</summary>
+    /// <summary>Handles the next requests of an in-process client; returns false if none was handled.</summary>
     private bool HandleGiven()
     {
         if (_isClosed || _isEnding || IsOverLimit || !_given.TryDequeue(out var next))
@@ -445,7 +453,8 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     }
 
     /// <summary>
-    /// What the first frame takes with its size, as far as the size is known and allowed; else what the size takes.
+    /// Returns the first frame's length including its size prefix, or only the prefix length if the size is incomplete
+    /// or invalid.
     /// </summary>
     private int FrameBytes(ReadOnlySpan<byte> bytes)
     {
@@ -455,7 +464,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
     }
 
     /// <summary>
-    /// Handles the whole frames at the start of <paramref name="bytes"/>; the count of bytes they took.
+    /// Handles the complete frames at the start of <paramref name="bytes"/> and returns the bytes consumed.
     /// </summary>
     private int Handle(Memory<byte> bytes)
     {
@@ -549,15 +558,15 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         _log(Notice.Audit($"{ClientHost.As("client_host")} \"{client.As("client")}\" {change.As("change")}"));
     }
 
-    /// <summary>Reads no more; closes once the responses that are due have gone.</summary>
+    /// <summary>Stops reading, and closes the connection once the pending responses are sent.</summary>
     private void End(string reason)
     {
         if (_isEnding || _isClosed)
             return;
         _isEnding = true;
         if (!_isHandling)
-            DropReceived(); // else when the handler has done with the frame
-        _log($"The connection of {ClientHost.As("client_host")} is closed: {reason.TrimEnd('.').As("reason")}.");
+            DropReceived(); // Otherwise it is dropped after the handler returns.
+        _log($"Closed the connection from {ClientHost.As("client_host")}: {reason.TrimEnd('.').As("reason")}.");
     }
 
     private void Close()

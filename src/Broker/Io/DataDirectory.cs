@@ -5,12 +5,12 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>A data directory that can't be used, with what to do about it.</summary>
+/// <summary>The data directory cannot be used. The message includes the remedy.</summary>
 public sealed class DataDirectoryException(string message) : Exception(message);
 
 /// <summary>
-/// The folder that holds a node's logs: made ready at first use, held by one process at a time, and marked when it was
-/// left in order. The files are Kafka's: <c>meta.properties</c>, <c>.lock</c>, <c>.kafka_cleanshutdown</c>.
+/// The directory that holds a node's logs. It is formatted on first use, locked by one process at a time, and marked
+/// after a clean shutdown. The files are Kafka's: <c>meta.properties</c>, <c>.lock</c>, <c>.kafka_cleanshutdown</c>.
 /// </summary>
 internal sealed class DataDirectory : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class DataDirectory : IDisposable
     /// <summary>The directory's own id, which replicas that it holds are assigned to (KIP-858).</summary>
     public Uuid DirectoryId { get; }
 
-    /// <summary>Whether the last process that held it closed its logs.</summary>
+    /// <summary>Whether the previous process shut down cleanly.</summary>
     public bool WasCleanlyShutDown { get; }
 
     /// <summary>Kafka keeps the id's text as given, also where its last character is not canonical Base64.</summary>
@@ -44,8 +44,8 @@ internal sealed class DataDirectory : IDisposable
         text is { Length: 22 } && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 
     /// <param name="newClusterId">The cluster id for a directory that has none; empty for a random one.</param>
-    /// <exception cref="DataDirectoryException">It can't be made, is held by another process, or is another
-    /// node's.</exception>
+    /// <exception cref="DataDirectoryException">The directory cannot be created, is locked by another process, or
+    /// belongs to another node.</exception>
     public static DataDirectory Open(string path, int nodeId, Randomness randomness, string newClusterId = "")
     {
         if (File.Exists(path))
@@ -76,13 +76,13 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Notes that all logs are closed: the next start trusts them. The epoch is that of the registration in force, by
-    /// which Kafka knows that nobody else was here since.
+    /// Writes the clean shutdown marker, so that the next start skips recovery. Kafka uses the broker epoch to verify
+    /// that no other broker has used the directory since.
     /// </summary>
     public void MarkCleanShutdown(long brokerEpoch) =>
         WriteDurably(Path, CleanShutdown, $$"""{"version":0,"brokerEpoch":{{brokerEpoch}}}""");
 
-    /// <summary>A file that is never written again says so, by its path in the directory.</summary>
+    /// <summary>Makes a file read-only, given its path in the directory.</summary>
     public void MakeReadOnly(string path)
     {
         if (!OperatingSystem.IsWindows())
@@ -110,8 +110,8 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// What the directory says of itself. A new one gets ids; one of Kafka with ZooKeeper, or of Kafka before 3.7, gets
-    /// those that it lacks.
+    /// Reads meta.properties and adds missing ids: all for a new directory, some for one from Kafka with ZooKeeper or
+    /// Kafka before 3.7.
     /// </summary>
     private static MetaProperties ReadOrWriteMeta(string path, int nodeId, Randomness randomness, string newClusterId)
     {
@@ -121,7 +121,7 @@ internal sealed class DataDirectory : IDisposable
         if (version is not ("0" or "1"))
         {
             throw new DataDirectoryException(
-                $"{file} is of version {version}, and this program knows 0 and 1: start a newer Millrace.");
+                $"{file} has version {version}, but only 0 and 1 are supported: use a newer Millrace.");
         }
 
         var owner = properties.GetValueOrDefault("node.id") ?? properties.GetValueOrDefault("broker.id");
@@ -134,7 +134,7 @@ internal sealed class DataDirectory : IDisposable
 
         var clusterId = properties.GetValueOrDefault("cluster.id");
         if (version == "1" && properties.Count > 0 && !IsClusterId(clusterId))
-            throw new DataDirectoryException($"{file} has no valid cluster.id: restore it from a copy.");
+            throw new DataDirectoryException($"{file} has no valid cluster.id: restore it from a backup.");
         var isComplete = Uuid.TryParse(properties.GetValueOrDefault("directory.id"), out var directoryId)
             && version == "1" && owner is not null;
         clusterId ??= IsClusterId(newClusterId) ? newClusterId : randomness.NewUuid().ToString();

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// Whether a process holds a data directory's <c>.lock</c>, found out without touching it: an attempt to take the lock,
-/// however short, could make a start at that moment fail.
+/// Detects whether a process holds a data directory's <c>.lock</c> without taking it: even a brief attempt could make a
+/// concurrent start fail.
 /// </summary>
 internal static partial class DirectoryLock
 {
@@ -14,7 +14,7 @@ internal static partial class DirectoryLock
     private const int InodeOnly = 0x100;
     private const int InodeAt = 32;
 
-    /// <summary>Null where that can't be found out.</summary>
+    /// <summary>Whether the directory is locked; null if that cannot be determined.</summary>
     public static bool? IsHeld(string directory)
     {
         string path = Path.Combine(directory, ".lock");

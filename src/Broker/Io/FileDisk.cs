@@ -10,7 +10,7 @@ namespace Millrace.Broker.Io;
 /// </summary>
 internal sealed class FileDisk : IDisk
 {
-    /// <summary>Of what came from the disk; as much as the kernel and a few consumers read ahead.</summary>
+    /// <summary>The page cache budget for disk reads: the read-ahead of the kernel and a few consumers.</summary>
     private const long ReadBudget = 64 << 20;
 
     private static readonly EnumerationOptions Everything = new() { AttributesToSkip = 0, IgnoreInaccessible = false };
@@ -20,13 +20,14 @@ internal sealed class FileDisk : IDisk
     private readonly CachedPages _written;
     private readonly CachedPages _read;
 
-    /// <param name="root">The directory, which is made if it is not there.</param>
-    /// <param name="mostHandles">So many descriptors are kept, but for files with unflushed writes.</param>
-    /// <param name="cacheBytes">So much of what was written last is left in the page cache; negative for all.</param>
-    public FileDisk(string root, int mostHandles, long cacheBytes = -1)
+    /// <param name="root">The directory, which is created if it does not exist.</param>
+    /// <param name="maxHandles">The maximum number of open descriptors, except for files with unflushed
+    /// writes.</param>
+    /// <param name="cacheBytes">The recently written bytes to keep in the page cache; negative for no limit.</param>
+    public FileDisk(string root, int maxHandles, long cacheBytes = -1)
     {
         _root = Path.GetFullPath(root);
-        _handles = new FileHandles(mostHandles);
+        _handles = new FileHandles(maxHandles);
         _written = new CachedPages(cacheBytes);
         _read = new CachedPages(cacheBytes < 0 ? cacheBytes : ReadBudget);
         Guarded(() => Directory.CreateDirectory(_root));
@@ -76,11 +77,11 @@ internal sealed class FileDisk : IDisk
     public void FlushDirectory(string path) => Native.FsyncDirectory(Full(path));
 
     /// <summary>
-    /// Closes the descriptors that were not used since the last call, but for those of files with unflushed writes.
+    /// Closes the descriptors unused since the last call, except those of files with unflushed writes.
     /// </summary>
     public void CloseIdle() => _handles.CloseIdle();
 
-    /// <summary>Keeps to the budget of the page cache; after a flush, on a thread that nobody waits for.</summary>
+    /// <summary>Enforces the page cache budget. Call after a flush, on a thread that no client waits for.</summary>
     public void TrimCache() => _written.Trim();
 
     private string Full(string path) => path.Length == 0 ? _root : _root + "/" + path;

@@ -4,32 +4,30 @@ using Millrace.Core.Log;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// A file of a <see cref="FileDisk"/>, which keeps its descriptor only while it is used or others need it less.
-/// </summary>
-/// <remarks>
-/// <para>Owned by who opened it; any thread may use it. All that matters of the descriptor stands in one word, which is
-/// changed by compare and swap: no lock is held during I/O, and an operation allocates nothing.
-/// 1. The descriptor is closed by whoever swaps it out of the word, when no operation counts on it.
-/// 2. A file with unflushed writes keeps its descriptor: when the system fails to write a page back, it tells so once,
-/// to the flush of a descriptor that was open then; one opened later need not hear of it.
-/// 3. It is reopened where it is now, and never made again: what is gone stays gone.</para>
+/// A file of a <see cref="FileDisk"/>. Its descriptor may be closed while unused, and is reopened on demand.
+/// Owned by the code that opened it, and thread-safe. The descriptor's state is one word, changed by compare-and-swap,
+/// so no lock is held during I/O and no operation allocates.
+/// 1. The thread that swaps the descriptor out of the word closes it, and only when no operation is using it.
+/// 2. A file with unflushed writes keeps its descriptor: the kernel reports a writeback error once, and reliably only
+/// to a descriptor that was open at the time.
+/// 3. The file is reopened at its current path and never recreated, so a deleted file stays deleted.
 /// <code>
 /// closed --Take--> open, uses + 1 --Release--> open, uses - 1 --TryGiveUp, unused and flushed--> closed
-///                  Dispose: disposed; the last Release closes
+/// Dispose marks it as disposed; the last Release closes it
 /// </code>
-/// </remarks>
+/// </summary>
 internal sealed class FileDiskFile : IDiskFile
 {
     private const long OneUse = 1;
     private const long Uses = 0xFF_FFFF;
     private const long Unflushed = 1L << 24;
     private const long Disposed = 1L << 25;
-    private const long MostReadAhead = 16 << 20; // twice what is usual: the kernel asks for the next piece early
-    private const long KeptBehind = 2 * CachedPages.Block; // a fetch reads where it ends before it sends the rest
-    private const int DescriptorShift = 32; // above stands the descriptor + 1; 0 is none
+    private const long MaxReadAhead = 16 << 20; // twice the usual size: the kernel reads the next window early
+    private const long KeptBehind = 2 * CachedPages.Block; // a fetch reads its end position before it sends the rest
+    private const int DescriptorShift = 32; // the upper bits hold the descriptor + 1; 0 means closed
 
-    /// <summary>What is sent there is read and waited for, but not copied.</summary>
-    private static readonly Lazy<int> Nowhere =
+    /// <summary>/dev/null: sendfile to it reads a range into the page cache without copying it.</summary>
+    private static readonly Lazy<int> DevNull =
         new(() => Native.Open("/dev/null", create: false), LazyThreadSafetyMode.PublicationOnly);
 
     private readonly string _root;
@@ -39,10 +37,10 @@ internal sealed class FileDiskFile : IDiskFile
     private volatile string _path;
     private long _state;
     private long _lastUse;
-    private long _end = -1; // of what was written here; -1 before the first write
-    private long _counted; // the blocks below are in the table of written pages, or not this object's
-    private long _readBlock = -1; // the last that was read from
-    private long _cachedBlock = -1; // the last that was found in memory
+    private long _end = -1; // the end of this object's writes; -1 before the first
+    private long _counted; // blocks below this are tracked as written pages, or predate this object
+    private long _readBlock = -1; // the last block read
+    private long _cachedBlock = -1; // the last block found in the page cache
     private long _cachedAt;
     private volatile IOException? _failure;
 
@@ -71,15 +69,15 @@ internal sealed class FileDiskFile : IDiskFile
         }
     }
 
-    /// <summary>Where it stands in the table of open files; the table's own.</summary>
+    /// <summary>The file's index in <see cref="FileHandles"/>, which owns this value.</summary>
     public int Slot { get; set; }
 
-    /// <summary>The table's time of the last use.</summary>
+    /// <summary>The logical time of the last use, by <see cref="FileHandles.Now"/>.</summary>
     public long LastUse => Volatile.Read(ref _lastUse);
 
     public bool HasUnflushed => (Volatile.Read(ref _state) & Unflushed) != 0;
 
-    /// <summary>Its flush failed: it stays as it is until it is disposed.</summary>
+    /// <summary>Whether a flush has failed. The failure persists until the file is disposed.</summary>
     public bool HasFailed => _failure is not null;
 
     public static FileDiskFile Open(
@@ -105,10 +103,11 @@ internal sealed class FileDiskFile : IDiskFile
         }
     }
 
-    /// <remarks>
-    /// Pages that the kernel is still reading ahead count as cached for it, and who touches them waits: so it is asked
-    /// beyond them too. Small fetches that follow each other in one block ask once in a tick of the clock.
-    /// </remarks>
+    /// <summary>
+    /// Whether a range is in the page cache. The kernel counts pages that it is still reading ahead as cached although
+    /// access to them blocks, so this also checks beyond them. Consecutive small fetches in one block check once per
+    /// clock tick.
+    /// </summary>
     public bool IsCached(long position, int length, long end)
     {
         if (Volatile.Read(ref _end) >= 0 && position >= Volatile.Read(ref _counted))
@@ -118,7 +117,7 @@ internal sealed class FileDiskFile : IDiskFile
             return true;
         var descriptor = Take();
         var isCached = Native.IsCached(descriptor, position)
-            && Native.IsCached(descriptor, Math.Min(position + length + MostReadAhead, end - 1));
+            && Native.IsCached(descriptor, Math.Min(position + length + MaxReadAhead, end - 1));
         Release(0);
         if (isCached)
             (_cachedBlock, _cachedAt) = (block, now);
@@ -127,14 +126,14 @@ internal sealed class FileDiskFile : IDiskFile
 
     public void Prefetch(long position, int length)
     {
-        var nowhere = Nowhere.Value;
+        var devNull = DevNull.Value;
         var descriptor = Take();
-        Sockets.SendFile(nowhere, descriptor, position, length);
+        Sockets.SendFile(devNull, descriptor, position, length);
         Release(0);
         if (length <= CachedPages.Block || position < CachedPages.Block)
             return;
 
-        // Of a large range only the ends are ever read here, and counted by that.
+        // Read sees only the ends of a large range, so the rest is counted here.
         var behind = position - (position % CachedPages.Block);
         _read.Add(this, Math.Max(behind - length - CachedPages.Block, 0), behind);
         _read.Trim();
@@ -190,7 +189,7 @@ internal sealed class FileDiskFile : IDiskFile
         var end = Volatile.Read(ref _end);
         try
         {
-            // A write that ends from now on marks the file again, for this flush may not reach it.
+            // A write that finishes after this marks the file again, because this flush may not cover it.
             Interlocked.And(ref _state, ~Unflushed);
             Native.Fdatasync(descriptor, _path);
             left = 0;
@@ -198,7 +197,7 @@ internal sealed class FileDiskFile : IDiskFile
         }
         catch (IOException failure)
         {
-            _failure ??= failure; // never tried again: the next might succeed without having written anything
+            _failure ??= failure; // Never retried: a second flush might succeed without writing anything.
             throw;
         }
         finally
@@ -209,7 +208,7 @@ internal sealed class FileDiskFile : IDiskFile
 
     public void MoveTo(string path)
     {
-        Take(); // so that nobody looks for the file while it moves
+        Take(); // Keeps the descriptor open, so that no thread reopens the file during the rename.
         try
         {
             Native.Rename(Full(_path), Full(path));
@@ -232,7 +231,7 @@ internal sealed class FileDiskFile : IDiskFile
         CloseIfLast(Volatile.Read(ref _state));
     }
 
-    /// <summary>Gives the descriptor to the caller, who closes it; false if it is used or needed for a flush.</summary>
+    /// <summary>Hands the descriptor to the caller to close. Returns false if it is in use or unflushed.</summary>
     public bool TryGiveUp(out int descriptor)
     {
         var state = Volatile.Read(ref _state);
@@ -241,7 +240,7 @@ internal sealed class FileDiskFile : IDiskFile
             && Interlocked.CompareExchange(ref _state, 0, state) == state;
     }
 
-    /// <summary>Flushes so that it can be closed. What fails is told to who flushes it next.</summary>
+    /// <summary>Flushes so that the descriptor can be closed. A failure is reported by the next flush.</summary>
     public void FlushForOthers()
     {
         try
@@ -250,11 +249,11 @@ internal sealed class FileDiskFile : IDiskFile
         }
         catch (IOException)
         {
-            // It has been kept, unless the file is closed.
+            // The failure is stored, unless the file is closed.
         }
     }
 
-    /// <summary>The system may forget the range, which was flushed; nothing if the file is closed or gone.</summary>
+    /// <summary>Evicts a flushed range from the page cache. Does nothing if the file is closed or deleted.</summary>
     public void LetGo(long from, long to)
     {
         _cachedBlock = -1;
@@ -274,13 +273,13 @@ internal sealed class FileDiskFile : IDiskFile
         }
         catch (IOException)
         {
-            // What can't be opened is not remembered either.
+            // A file that cannot be opened needs no eviction.
         }
     }
 
     /// <summary>
-    /// Notes the block that a reader from the disk has left well behind: it is let go some time later. Looks beyond
-    /// what the kernel reads ahead, to tell what comes from the disk from what was written a moment ago.
+    /// Tracks, for later eviction, the block that a reader from disk has passed. Checks beyond the kernel's read-ahead
+    /// to distinguish disk reads from recently written data.
     /// </summary>
     private void CountRead(int descriptor, long last)
     {
@@ -290,8 +289,8 @@ internal sealed class FileDiskFile : IDiskFile
         Volatile.Write(ref _readBlock, block);
         var from = block * CachedPages.Block;
         var to = from + CachedPages.Block;
-        if ((Volatile.Read(ref _end) >= 0 && to + MostReadAhead > Volatile.Read(ref _counted))
-            || Native.IsCached(descriptor, from + MostReadAhead))
+        if ((Volatile.Read(ref _end) >= 0 && to + MaxReadAhead > Volatile.Read(ref _counted))
+            || Native.IsCached(descriptor, from + MaxReadAhead))
             return;
         _read.Add(this, from - KeptBehind, to - KeptBehind);
         _read.Trim();
@@ -327,7 +326,7 @@ internal sealed class FileDiskFile : IDiskFile
             _written.Add(this, counted, whole);
     }
 
-    /// <summary>The descriptor, which stays open until <see cref="Release"/>.</summary>
+    /// <summary>Returns the descriptor, which stays open until <see cref="Release"/>.</summary>
     private int Take()
     {
         while (true)
@@ -351,7 +350,7 @@ internal sealed class FileDiskFile : IDiskFile
         }
     }
 
-    /// <summary>Opens the file and counts one use; false if somebody else did or the file was moved.</summary>
+    /// <summary>Opens the file and counts one use. Returns false if another thread opened or moved it.</summary>
     private bool TryOpen(bool create, out int descriptor)
     {
         var path = _path;
@@ -365,7 +364,7 @@ internal sealed class FileDiskFile : IDiskFile
             return false;
         }
 
-        // The path is looked at after the opening: if it is still the same, what was opened is the file.
+        // The path is compared after the open: if it is unchanged, the right file was opened.
         var opened = ((long)(descriptor + 1) << DescriptorShift) + OneUse;
         if (ReferenceEquals(path, _path) && Interlocked.CompareExchange(ref _state, opened, 0) == 0)
         {
@@ -392,7 +391,7 @@ internal sealed class FileDiskFile : IDiskFile
         }
     }
 
-    /// <summary>After the disposal nobody takes the descriptor any more: who finds no other use closes it.</summary>
+    /// <summary>Closes the descriptor if the file is disposed and no longer in use.</summary>
     private void CloseIfLast(long state)
     {
         if (!HasFlag(state, Disposed) || (state & Uses) != 0 || DescriptorIn(state) < 0)

@@ -3,34 +3,31 @@ using Millrace.Broker.Io.Linux;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// The files of a <see cref="FileDisk"/> that hold a descriptor. When there are too many, those that were not used for
-/// the longest time give theirs up.
+/// The files of a <see cref="FileDisk"/> that hold a descriptor. Beyond the limit, the least recently used are closed.
+/// Owned by the disk and thread-safe; the lock is never held during I/O, and reads never take it.
+/// 1. A file is listed here from the end of its open until its descriptor is closed.
+/// 2. Files with unflushed writes may exceed the limit, up to twice the limit or until the process runs out of
+/// descriptors. An open then first flushes the oldest of them, which applies backpressure to a producer that writes to
+/// more files than may be open.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the disk; any thread may use it; the lock is never held during I/O, and no read takes it.
-/// 1. A file with a descriptor stands here, from the end of its opening to its closing.
-/// 2. Files with unflushed writes keep their descriptors beyond the limit, up to twice the limit or until the process
-/// has no more: then who opens a file first flushes the oldest of those. That wait is the brake on a producer that
-/// writes to more files than may be open.</para>
-/// </remarks>
 internal sealed class FileHandles
 {
-    private readonly int _most;
-    private readonly int _share; // closed at a time, for to find the oldest is to look at all
+    private readonly int _max;
+    private readonly int _share; // files closed per sweep, because finding the oldest scans them all
     private readonly Lock _lock = new();
     private readonly List<FileDiskFile> _open = [];
     private long _now;
     private long _lastSweep;
-    private int _enough;
+    private int _sweepThreshold;
 
-    public FileHandles(int most)
+    public FileHandles(int max)
     {
-        _most = most;
-        _share = Math.Max(most / 8, 1);
-        _enough = most;
+        _max = max;
+        _share = Math.Max(max / 8, 1);
+        _sweepThreshold = max;
     }
 
-    /// <summary>Grows by one with each opening: what orders uses.</summary>
+    /// <summary>A logical clock that orders uses. It advances with each open.</summary>
     public long Now => Volatile.Read(ref _now);
 
     public int Count
@@ -42,11 +39,11 @@ internal sealed class FileHandles
         }
     }
 
-    /// <summary>Opens a file, after others were closed where that is needed.</summary>
+    /// <summary>Opens a file, first closing others if necessary.</summary>
     public int Open(string path, bool create)
     {
-        if (Count >= Volatile.Read(ref _enough))
-            MakeRoom();
+        if (Count >= Volatile.Read(ref _sweepThreshold))
+            Evict();
         try
         {
             return Native.Open(path, create);
@@ -74,7 +71,7 @@ internal sealed class FileHandles
             RemoveLocked(file);
     }
 
-    /// <summary>Closes what was not used since the last call.</summary>
+    /// <summary>Closes the descriptors that were not used since the last call.</summary>
     public void CloseIdle()
     {
         List<FileDiskFile> idle;
@@ -83,20 +80,20 @@ internal sealed class FileHandles
             idle = [.. _open.Where(file => file.LastUse < _lastSweep)];
             Volatile.Write(ref _now, _now + 1);
             _lastSweep = _now;
-            Volatile.Write(ref _enough, _most);
+            Volatile.Write(ref _sweepThreshold, _max);
         }
 
         Close(idle);
     }
 
-    private void MakeRoom()
+    private void Evict()
     {
-        Close(Oldest(unflushed: false, Count - _most + _share));
-        if (Count is var count && count >= 2 * _most)
-            FlushAndClose(count - (2 * _most) + _share);
+        Close(Oldest(unflushed: false, Count - _max + _share));
+        if (Count is var count && count >= 2 * _max)
+            FlushAndClose(count - (2 * _max) + _share);
 
-        // If all are needed, the next look comes when there are some more, not with every opening.
-        Volatile.Write(ref _enough, Math.Clamp(Count + _share, _most, 2 * _most));
+        // If all are still needed, sweep again only after several more opens.
+        Volatile.Write(ref _sweepThreshold, Math.Clamp(Count + _share, _max, 2 * _max));
     }
 
     private void FlushAndClose(int wanted)

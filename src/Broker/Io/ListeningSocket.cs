@@ -6,12 +6,12 @@ using Millrace.Protocol;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>A connection as it is accepted: non-blocking, and the owner's to close.</summary>
+/// <summary>An accepted, non-blocking connection. The owner must close it.</summary>
 internal readonly record struct Accepted(int Descriptor, IPEndPoint Client, IPEndPoint Local);
 
 /// <summary>
-/// A socket that waits for TCP connections, by its descriptor: what .NET keeps for each connection that it accepts
-/// takes more memory than the connection itself.
+/// A listening TCP socket on a raw descriptor, because .NET's state for each accepted socket takes more memory than the
+/// connection itself.
 /// </summary>
 internal sealed unsafe partial class ListeningSocket : IDisposable
 {
@@ -38,7 +38,7 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
         Descriptor = Check(socket(isV6 ? InterNetworkV6 : InterNetwork, StreamNonBlockingCloseOnExec, 0));
         try
         {
-            Set(SocketLevel, ReuseAddress, 1); // of connections that are closed, not of another who listens
+            Set(SocketLevel, ReuseAddress, 1); // Ignores closed connections; another listener still conflicts.
             Set(SocketLevel, KeepAlive, 1); // Accepted sockets inherit this and the next.
             Set(Tcp, NoDelay, 1);
             if (IPAddress.IsLoopback(address.Address))
@@ -59,7 +59,7 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
 
     public int Descriptor { get; }
 
-    /// <summary>Where it listens, with the port that was given for 0.</summary>
+    /// <summary>The bound address, with the assigned port if 0 was requested.</summary>
     public IPEndPoint Address { get; }
 
     /// <summary>
@@ -113,7 +113,10 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
         or Errno.TimedOut or Errno.NetworkDown or Errno.NetworkUnreachable or Errno.NoNetwork or Errno.HostDown
         or Errno.HostUnreachable or Errno.Protocol or Errno.NoProtocolOption or Errno.NotSupported;
 
-    /// <summary>Of what is accepted; before <see cref="Listen"/>, for the handshake bounds them.</summary>
+    /// <summary>
+    /// Sets the buffer sizes of accepted sockets. Call before <see cref="Listen"/>, because the TCP handshake bounds
+    /// them.
+    /// </summary>
     public void SetBuffers(int sendBytes, int receiveBytes)
     {
         if (receiveBytes >= 0)
@@ -123,8 +126,8 @@ internal sealed unsafe partial class ListeningSocket : IDisposable
     }
 
     /// <summary>
-    /// For a socket on loopback, where no link can be congested: BBR, the default of some systems, would pace what is
-    /// sent by timers. Reno is in every kernel; a system that does not allow it keeps its own.
+    /// Selects Reno for a loopback socket, where no link can be congested: BBR, the default on some systems, would pace
+    /// sends with timers. Every kernel has Reno; a system that disallows it keeps its default.
     /// </summary>
     public static void SendUnpaced(int descriptor)
     {

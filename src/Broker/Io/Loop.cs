@@ -15,21 +15,20 @@ internal interface IWatched
 }
 
 /// <summary>
-/// A thread that serves the connections it was given: receives, parses, handles and replies inline.
+/// An event loop thread that serves its connections: it receives, parses, handles and responds inline. Owned by the
+/// node.
+/// 1. Only this thread touches watched objects, timers and the receive buffer; other threads post work.
+/// 2. A connection's loop never flushes, and its fetches never read records that are not in the page cache.
+/// 3. Posted work runs once, in posting order.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the node. 1. Watched objects, timers and the receive buffer are touched on this
-/// thread alone; other threads only post. 2. No flush runs on a connection's loop, nor a fetch's read of records that
-/// are not in memory. 3. A posted piece of work runs once, in the order of posting.</para>
-/// </remarks>
 internal sealed class Loop : ILoop, IDisposable
 {
     /// <summary>Shared by all connections of the loop: an idle connection holds no memory for receiving.</summary>
     public const int ReceiveBytes = 256 * 1024;
 
-    private const int MostEvents = 256;
+    private const int MaxEvents = 256;
     private const int PooledOutgoing = 32;
-    private const int LeastLentBytes = 32 * 1024;
+    private const int MinSendFileBytes = 32 * 1024;
 
     [ThreadStatic]
     private static HashSet<Loop>? s_unwoken;
@@ -38,7 +37,7 @@ internal sealed class Loop : ILoop, IDisposable
     private readonly Epoll _epoll = new();
     private readonly Dictionary<int, IWatched> _watched = [];
     private readonly TimerWheel _timers;
-    private readonly FileLoans _loans = new(OpenFiles.ToLendPerLoop, LeastLentBytes);
+    private readonly FileLoans _loans = new(OpenFiles.ToLendPerLoop, MinSendFileBytes);
     private readonly Stack<Outgoing> _outgoing = new();
     private readonly Lock _lock = new();
     private readonly Thread _thread;
@@ -46,7 +45,7 @@ internal sealed class Loop : ILoop, IDisposable
     private List<Action> _posted = [];
     private List<Action> _running = [];
     private Loop? _reader;
-    private int _wakers; // who may still write to the descriptor: once it is closed, its number may be a file's
+    private int _wakers; // threads that may still write to the eventfd; once closed, a file may reuse its number
     private bool _isSleeping;
     private bool _stopping;
 
@@ -60,18 +59,18 @@ internal sealed class Loop : ILoop, IDisposable
 
     public Memory<byte> ReceiveBuffer { get; } = GC.AllocateUninitializedArray<byte>(ReceiveBytes, pinned: true);
 
-    /// <summary>For frames that are not whole yet.</summary>
+    /// <summary>Buffers for partial frames.</summary>
     public ReceiveBuffers ReceiveBuffers { get; } = new();
 
     public StringCache Strings { get; } = new();
 
-    /// <summary>Of requests that have not come whole, or wait for their answers.</summary>
+    /// <summary>The memory budget for partial and in-flight requests.</summary>
     public MemoryBudget Requests { get; init; } = MemoryBudget.Of(-1, 1);
 
-    /// <summary>Of responses that clients have not taken.</summary>
+    /// <summary>The memory budget for unsent responses.</summary>
     public MemoryBudget Responses { get; init; } = MemoryBudget.Of(-1, 1);
 
-    /// <summary>What it has answered.</summary>
+    /// <summary>The metrics of the requests that this loop has completed.</summary>
     public RequestFigures Figures { get; } = new();
 
     /// <summary>The number of its connections. Other threads may read a stale value.</summary>
@@ -79,7 +78,7 @@ internal sealed class Loop : ILoop, IDisposable
 
     public bool IsCurrent => Thread.CurrentThread == _thread;
 
-    /// <summary>On the loop. Its thread begins when it is first needed.</summary>
+    /// <summary>The loop for blocking disk reads, started on first use. Call on this loop.</summary>
     public ILoop Reader => _reader ??= new Loop($"{_thread.Name}-reader", _log);
 
     public Instant Now => _clock.Now;
@@ -122,12 +121,12 @@ internal sealed class Loop : ILoop, IDisposable
     }
 
     /// <summary>
-    /// From now on what this thread posts wakes no loop before <see cref="WakeAll"/>, which must come before the thread
-    /// waits for anything. A loop that is woken may take the thread's processor, once for each piece.
+    /// Defers the wake-ups for this thread's posts until <see cref="WakeAll"/>, which must be called before the thread
+    /// blocks. Otherwise the woken loop could preempt the thread once per post.
     /// </summary>
     public static void DeferWakes() => s_unwoken = [];
 
-    /// <summary>Wakes the loops that this thread has posted to, behind <see cref="DeferWakes"/>.</summary>
+    /// <summary>Wakes the loops that this thread has posted to since <see cref="DeferWakes"/>.</summary>
     public static void WakeAll()
     {
         foreach (var loop in s_unwoken!)
@@ -144,11 +143,11 @@ internal sealed class Loop : ILoop, IDisposable
         return WaitFor(found.Task) ? found.Task.Result : null;
     }
 
-    /// <summary>Waits for what this loop is to bring to its end; false if the loop itself has ended before.</summary>
+    /// <summary>Waits for a task that this loop completes. Returns false if the loop stops first.</summary>
     public bool WaitFor(Task task)
     {
-        const int LookMs = 1000;
-        while (!task.Wait(LookMs))
+        const int PollMs = 1000;
+        while (!task.Wait(PollMs))
         {
             if (!_thread.IsAlive)
                 return task.IsCompleted;
@@ -159,7 +158,7 @@ internal sealed class Loop : ILoop, IDisposable
 
     public ITimer Schedule(Instant deadline, Action work) => _timers.Add(deadline, work);
 
-    /// <summary>Ends the thread after the work that is posted by now.</summary>
+    /// <summary>Stops the thread after the work posted so far.</summary>
     public void Dispose()
     {
         Post(() => _stopping = true);
@@ -175,7 +174,7 @@ internal sealed class Loop : ILoop, IDisposable
     private void Run()
     {
         TimeSlice.AskForShort();
-        var ready = new Epoll.PackedEvent[MostEvents];
+        var ready = new Epoll.PackedEvent[MaxEvents];
         while (!_stopping)
         {
             var count = _epoll.Wait(ready, FallAsleep() ? MillisecondsToNextTimer() : 0);
@@ -191,7 +190,7 @@ internal sealed class Loop : ILoop, IDisposable
         }
     }
 
-    /// <summary>Without the lock: the loop may take this thread's processor, and wants the lock first of all.</summary>
+    /// <summary>Wakes the loop. Runs without the lock, which the loop needs first if it preempts this thread.</summary>
     private void Wake()
     {
         Interlocked.Increment(ref _wakers);
@@ -200,7 +199,7 @@ internal sealed class Loop : ILoop, IDisposable
         Interlocked.Decrement(ref _wakers);
     }
 
-    /// <summary>False if there is work. Else who posts some must wake the loop.</summary>
+    /// <summary>Returns false if work is pending. Otherwise marks the loop as sleeping, so a post wakes it.</summary>
     private bool FallAsleep()
     {
         lock (_lock)
@@ -249,7 +248,7 @@ internal sealed class Loop : ILoop, IDisposable
         }
         catch (Exception exception) when (exception is not InvariantBrokenException)
         {
-            _log.Error($"A piece of work failed: {exception.As("exception")}");
+            _log.Error($"A task on an event loop failed: {exception.As("exception")}");
         }
     }
 }

@@ -8,8 +8,8 @@ internal static partial class OpenFiles
 {
     private const int ResourceOpenFiles = 7;
     private const int Unknown = 1024;
-    private const int FewestForLogs = 16;
-    private const int MostForLogs = 1024;
+    private const int MinForLogs = 16;
+    private const int MaxForLogs = 1024;
 
     /// <summary>The runtime keeps two descriptors for each assembly that it has loaded.</summary>
     private const int ForRuntime = 320;
@@ -21,18 +21,18 @@ internal static partial class OpenFiles
         GetLimit(ResourceOpenFiles, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : Unknown;
 
     /// <summary>
-    /// How many of them the logs keep: an eighth, because they may need twice that for a while.
-    /// More than a thousand gain nothing, for opening a file again costs microseconds.
+    /// The descriptors for logs: an eighth of the limit, because they may need twice that for a while. More than about
+    /// a thousand gain nothing, because reopening a file takes microseconds.
     /// </summary>
-    public static int ForLogs => Math.Clamp(Limit / 8, FewestForLogs, MostForLogs);
+    public static int ForLogs => Math.Clamp(Limit / 8, MinForLogs, MaxForLogs);
 
-    /// <summary>How many files responses on the way may keep open, whatever becomes of them, for each loop.</summary>
+    /// <summary>The descriptors per loop that unsent responses may keep open, even for deleted files.</summary>
     public static int ToLendPerLoop => ForLogs / 8;
 
     /// <summary>The maximum number of HTTP connections.</summary>
     public static int ForHttp => Math.Clamp(Limit / 16, 8, 4096);
 
-    /// <summary>No Kafka client keeps a descriptor with a higher number, whoever holds the lower ones.</summary>
+    /// <summary>The highest descriptor number that a Kafka client connection may keep.</summary>
     public static int LastForClients => Limit - ForHttp - ForLogs - ForConnectors;
 
     private static int ForConnectors => Math.Min(Limit / 32, 1024);

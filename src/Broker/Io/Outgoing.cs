@@ -4,28 +4,27 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>How many more ranges of files the connections of a loop may send without holding them in memory.</summary>
-internal sealed class FileLoans(int most, int leastBytes)
+/// <summary>The number of further file ranges that a loop's connections may send with sendfile.</summary>
+internal sealed class FileLoans(int max, int minBytes)
 {
-    public int Left { get; set; } = most;
+    public int Left { get; set; } = max;
 
     /// <summary>Smaller ranges are read into memory when the response is written.</summary>
-    public int LeastBytes => leastBytes;
+    public int MinBytes => minBytes;
 }
 
 /// <summary>
-/// Responses on their way to one client: bytes in memory and, between them, ranges of log files, which go from the
-/// page cache to the socket without a copy (sendfile), when it takes them.
+/// The unsent responses to one client: bytes in memory, interleaved with log file ranges that are sent from the page
+/// cache without a copy (sendfile). Owned by the loop; a connection rents it while it has data to send.
+/// 1. Data is sent in the order in which it was written.
+/// 2. The descriptor of an unsent range stays open, even if the file is deleted.
+/// 3. A range that the file no longer holds completely fails the connection, because the client would read the
+/// following bytes as records.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the loop, lent to a connection while it has something to send. 1. All goes in the order of writing.
-/// 2. The descriptor of a range that is not sent yet stays open, whatever becomes of the file. 3. A range that the file
-/// does not have whole breaks the connection: what came behind it would be taken for records.</para>
-/// </remarks>
 internal sealed class Outgoing(FileLoans loans) : IDisposable
 {
     private const int SizeBytes = 4;
-    private const int MostSentKept = 64 * 1024;
+    private const int MaxSentKept = 64 * 1024;
 
     private readonly WireWriter _writer = new() { Errors = [] };
     private int _frameStart;
@@ -36,32 +35,32 @@ internal sealed class Outgoing(FileLoans loans) : IDisposable
     private int _sentOfSlice;
     private long _sentOfFiles;
 
-    /// <summary>Bytes of memory that it holds.</summary>
+    /// <summary>The size of the buffer in bytes.</summary>
     public int Capacity => _writer.Capacity;
 
-    /// <summary>Bytes that the socket has not taken.</summary>
+    /// <summary>The bytes not yet written to the socket.</summary>
     public long Unsent => Written - _sent - _sentOfFiles;
 
     private long Written => _writer.Length + _writer.SlicedBytes;
 
-    /// <summary>The error codes of the response that was begun last, but for NONE.</summary>
+    /// <summary>The error codes of the latest response, except NONE.</summary>
     public List<ErrorCode> Errors => _writer.Errors!;
 
-    /// <summary>Where the next response is written, behind the others.</summary>
+    /// <summary>Starts the next response and returns its writer.</summary>
     public WireWriter BeginFrame()
     {
-        if (_sent >= MostSentKept && _sent >= _writer.Length / 2)
+        if (_sent >= MaxSentKept && _sent >= _writer.Length / 2)
             ForgetSent();
         _frameStart = _writer.Length;
         _bytesBefore = Written;
         _writer.MostSlices = _lent + loans.Left;
-        _writer.LeastSlice = loans.LeastBytes;
+        _writer.LeastSlice = loans.MinBytes;
         Errors.Clear();
         _writer.Int32(0);
         return _writer;
     }
 
-    /// <summary>The response is written; its size in bytes, without those of the size itself.</summary>
+    /// <summary>Finishes the response and returns its size, excluding the size prefix.</summary>
     public int EndFrame()
     {
         loans.Left -= _writer.Slices.Count - _lent;
@@ -72,8 +71,8 @@ internal sealed class Outgoing(FileLoans loans) : IDisposable
     }
 
     /// <summary>
-    /// Sends until nothing is left (0), the socket is full (<see cref="Sockets.WouldBlock"/>) or the connection can't
-    /// go on (<see cref="Sockets.Failed"/>).
+    /// Sends until nothing is left (0), the socket is full (<see cref="Sockets.WouldBlock"/>) or the connection fails
+    /// (<see cref="Sockets.Failed"/>).
     /// </summary>
     public int Send(int socket)
     {
@@ -94,7 +93,7 @@ internal sealed class Outgoing(FileLoans loans) : IDisposable
         return 0;
     }
 
-    /// <summary>Ready for the next client; what was lent is given back.</summary>
+    /// <summary>Resets the buffer for the next client and releases its descriptors.</summary>
     public void Clear()
     {
         loans.Left += _lent - _slice;
@@ -104,7 +103,7 @@ internal sealed class Outgoing(FileLoans loans) : IDisposable
 
     public void Dispose() => _writer.Dispose();
 
-    /// <summary>A client that always leaves a little must not make all that it ever got be kept.</summary>
+    /// <summary>Drops the sent bytes, so that the buffer of a client that never drains it stays bounded.</summary>
     private void ForgetSent()
     {
         _sentOfFiles = _sentOfSlice;

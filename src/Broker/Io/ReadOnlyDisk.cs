@@ -3,7 +3,7 @@ using Millrace.Core.Log;
 
 namespace Millrace.Broker.Io;
 
-/// <summary>A data directory that is only looked at, whoever uses it: nothing is made, changed or locked.</summary>
+/// <summary>A read-only view of a data directory, even one in use: it creates, changes and locks nothing.</summary>
 internal sealed class ReadOnlyDisk(string root) : IDisk
 {
     private readonly string _root = Path.GetFullPath(root);
@@ -47,7 +47,7 @@ internal sealed class ReadOnlyDisk(string root) : IDisk
 
     private string Full(string path) => Path.Combine(_root, path);
 
-    private static NotSupportedException Refusal() => new("The directory is only read.");
+    private static NotSupportedException Refusal() => new("The directory is opened read-only.");
 
     private sealed class ReadOnlyFile(SafeFileHandle handle) : IDiskFile
     {

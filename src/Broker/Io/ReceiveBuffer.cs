@@ -4,13 +4,11 @@ using System.Runtime.InteropServices;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// A range of addresses for the bytes of a frame that is not whole yet. The kernel gives it memory page by page as
-/// bytes come: a frame that is announced and not sent takes none.
+/// An address range for a partial frame. The kernel commits pages as bytes arrive, so a frame that is announced but not
+/// sent takes no memory.
+/// Owned by a loop's <see cref="ReceiveBuffers"/> and rented by one connection. The bytes from <see cref="Start"/> to
+/// <see cref="End"/> are received but not yet handled.
 /// </summary>
-/// <remarks>
-/// <para>Owned by a loop's <see cref="ReceiveBuffers"/>, lent to one connection. <see cref="Start"/> up to
-/// <see cref="End"/> is received and not handled.</para>
-/// </remarks>
 internal sealed unsafe partial class ReceiveBuffer : MemoryManager<byte>
 {
     private const int ReadAndWrite = 3;
@@ -19,20 +17,20 @@ internal sealed unsafe partial class ReceiveBuffer : MemoryManager<byte>
 
     private readonly byte* _bytes;
 
-    /// <exception cref="OutOfMemoryException">There are no addresses left.</exception>
+    /// <exception cref="OutOfMemoryException">The address space is exhausted.</exception>
     public ReceiveBuffer(int capacity)
     {
         Capacity = capacity;
         var bytes = mmap(null, capacity, ReadAndWrite, PrivateAnonymousNoReserve, -1, 0);
         if (bytes == -1)
-            throw new OutOfMemoryException($"{capacity} bytes for a frame can't be had.");
+            throw new OutOfMemoryException($"Cannot allocate {capacity} bytes for a request frame.");
         _bytes = (byte*)bytes;
-        _ = madvise(_bytes, capacity, NoHugePages); // one byte would take two megabytes
+        _ = madvise(_bytes, capacity, NoHugePages); // Otherwise one byte would commit 2 MiB.
     }
 
     public int Capacity { get; }
 
-    /// <summary>Of the bytes that are received and not handled.</summary>
+    /// <summary>The position of the first unhandled byte.</summary>
     public int Start { get; set; }
 
     public int End { get; set; }
@@ -41,12 +39,12 @@ internal sealed unsafe partial class ReceiveBuffer : MemoryManager<byte>
 
     public Memory<byte> Received => Memory[Start..End];
 
-    /// <summary>Where the next bytes go, up to a position.</summary>
-    public Span<byte> Room(int end) => new(_bytes + End, end - End);
+    /// <summary>The free space from <see cref="End"/> up to a position.</summary>
+    public Span<byte> FreeSpace(int end) => new(_bytes + End, end - End);
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
-        bytes.CopyTo(Room(Capacity));
+        bytes.CopyTo(FreeSpace(Capacity));
         End += bytes.Length;
     }
 
@@ -74,23 +72,21 @@ internal sealed unsafe partial class ReceiveBuffer : MemoryManager<byte>
     private static partial int munmap(void* address, nint length);
 }
 
-/// <summary>
-/// The receive buffers of a loop: few are kept for reuse, of sizes that are common. Owned by the loop.
-/// </summary>
+/// <summary>A loop's pool of receive buffers. It keeps a few of the common sizes for reuse.</summary>
 internal sealed class ReceiveBuffers : IDisposable
 {
-    /// <summary>The smallest; the others are this times a power of two.</summary>
+    /// <summary>The smallest buffer size. Other pooled sizes are this times a power of two.</summary>
     public const int Smallest = 64 * 1024;
 
-    private const int LargestKept = 4 << 20;
-    private const int MostKept = 16 << 20;
+    private const int MaxPooledSize = 4 << 20;
+    private const int MaxPooledBytes = 16 << 20;
 
     private readonly Stack<ReceiveBuffer>[] _kept =
-        [.. Enumerable.Range(0, int.Log2(LargestKept / Smallest) + 1).Select(_ => new Stack<ReceiveBuffer>())];
+        [.. Enumerable.Range(0, int.Log2(MaxPooledSize / Smallest) + 1).Select(_ => new Stack<ReceiveBuffer>())];
 
     private int _keptBytes;
 
-    /// <summary>An empty buffer for so many bytes or more.</summary>
+    /// <summary>Returns an empty buffer of at least this size.</summary>
     public ReceiveBuffer Rent(int bytes)
     {
         var size = Class(bytes);
@@ -105,7 +101,7 @@ internal sealed class ReceiveBuffers : IDisposable
     public void Return(ReceiveBuffer buffer)
     {
         var size = Class(buffer.Capacity);
-        if (size >= _kept.Length || _keptBytes + buffer.Capacity > MostKept)
+        if (size >= _kept.Length || _keptBytes + buffer.Capacity > MaxPooledBytes)
         {
             buffer.Free();
             return;
@@ -116,7 +112,9 @@ internal sealed class ReceiveBuffers : IDisposable
         _kept[size].Push(buffer);
     }
 
-    /// <summary>The same bytes at the start of a buffer with more room, which may be the same.</summary>
+    /// <summary>
+    /// Moves the unhandled bytes to the start of a buffer of at least this size, possibly the same one.
+    /// </summary>
     public ReceiveBuffer Move(ReceiveBuffer buffer, int bytes)
     {
         var target = bytes <= buffer.Capacity ? buffer : Rent(bytes);

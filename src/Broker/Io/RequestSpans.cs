@@ -6,8 +6,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// Requests as spans, for who listens to the source <see cref="Name"/>; while nobody does they cost nothing. Their
-/// attributes have the names of OpenTelemetry's conventions for messaging where there is one.
+/// Emits requests as spans from the activity source <see cref="Name"/>, at no cost without a listener. Attribute names
+/// follow OpenTelemetry's messaging conventions where possible.
 /// </summary>
 public static class RequestSpans
 {
@@ -15,7 +15,7 @@ public static class RequestSpans
 
     private static readonly ActivitySource Source = new(Name);
 
-    /// <summary>The answer is written; the span is as long as that has taken.</summary>
+    /// <summary>Emits the span of a request whose response has been written.</summary>
     internal static void Answered(PendingRequest request, int bytes, TimeSpan duration, List<ErrorCode> errors)
     {
         if (!Source.HasListeners())
@@ -25,7 +25,7 @@ public static class RequestSpans
             Apis.Find(header.ApiKey)?.Key.ToString() ?? "unknown", ActivityKind.Server, parentContext: default,
             startTime: DateTimeOffset.UtcNow - duration);
         if (span is not { IsAllDataRequested: true })
-            return; // not one of the sample
+            return; // not sampled
         span.SetTag("messaging.system", "kafka");
         span.SetTag("messaging.client.id", header.ClientId);
         span.SetTag("client.address", request.Connection.ClientHost.TrimStart('/'));

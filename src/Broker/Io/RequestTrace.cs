@@ -6,17 +6,16 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// One line for each request, for whoever looks for what a client does: who asked, what, how large, how long the
-/// answer took, and the error codes in it.
+/// Logs one line per request: client, API, sizes, latency and error codes.
+/// Owned by the node and used on all loops; it keeps no request state. A line is logged when the response is written,
+/// so lines are in response order, and a request whose client has disconnected gets none.
 /// </summary>
-/// <remarks>
-/// Owned by the node, used by the connections on all loops; it holds nothing of a request. A line is written when the
-/// answer is, so in the order of answers, and none for a request whose client went before.
-/// </remarks>
 internal sealed class RequestTrace(Action<Notice> log)
 {
-    /// <summary>The answer is written, or there is none, which is <paramref name="sent"/> of 0. Sizes are those of the
-    /// frames, without the four bytes of the length.</summary>
+    /// <summary>
+    /// Logs a completed request. <paramref name="sent"/> is 0 if it has no response. Sizes exclude the four-byte size
+    /// prefix.
+    /// </summary>
     public void Answered(PendingRequest request, int sent, TimeSpan latency, List<ErrorCode> codes)
     {
         var header = request.Header;

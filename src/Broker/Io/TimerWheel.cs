@@ -4,15 +4,14 @@ using Millrace.Core.Model;
 namespace Millrace.Broker.Io;
 
 /// <summary>
-/// What a loop has to do at some time, in hierarchical timing wheels (Varghese and Lauck, 1987): to set a timer and to
-/// cancel it, which is the fate of most, costs the same however many there are.
+/// A loop's timers, in hierarchical timing wheels (Varghese and Lauck, 1987). Setting a timer and cancelling it, as
+/// happens to most, take constant time.
+/// Owned by the loop; only <see cref="Add"/> and cancellation may come from other threads. Times are treated as base-64
+/// numbers with one wheel per digit.
+/// 1. A timer is in the wheel of the highest digit in which its deadline differs from the hand, in that digit's slot.
+/// 2. The hand advances only to the first occupied slot, whose timers then cascade to lower wheels.
+/// 3. Timers with the same deadline run in no particular order.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the loop, touched on its thread; <see cref="Add"/> and a cancellation may come from any. Times are
-/// read as numbers of base 64, with a wheel for each digit. 1. A timer stands in the wheel of the highest digit in
-/// which its deadline differs from the hand, in the slot of that digit. 2. The hand moves only to the first slot that
-/// is occupied, whose timers then sink to lower wheels. 3. Timers that are due together run in no order.</para>
-/// </remarks>
 internal sealed class TimerWheel(ILoop loop)
 {
     private const int DigitBits = 6;
@@ -23,12 +22,14 @@ internal sealed class TimerWheel(ILoop loop)
     private readonly ulong[] _occupied = new ulong[Wheels];
     private long _hand;
 
-    /// <summary>When <see cref="TakeDue"/> is to be asked: at the next deadline or before; null without one.</summary>
+    /// <summary>
+    /// When to call <see cref="TakeDue"/>: at or before the next deadline; null if there is no timer.
+    /// </summary>
     public Instant? Next => TryFindFirst(out _, out var start) ? new Instant(start) : null;
 
     private bool IsCurrent => loop.IsCurrent;
 
-    /// <summary>From any thread.</summary>
+    /// <summary>Adds a timer. Thread-safe.</summary>
     public ITimer Add(Instant deadline, Action work)
     {
         var timer = new Timer(this, work) { Deadline = deadline };
@@ -39,7 +40,7 @@ internal sealed class TimerWheel(ILoop loop)
         return timer;
     }
 
-    /// <summary>Takes the work of one timer whose time has come; null when there is none.</summary>
+    /// <summary>Removes one expired timer and returns its work; null if none has expired.</summary>
     public Action? TakeDue(Instant now)
     {
         while (TryFindFirst(out var slot, out var start) && start <= now.Milliseconds)

@@ -3,22 +3,22 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Metrics;
 
-/// <summary>What one loop has answered of one API. The loop's thread counts, any reads.</summary>
+/// <summary>One loop's request metrics for one API. Only the loop writes them; any thread may read them.</summary>
 internal sealed class ApiFigures(ApiKey api)
 {
-    /// <summary>By the error's code, which begins at -1; null while there was none.</summary>
+    /// <summary>Counts indexed by error code + 1; null until the first error.</summary>
     private long[]? _errors;
 
     public ApiKey Api => api;
 
-    /// <summary>From the moment a request has come whole until its answer is written.</summary>
+    /// <summary>The time from receiving a complete request until its response is written.</summary>
     public Histogram Duration { get; } = new();
 
     public long BytesReceived { get; private set; }
 
     public long BytesSent { get; private set; }
 
-    /// <summary>How long clients were told to wait.</summary>
+    /// <summary>The total throttle time returned to clients.</summary>
     public long ThrottledMs { get; set; }
 
     public IEnumerable<(ApiKey Api, ErrorCode Error, long Count)> Errors =>
@@ -26,9 +26,9 @@ internal sealed class ApiFigures(ApiKey api)
             .Select(code => (api, (ErrorCode)(code.Index - 1), code.Item));
 
     /// <param name="received">The request's bytes.</param>
-    /// <param name="sent">Those of the answer; 0 if there is none.</param>
+    /// <param name="sent">The response's bytes; 0 if there is no response.</param>
     /// <param name="duration">See <see cref="Duration"/>.</param>
-    /// <param name="errors">All error codes in the answer.</param>
+    /// <param name="errors">All error codes in the response.</param>
     public void Answered(int received, int sent, TimeSpan duration, List<ErrorCode> errors)
     {
         Duration.Record(duration);
@@ -52,23 +52,23 @@ internal sealed class ApiFigures(ApiKey api)
         (_errors ??= new long[(int)Enum.GetValues<ErrorCode>().Max() + 2])[(int)error + 1] += count;
 }
 
-/// <summary>What a loop has answered, by API.</summary>
+/// <summary>One loop's request metrics, by API.</summary>
 internal sealed class RequestFigures
 {
     private readonly ApiFigures?[] _apis = new ApiFigures?[Apis.All.Max(api => (short)api.Key) + 1];
 
-    /// <summary>On the loop. An API that nobody knows is not counted.</summary>
+    /// <summary>Records a completed request, unless its API is unknown. Call on the loop.</summary>
     public void Answered(short api, int received, int sent, TimeSpan duration, List<ErrorCode> errors) =>
         Of(api)?.Answered(received, sent, duration, errors);
 
-    /// <summary>A client was told to wait. On the loop.</summary>
+    /// <summary>Records the throttle time of a response. Call on the loop.</summary>
     public void Throttled(short api, int milliseconds)
     {
         if (Of(api) is { } figures)
             figures.ThrottledMs += milliseconds;
     }
 
-    /// <summary>What all loops have answered together. From any thread.</summary>
+    /// <summary>Sums the metrics of all loops. Thread-safe.</summary>
     public static IReadOnlyList<ApiFigures> Sum(IEnumerable<RequestFigures> loops)
     {
         var sums = new SortedDictionary<ApiKey, ApiFigures>();

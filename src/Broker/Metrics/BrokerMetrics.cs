@@ -8,21 +8,21 @@ using static Millrace.Broker.Metrics.MetricType;
 
 namespace Millrace.Broker.Metrics;
 
-/// <summary>The catalogue of what a broker tells of itself. What others have a name for has that name.</summary>
+/// <summary>The catalogue of broker metrics. Metrics that other tools also export use the same names.</summary>
 public static class BrokerMetrics
 {
     internal static readonly MetricTable<ApiFigures> Requests = new("Requests", ["api"], it => [it.Api.ToString()])
     {
-        { Counter, "millrace_requests_total", "Requests that were answered.", it => it.Duration.Count },
-        { Counter, "millrace_request_bytes_total", "Bytes of the requests.", it => it.BytesReceived },
-        { Counter, "millrace_response_bytes_total", "Bytes of the answers.", it => it.BytesSent },
+        { Counter, "millrace_requests_total", "Completed requests.", it => it.Duration.Count },
+        { Counter, "millrace_request_bytes_total", "Request bytes received.", it => it.BytesReceived },
+        { Counter, "millrace_response_bytes_total", "Response bytes sent.", it => it.BytesSent },
         {
-            "millrace_request_duration_seconds", "From the moment a request has come whole until its answer is "
-            + "written. A Fetch waits for records as long as its client wants.", it => it.Duration
+            "millrace_request_duration_seconds", "Time from receiving a complete request until its response is "
+            + "written. For Fetch, this includes the long-poll wait.", it => it.Duration
         },
         {
-            Counter, "millrace_request_throttle_seconds_total", "How long clients were told to wait, for they were "
-            + "over their quotas.", it => it.ThrottledMs / 1000.0
+            Counter, "millrace_request_throttle_seconds_total", "Throttle time returned to clients that exceeded "
+            + "their quotas.", it => it.ThrottledMs / 1000.0
         },
     };
 
@@ -30,14 +30,14 @@ public static class BrokerMetrics
         "Errors", ["api", "error"], it => [it.Api.ToString(), it.Error.ToString()])
     {
         {
-            Counter, "millrace_request_errors_total", "Error codes in answers, such as KafkaStorageError.",
+            Counter, "millrace_request_errors_total", "Error codes in responses, such as KafkaStorageError.",
             it => it.Count
         },
     };
 
-    internal static readonly MetricTable<NodeMetrics> Clients = new("What is kept for clients, and the limits of it")
+    internal static readonly MetricTable<NodeMetrics> Clients = new("Client resources and their limits")
     {
-        { Counter, "millrace_connections_accepted_total", "Connections since the start.", it => it.Acceptor.Accepted },
+        { Counter, "millrace_connections_accepted_total", "Accepted connections.", it => it.Acceptor.Accepted },
         {
             Counter, "millrace_connections_refused_total", "Connections closed because of max.connections.per.ip, "
             + "max.connections or the limit of open files.", it => it.Acceptor.Refused
@@ -51,97 +51,105 @@ public static class BrokerMetrics
             + "waiting, as at max.connections or max.connection.creation.rate.", it => it.Acceptor.BlockedSeconds
         },
         {
-            Gauge, "millrace_connections_capacity", "Client connections that the limit of open files leaves room for.",
+            Gauge, "millrace_connections_capacity", "Client connections that the limit of open files allows.",
             it => it.Acceptor.Quotas.Descriptors
         },
-        { Gauge, "millrace_connections", "Clients that are connected.", it => it.Connections },
+        { Gauge, "millrace_connections", "Open client connections.", it => it.Connections },
         { Gauge, "millrace_connections_limit", "Files and sockets that the process may open.", _ => OpenFiles.Limit },
         {
-            Gauge, "millrace_queued_requests_bytes", "Held for requests that are not whole, or not answered.",
+            Gauge, "millrace_queued_requests_bytes", "Memory held for partial and in-flight requests.",
             it => it.Loops.Sum(loop => loop.Requests.Bytes)
         },
         {
-            Gauge, "millrace_queued_requests_limit_bytes", "The most of it: queued.max.request.bytes.",
+            Gauge, "millrace_queued_requests_limit_bytes", "Request memory limit: queued.max.request.bytes.",
             it => Limit(it.Loops.Select(loop => loop.Requests))
         },
         {
-            Gauge, "millrace_queued_responses_bytes", "Held for responses that clients have not taken.",
+            Gauge, "millrace_queued_responses_bytes", "Memory held for unsent responses.",
             it => it.Loops.Sum(loop => loop.Responses.Bytes)
         },
         {
-            Gauge, "millrace_queued_responses_limit_bytes", "The most of it: queued.max.response.bytes.",
+            Gauge, "millrace_queued_responses_limit_bytes", "Response memory limit: queued.max.response.bytes.",
             it => Limit(it.Loops.Select(loop => loop.Responses))
         },
         { Gauge, "millrace_fetch_sessions", "Incremental fetch sessions.", it => it.Apis.FetchSessions.Count },
         {
-            Gauge, "millrace_fetch_sessions_limit", "The most of them: " + FetchSessions.Slots + ".",
+            Gauge, "millrace_fetch_sessions_limit", "Maximum fetch sessions: " + FetchSessions.Slots + ".",
             it => it.Apis.Settings.Int(FetchSessions.Slots)
         },
         {
             Gauge, "millrace_fetch_session_partitions", "Partitions in all fetch sessions.",
             it => it.Apis.FetchSessions.Weight
         },
-        { Gauge, "millrace_fetch_session_partitions_limit", "The most of them.", _ => FetchSessions.MostWeight },
+        {
+            Gauge, "millrace_fetch_session_partitions_limit", "Maximum partitions in all fetch sessions.",
+            _ => FetchSessions.MostWeight
+        },
         {
             Gauge, "millrace_groups", "Groups that have members or committed offsets.",
             it => it.Apis.Groups.Shards.Sum(shard => shard.Count(core => core.GroupCount))
         },
         {
-            Gauge, "millrace_coordinator_groups", "Groups of the partition of __consumer_offsets that has most.",
+            Gauge, "millrace_coordinator_groups", "Most groups in any one __consumer_offsets partition.",
             it => it.Apis.Groups.Shards.Max(shard => (long?)shard.Count(core => core.GroupCount)) ?? 0
         },
         {
-            Gauge, "millrace_coordinator_groups_limit", "The most of them: group.coordinator.max.groups.",
+            Gauge, "millrace_coordinator_groups_limit", "Maximum groups per partition: group.coordinator.max.groups.",
             it => it.Apis.Settings.Int("group.coordinator.max.groups")
         },
         {
-            Gauge, "millrace_coordinator_member_bytes", "Held for members by the partition that holds most.",
+            Gauge, "millrace_coordinator_member_bytes", "Most memory held for group members in any one partition.",
             it => it.Apis.Groups.Shards.Max(shard => (long?)shard.Count(core => core.MemberBytes)) ?? 0
         },
         {
-            Gauge, "millrace_coordinator_member_limit_bytes", "The most of it: group.coordinator.max.member.bytes.",
+            Gauge, "millrace_coordinator_member_limit_bytes",
+            "Member memory limit per partition: group.coordinator.max.member.bytes.",
             it => it.Apis.Settings.Long("group.coordinator.max.member.bytes")
         },
         {
             Gauge, "millrace_coordinator_transactional_ids",
-            "Transactional ids of the partition of __transaction_state that has most.",
+            "Most transactional ids in any one __transaction_state partition.",
             it => it.Apis.Transactions.Shards.Max(shard => (long?)shard.Count(core => core.IdCount)) ?? 0
         },
         {
-            Gauge, "millrace_coordinator_transactional_ids_limit", "The most of them: transaction.coordinator.max.ids.",
+            Gauge, "millrace_coordinator_transactional_ids_limit",
+            "Maximum transactional ids per partition: transaction.coordinator.max.ids.",
             it => it.Apis.Settings.Int("transaction.coordinator.max.ids")
         },
         {
-            Gauge, "millrace_partition_producers", "Idempotent producers known to the partition that knows most.",
+            Gauge, "millrace_partition_producers", "Most idempotent producers tracked by any one partition.",
             it => it.Apis.Topics.Open.Select(partition => partition.Log.ProducerCount).DefaultIfEmpty().Max()
         },
-        { Gauge, "millrace_partition_producers_limit", "The most of them.", _ => ProducerStates.MaxProducers },
+        {
+            Gauge, "millrace_partition_producers_limit", "Maximum idempotent producers tracked per partition.",
+            _ => ProducerStates.MaxProducers
+        },
     };
 
     internal static readonly MetricTable<NodeMetrics> Storage = new("Storage")
     {
         {
-            "millrace_log_flush_duration_seconds", "Forcing a log to stable storage, which acks=all waits for.",
+            "millrace_log_flush_duration_seconds", "Duration of log flushes (fdatasync), which acks=all waits for.",
             it => it.Committer.Durations
         },
         {
-            Gauge, "millrace_log_unflushed_bytes", "Appended to all logs and not forced to stable storage yet.",
+            Gauge, "millrace_log_unflushed_bytes", "Bytes appended to all logs but not yet flushed.",
             it => it.Apis.Topics.Open.Sum(partition => partition.Log.UnflushedBytes)
         },
         {
-            Gauge, "millrace_logs_unopened", "Logs that nobody has used since the start. After an unclean stop each is "
+            Gauge, "millrace_logs_unopened", "Logs not yet opened since startup. After an unclean shutdown each is "
             + "recovered when it is opened, which happens soon.",
             it => it.Apis.Topics.Topics.Sum(topic => topic.Partitions.Count(log => !log.IsOpen && !log.IsNew))
         },
         {
-            Gauge, "millrace_logs_full", "Logs whose last append found no room on the disk.",
+            Gauge, "millrace_logs_full", "Logs whose last append failed because the disk is full.",
             it => it.Apis.Topics.Open.Count(partition => partition.Log.IsDiskFull)
         },
-        { Gauge, "millrace_disk_size_bytes", "The volume of the data directory.", it => Known(it.Space.Total) },
-        { Gauge, "millrace_disk_free_bytes", "What may still be written to it.", it => Known(it.Space.Usable) },
+        { Gauge, "millrace_disk_size_bytes", "Size of the data volume.", it => Known(it.Space.Total) },
+        { Gauge, "millrace_disk_free_bytes", "Free space on the data volume.", it => Known(it.Space.Usable) },
         {
             Gauge, "kafka_log_logmanager_offlinelogdirectorycount",
-            "1 when the data directory has failed to store something and takes no more writes.",
+            "1 if the data directory is offline after a storage failure.",
             it => it.Disk.Failure is null ? 0 : 1
         },
     };
@@ -151,18 +159,18 @@ public static class BrokerMetrics
         { Gauge, "kafka_brokers", "Brokers of the cluster.", _ => 1 },
         { Gauge, "kafka_controller_kafkacontroller_activecontrollercount", "1 for the active controller.", _ => 1 },
         {
-            Gauge, "kafka_controller_kafkacontroller_offlinepartitionscount", "Partitions that can't be used, for "
-            + "their disk has failed.", it => it.Apis.Topics.Open.Count(partition => partition.Log.IsOffline)
+            Gauge, "kafka_controller_kafkacontroller_offlinepartitionscount", "Partitions that are offline after "
+            + "a disk failure.", it => it.Apis.Topics.Open.Count(partition => partition.Log.IsOffline)
         },
         {
             Gauge, "kafka_server_replicamanager_partitioncount", "Partitions on this broker.",
             it => it.Apis.Topics.Topics.Sum(topic => topic.Partitions.Length)
         },
         {
-            Gauge, "kafka_server_replicamanager_leadercount", "Those that it leads.",
+            Gauge, "kafka_server_replicamanager_leadercount", "Partitions that this broker leads.",
             it => it.Apis.Topics.Topics.Sum(topic => topic.Partitions.Length)
         },
-        { Gauge, "kafka_server_replicamanager_underreplicatedpartitions", "Those that lack replicas.", _ => 0 },
+        { Gauge, "kafka_server_replicamanager_underreplicatedpartitions", "Under-replicated partitions.", _ => 0 },
     };
 
     internal static readonly MetricTable<NodeMetrics> Brokers = new("Brokers", ["id", "address"],
@@ -171,7 +179,7 @@ public static class BrokerMetrics
         { Gauge, "kafka_broker_info", "1 for each broker.", _ => 1 },
     };
 
-    /// <summary>All that a node tells.</summary>
+    /// <summary>All metric tables of a node.</summary>
     public static IReadOnlyList<MetricTable> Tables =>
     [
         Requests, Errors, Clients, Storage, Cluster, Brokers, TopicMetrics.Topics, TopicMetrics.Partitions,

@@ -6,13 +6,13 @@ using Millrace.Core.Model;
 
 namespace Millrace.Broker.Metrics;
 
-/// <summary>How far a group is behind in a partition.</summary>
+/// <summary>A group's lag in one partition.</summary>
 /// <param name="GroupId">The group.</param>
 /// <param name="Partition">The partition.</param>
-/// <param name="Committed">The offset that the group goes on from.</param>
-/// <param name="Records">Between there and the high watermark; null where the partition is not known.</param>
-/// <param name="Seconds">The age of the first of them; 0 if there are none, null where it has no timestamp, or only
-/// markers of transactions are left.</param>
+/// <param name="Committed">The group's committed offset.</param>
+/// <param name="Records">The records from that offset to the high watermark; null if the partition is unknown.</param>
+/// <param name="Seconds">The age of the first unread record; 0 without lag, null if it has no timestamp or only
+/// transaction markers remain.</param>
 public sealed record GroupLag(
     string GroupId, TopicPartition Partition, Offset Committed, long? Records, double? Seconds)
 {
@@ -21,14 +21,16 @@ public sealed record GroupLag(
 
     private const double MsPerSecond = 1000;
 
-    /// <summary>How long it has committed nothing there, as far as somebody looked.</summary>
+    /// <summary>How long the committed offset has been unchanged, as observed across readings.</summary>
     public double StillSeconds { get; internal init; }
 
-    /// <summary>How long there has been something to read, as far as somebody looked; 0 if there is nothing.</summary>
+    /// <summary>How long the group has had unread records, as observed across readings; 0 without lag.</summary>
     public double BehindSeconds { get; internal init; }
 
-    /// <summary>Of all partitions for which the groups have committed offsets. No log is opened for it, and none is
-    /// read for a group that stands where it stood <paramref name="before"/>.</summary>
+    /// <summary>
+    /// Reads the lag of every partition with a committed offset. Opens no log, and reads none if the offset is
+    /// unchanged since <paramref name="before"/>.
+    /// </summary>
     internal static List<GroupLag> Read(
         GroupCoordinators coordinators, IEnumerable<GroupOverview> groups, TopicPartitions topics,
         IReadOnlyDictionary<(string, TopicPartition), GroupLag> before, Instant now) =>

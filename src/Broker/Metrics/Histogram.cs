@@ -1,8 +1,8 @@
 namespace Millrace.Broker.Metrics;
 
 /// <summary>
-/// How long things took: counts by fixed bounds. One thread records, any reads: who reads may find the latest in one
-/// count and not yet in another.
+/// A histogram of durations with fixed buckets. One thread records and any thread may read, so a reader may see the
+/// latest sample in one value but not yet in another.
 /// </summary>
 public sealed class Histogram
 {
@@ -12,16 +12,16 @@ public sealed class Histogram
     private readonly long[] _counts = new long[Bounds.Length + 1];
     private long _sum;
 
-    /// <summary>The upper bounds in seconds, included; what took longer comes behind the last.</summary>
+    /// <summary>The buckets' inclusive upper bounds in seconds. Longer durations go to an overflow bucket.</summary>
     public static ReadOnlySpan<double> Bounds =>
         [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-    /// <summary>How many lie in each bound and above the one before; the last are those above all.</summary>
+    /// <summary>The count of each bucket (not cumulative). The last is the overflow bucket.</summary>
     public IReadOnlyList<long> Counts => _counts;
 
     public long Count => _counts.Sum();
 
-    /// <summary>Seconds that all took together.</summary>
+    /// <summary>The sum of all durations in seconds.</summary>
     public double Sum => TimeSpan.FromTicks(_sum).TotalSeconds;
 
     public void Record(TimeSpan duration)

@@ -7,24 +7,24 @@ public enum MetricType
     Histogram,
 }
 
-/// <summary>A metric as the catalogue has it.</summary>
-/// <param name="Type">What its values mean.</param>
-/// <param name="Name">In snake case by Prometheus' rules: the unit last, and then _total if it counts.</param>
-/// <param name="Help">What it is, in a sentence.</param>
+/// <summary>The definition of a metric in the catalogue.</summary>
+/// <param name="Type">The metric's type.</param>
+/// <param name="Name">The name by Prometheus conventions: snake case, unit last, then _total for a counter.</param>
+/// <param name="Help">A one-sentence description.</param>
 public sealed record Metric(MetricType Type, string Name, string Help)
 {
     private static readonly string[] Units = ["bytes", "seconds"];
 
-    /// <summary>bytes or seconds; empty for a number of things.</summary>
+    /// <summary>The unit: bytes, seconds, or empty for a count.</summary>
     public string Unit => Units.FirstOrDefault(unit => Name.EndsWith($"_{unit}", StringComparison.Ordinal)
         || Name.EndsWith($"_{unit}_total", StringComparison.Ordinal), "");
 }
 
-/// <summary>A metric with its samples, as they are now; they are read when they are enumerated.</summary>
+/// <summary>A metric with its samples, which are read on enumeration.</summary>
 public sealed record MetricFamily(Metric Metric, IEnumerable<Sample> Samples);
 
-/// <param name="Labels">What tells it from the others of its family.</param>
-/// <param name="Value">In the metric's unit; that of a histogram is in <paramref name="Histogram"/>.</param>
+/// <param name="Labels">The labels that distinguish the sample within its family.</param>
+/// <param name="Value">The value in the metric's unit; a histogram uses <paramref name="Histogram"/> instead.</param>
 /// <param name="Histogram">Null for other types.</param>
 public readonly record struct Sample(Labels Labels, double Value, Histogram? Histogram);
 
@@ -33,11 +33,11 @@ public sealed class Labels(string[] names, string[] values)
 {
     public static readonly Labels None = new([], []);
 
-    /// <summary>Name and value of each.</summary>
+    /// <summary>The name and value of each label.</summary>
     public IEnumerable<KeyValuePair<string, object?>> Pairs =>
         names.Zip(values, (name, value) => KeyValuePair.Create(name, (object?)value));
 
-    /// <summary>As Prometheus writes them, without the braces: <c>topic="orders",partition="0"</c>.</summary>
+    /// <summary>The labels in Prometheus format, without braces: <c>topic="orders",partition="0"</c>.</summary>
     public string Text => field ??= string.Join(',', names.Zip(values, (name, value) => $"{name}=\"{Escape(value)}\""));
 
     private static string Escape(string value) => value.AsSpan().IndexOfAny('\\', '"', '\n') < 0 ? value : value

@@ -2,12 +2,12 @@ using System.Collections;
 
 namespace Millrace.Broker.Metrics;
 
-/// <summary>The metrics of one kind of thing, as data: the catalogue consists of these.</summary>
+/// <summary>The metric definitions for one kind of object. The catalogue is a list of these tables.</summary>
 public abstract class MetricTable(string title, string[] labels) : IEnumerable<Metric>
 {
     public string Title => title;
 
-    /// <summary>What tells the samples of a metric from each other; none where there is but one.</summary>
+    /// <summary>The label names that distinguish a metric's samples; empty if it has only one.</summary>
     public IReadOnlyList<string> Labels => labels;
 
     public abstract IEnumerator<Metric> GetEnumerator();
@@ -15,8 +15,8 @@ public abstract class MetricTable(string title, string[] labels) : IEnumerable<M
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }
 
-/// <summary>The same with how each is read of a <typeparamref name="T"/>, by any thread.</summary>
-/// <param name="title">What they are of, for who looks for one.</param>
+/// <summary>A metric table with thread-safe functions that read each metric from a <typeparamref name="T"/>.</summary>
+/// <param name="title">The table's heading in the reference.</param>
 /// <param name="labels">Names of the labels.</param>
 /// <param name="valuesOf">The labels' values, in the same order.</param>
 public sealed class MetricTable<T>(string title, string[] labels, Func<T, string[]> valuesOf)
@@ -25,7 +25,7 @@ public sealed class MetricTable<T>(string title, string[] labels, Func<T, string
     private readonly string[] _labels = labels;
     private readonly List<Column> _columns = [];
 
-    /// <summary>Metrics of something that there is one of.</summary>
+    /// <summary>Creates a table without labels, for a single object.</summary>
     public MetricTable(string title)
         : this(title, [], _ => [])
     {
@@ -34,7 +34,7 @@ public sealed class MetricTable<T>(string title, string[] labels, Func<T, string
     /// <param name="type">Counter or gauge.</param>
     /// <param name="name">See <see cref="Metric"/>.</param>
     /// <param name="help">See <see cref="Metric"/>.</param>
-    /// <param name="read">Its value; null where the thing has none.</param>
+    /// <param name="read">Returns the value, or null if the object has none.</param>
     public void Add(MetricType type, string name, string help, Func<T, double?> read) =>
         _columns.Add(new Column(new Metric(type, name, help), read, null));
 
@@ -43,7 +43,7 @@ public sealed class MetricTable<T>(string title, string[] labels, Func<T, string
 
     public override IEnumerator<Metric> GetEnumerator() => _columns.Select(column => column.Metric).GetEnumerator();
 
-    /// <summary>All metrics of the table, with a sample for each thing.</summary>
+    /// <summary>Reads all metrics of the table, with one sample per object.</summary>
     public IEnumerable<MetricFamily> Read(IEnumerable<T> things)
     {
         var rows = things.Select(thing => (Labels: new Labels(_labels, valuesOf(thing)), Thing: thing)).ToList();

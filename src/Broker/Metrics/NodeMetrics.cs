@@ -10,7 +10,7 @@ namespace Millrace.Broker.Metrics;
 internal sealed record NodeMetrics(
     Acceptor Acceptor, IReadOnlyList<Loop> Loops, Committer Committer, FailStopDisk Disk, ApiTable Apis)
 {
-    /// <summary>As read last: what did not move since need not be looked up again.</summary>
+    /// <summary>The previous reading, which saves log lookups for offsets that have not moved.</summary>
     private volatile Dictionary<(string, TopicPartition), GroupLag> _lags = [];
 
     /// <summary>The advertised address of the first listener.</summary>
@@ -20,22 +20,23 @@ internal sealed record NodeMetrics(
 
     public int Connections => Loops.Sum(loop => loop.Watched);
 
-    /// <summary>Of the data directory's volume, in bytes; -1 where that is not known.</summary>
+    /// <summary>The total and usable bytes of the data volume; -1 if unknown.</summary>
     public (long Total, long Usable) Space => Apis.LogDirectory.Space();
 
-    /// <summary>In words for the operator; null while no disk has failed.</summary>
+    /// <summary>A description of a disk failure for the operator; null if there is none.</summary>
     public string? Failure =>
         Disk.Failure is { } failure
-            ? $"The data directory takes no more writes, for it failed to store some: {failure.Message.TrimEnd('.')}. "
-                + "Mend the disk, then restart."
+            ? $"The data directory rejects writes after a storage failure: {failure.Message.TrimEnd('.')}. "
+                + "Repair or replace the disk, then restart the broker."
             : Apis.Topics.Open.FirstOrDefault(partition => partition.Log.Failure is not null) is { } offline
-            ? $"{offline.Id} is offline: {offline.Log.Failure!.Message.TrimEnd('.')}. Mend the disk, then restart."
+            ? $"{offline.Id} is offline: {offline.Log.Failure!.Message.TrimEnd('.')}. "
+                + "Repair or replace the disk, then restart the broker."
             : null;
 
     private List<GroupOverview> Groups =>
         [.. Apis.Groups.Shards.SelectMany(shard => shard.Read(core => core.Overviews()) ?? [])];
 
-    /// <summary>All metrics of the broker. It takes no longer lock than one that copies a group's offsets.</summary>
+    /// <summary>Reads all broker metrics. No lock is held for longer than it takes to copy a group's offsets.</summary>
     public IEnumerable<MetricFamily> Read()
     {
         var requests = RequestFigures.Sum(Loops.Select(loop => loop.Figures));
@@ -64,7 +65,7 @@ internal sealed record NodeMetrics(
         ];
     }
 
-    /// <summary>How far each group is behind, in each partition for which it has committed offsets.</summary>
+    /// <summary>Reads each group's lag in every partition for which it has a committed offset.</summary>
     public List<GroupLag> ReadLags() => ReadLags(Groups);
 
     private List<GroupLag> ReadLags(List<GroupOverview> groups)

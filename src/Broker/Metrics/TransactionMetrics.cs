@@ -4,7 +4,7 @@ using static Millrace.Broker.Metrics.MetricType;
 
 namespace Millrace.Broker.Metrics;
 
-/// <summary>The part of the catalogue that is about transactions.</summary>
+/// <summary>The transaction metrics.</summary>
 internal static class TransactionMetrics
 {
     public static readonly MetricTable<KeyValuePair<TransactionStatus, int>> States = new(
@@ -13,16 +13,16 @@ internal static class TransactionMetrics
         { Gauge, "millrace_transactions", "Transactional ids, by the state of their transaction.", it => it.Value },
     };
 
-    public static readonly MetricTable<OpenTransactions> All = new("Transactions that are open")
+    public static readonly MetricTable<OpenTransactions> All = new("Open transactions")
     {
         {
-            Gauge, "millrace_transaction_oldest_seconds", "Age of the oldest open transaction, behind which "
-            + "read_committed consumers wait; 0 if there is none.", it => it.OldestSeconds
+            Gauge, "millrace_transaction_oldest_seconds", "Age of the oldest open transaction, which blocks "
+            + "read_committed consumers; 0 if there is none.", it => it.OldestSeconds
         },
     };
 }
 
-/// <summary>Transactions as they were at a time.</summary>
+/// <summary>The transactions at one point in time.</summary>
 internal sealed record OpenTransactions(IReadOnlyList<TransactionState> Transactions, Instant Now)
 {
     public double OldestSeconds => Transactions

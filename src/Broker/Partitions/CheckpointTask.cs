@@ -5,8 +5,9 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// Maintains the partitions that have changed, every second, and notes where their logs stand. On a loop of its own: it
-/// waits for the disk. 1. A partition is let go once its log was noted after it had settled.
+/// Maintains the changed partitions every second and writes their offsets to the checkpoint files. Runs on the
+/// maintenance loop because it blocks on the disk. A partition is tracked until a checkpoint has been written after it
+/// settled.
 /// </summary>
 internal sealed class CheckpointTask(
     TopicPartitions topics, IMetadataLog metadataLog, LogCheckpoints checkpoints, ILoop loop, Action<Notice> log)
@@ -14,7 +15,7 @@ internal sealed class CheckpointTask(
     private const long IntervalMs = 1000;
 
     private readonly RepeatedWork _work = new(log);
-    private readonly Dictionary<Partition, bool> _unsettled = []; // true: had settled before the last note
+    private readonly Dictionary<Partition, bool> _unsettled = []; // true: settled before the last checkpoint write
     private bool _isDiskFull;
 
     public void Start()
@@ -24,13 +25,13 @@ internal sealed class CheckpointTask(
     }
 
     /// <summary>
-    /// Notes every open log, when none is in use yet or any more. Without it a start after a crash reads more than it
-    /// must: a failure is told, no more.
+    /// Checkpoints every open log, at startup or shutdown. A failure is only logged, because it merely makes crash
+    /// recovery read more.
     /// </summary>
     public void Save() => TryWrite(() => topics.Open);
 
     /// <summary>
-    /// Makes durable where logs start, then goes on: with null, or with what the disk says against it. From any thread.
+    /// Makes the log start offsets durable, then calls back with null or the disk's error message. Thread-safe.
     /// </summary>
     public void Save(Action<string?> then) => loop.Post(() =>
     {
@@ -51,7 +52,7 @@ internal sealed class CheckpointTask(
     {
         try
         {
-            // First, for files go only when the log's new start is on stable storage.
+            // This comes first, because segments are deleted only after the new log start offset is durable.
             TryWrite(Changed);
             foreach (var (partition, hadSettled) in _unsettled.ToArray())
                 TryCheckpoint(partition, () => Maintain(partition, hadSettled));
@@ -65,8 +66,8 @@ internal sealed class CheckpointTask(
     private void Schedule() => loop.Schedule(loop.Steady + IntervalMs, Run);
 
     /// <summary>
-    /// A log that grows fast gets its checkpoints by bytes: they bound what recovery has to read. Up to where it is on
-    /// stable storage is noted first, for that spares the most, and the checkpoint itself waits for much to be written.
+    /// Checkpoints fast-growing logs by size, to bound what recovery must re-read. The recovery points are written
+    /// first: they save the most, and the checkpoint itself waits for a large flush.
     /// </summary>
     private void Hurry()
     {
@@ -79,8 +80,7 @@ internal sealed class CheckpointTask(
     }
 
     private void TryCheckpoint(Partition partition, Action checkpoint) => _work.Try(
-        checkpoint, partition.Id.ToString(), "can't be brought to its checkpoint",
-        "is brought to its checkpoint again");
+        checkpoint, partition.Id.ToString(), "can't be checkpointed", "is checkpointed again");
 
     private void Maintain(Partition partition, bool hadSettled)
     {

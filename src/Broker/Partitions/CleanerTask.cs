@@ -8,14 +8,12 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// Compacts the logs of compacted topics, one after the other, the dirtiest first, on a loop of its own. While none is
-/// due it looks for one every log.cleaner.backoff.ms, which reads nothing.
+/// Compacts the logs of compacted topics one at a time, dirtiest first, on its own loop. When idle, it checks for work
+/// every log.cleaner.backoff.ms without reading the disk. Owned by the node.
+/// 1. A log that cannot be compacted is reported, left unchanged and retried later; other logs are unaffected.
+/// 2. The checkpoint never overstates how much of a log is clean.
+/// 3. It is disposed after its loop has stopped, so an interrupted compaction leaves no files.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the node. 1. A log that can't be cleaned is told of, left as it is and tried again later; the others
-/// go on. 2. The checkpoint says of no log that more of it is clean than is. 3. Disposed when its loop has ended, so
-/// that a cleaning under way leaves no files behind.</para>
-/// </remarks>
 internal sealed class CleanerTask(
     TopicPartitions topics, ILoop loop, BrokerSettings settings, LogCheckpoints checkpoints,
     Action<Notice> log) : IDisposable
@@ -54,7 +52,7 @@ internal sealed class CleanerTask(
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            log($"The cleaner can't look for a log to clean: {failure.Message.As("failure_message")}");
+            log($"The log cleaner can't select a log to compact: {failure.Message.As("failure_message")}");
         }
 
         _map.Release();
@@ -107,7 +105,7 @@ internal sealed class CleanerTask(
     private LogToClean ToClean(Partition partition) =>
         LogToClean.Of(partition.Log, checkpoints.CleanedTo(partition.Id), partition.LastStableOffset, loop.Now);
 
-    /// <summary>About a megabyte; the next follows when the allowed rate has caught up.</summary>
+    /// <summary>Compacts about one megabyte, and schedules the next step within the I/O rate limit.</summary>
     private void Step()
     {
         if (Guarded(_partition!, () => (object?)_cleaning!.Step()) is long bytes)
@@ -143,7 +141,7 @@ internal sealed class CleanerTask(
         }
     }
 
-    /// <summary>Null where it fails, which is told and keeps the log from being cleaned for a while.</summary>
+    /// <summary>Runs the work. On failure, logs it, postpones the log's compaction and returns null.</summary>
     private T? Guarded<T>(Partition partition, Func<T?> work)
         where T : class
     {
@@ -160,7 +158,7 @@ internal sealed class CleanerTask(
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             if (!partition.Log.IsOffline)
-                log($"{partition.Id.As("partition_id")} can't be compacted and stays as it is: "
+                log($"{partition.Id.As("partition_id")} can't be compacted and is left unchanged: "
                     + $"{failure.Message.TrimEnd('.').As("failure_message")}.");
             _failed[partition.Id] = loop.Steady + RetryMs;
         }
@@ -168,7 +166,9 @@ internal sealed class CleanerTask(
         return null;
     }
 
-    /// <summary>What was clean of a deleted topic says nothing of another one with its name.</summary>
+    /// <summary>
+    /// Drops the cleaner offsets of deleted topics, which must not apply to a new topic of that name.
+    /// </summary>
     private void ForgetDeleted()
     {
         foreach (var id in checkpoints.Cleaned.Concat(_known.Keys).Distinct().ToList())

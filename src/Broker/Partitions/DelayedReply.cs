@@ -5,13 +5,11 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// A response that waits until all that it tells of is on stable storage, in however many partitions: a Produce with
-/// acks=all, or committed offsets.
+/// A response that waits until its records are on stable storage in all its partitions, such as for a Produce with
+/// acks=all or an offset commit.
+/// 1. The response is sent once, after every awaited partition has completed and <see cref="Seal"/> was called.
+/// 2. The last thread to complete writes the errors into the response, when no other thread uses it.
 /// </summary>
-/// <remarks>
-/// <para>1. The reply goes once, when every awaited partition has answered and <see cref="Seal"/> was called. 2. A
-/// failure is put into the response by whoever releases it last, when nobody else touches it.</para>
-/// </remarks>
 internal sealed class DelayedReply : IRecyclable
 {
     private List<PartitionWait> _waits = [];
@@ -25,12 +23,12 @@ internal sealed class DelayedReply : IRecyclable
 
     public DelayedReply(PendingRequest pending, IMessage response) => Begin(pending, response);
 
-    /// <summary>From now on it is about this response.</summary>
+    /// <summary>Initializes this object for a response.</summary>
     public void Begin(PendingRequest pending, IMessage response) =>
         (_pending, _response, _open) = (pending, response, 1);
 
     /// <summary>
-    /// A listener for one partition; <paramref name="onError"/> puts a failure of its storage into
+    /// Returns a listener for one partition. <paramref name="onError"/> writes a storage error into
     /// <paramref name="answer"/>.
     /// </summary>
     public IFlushListener Await(object answer, Action<object, ErrorCode> onError)
@@ -42,14 +40,14 @@ internal sealed class DelayedReply : IRecyclable
         return wait;
     }
 
-    /// <summary>The same, where nobody minds some garbage.</summary>
+    /// <summary>Returns a listener for one partition, for callers that can afford to allocate a closure.</summary>
     public IFlushListener Await(Action<ErrorCode> onError) =>
         Await(onError, static (action, error) => ((Action<ErrorCode>)action)(error));
 
-    /// <summary>A partition that was awaited failed at once: nothing will be heard of it.</summary>
+    /// <summary>Cancels one wait whose append failed at once, so that its listener is never called.</summary>
     public void Forget() => Release();
 
-    /// <summary>All partitions have been asked for.</summary>
+    /// <summary>Signals that all partitions have been registered.</summary>
     public void Seal() => Release();
 
     public void Clear()
@@ -69,7 +67,7 @@ internal sealed class DelayedReply : IRecyclable
         if (Interlocked.Decrement(ref _open) > 0)
             return;
         foreach (var wait in _waits)
-            wait.Tell();
+            wait.ApplyError();
         _pending!.Reply(_response!);
     }
 
@@ -89,7 +87,7 @@ internal sealed class DelayedReply : IRecyclable
             _whole!.Release();
         }
 
-        public void Tell()
+        public void ApplyError()
         {
             if (_error != ErrorCode.None)
                 _onError!(_answer!, _error);

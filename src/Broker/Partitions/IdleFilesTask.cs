@@ -1,6 +1,6 @@
 namespace Millrace.Broker.Partitions;
 
-/// <summary>Closes the files that are not in use, now and then, on the background loop.</summary>
+/// <summary>Periodically closes idle files, on the maintenance loop.</summary>
 internal sealed class IdleFilesTask(Action closeIdle, ILoop loop)
 {
     private const long IntervalMs = 5 * 60_000;

@@ -9,35 +9,35 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Partitions;
 
-/// <summary>What a batch says of all its records.</summary>
+/// <summary>The batch header fields that apply to all its records.</summary>
 internal readonly record struct BatchFacts(long ProducerId, short ProducerEpoch, bool IsTransactional);
 
-/// <summary>A record of a log; its bytes are there until whoever gets it returns.</summary>
+/// <summary>A log record. Its bytes are valid only until the callback that receives it returns.</summary>
 internal readonly record struct LogRecord(
     Offset Offset, ReadOnlyMemory<byte>? Key, ReadOnlyMemory<byte>? Value, BatchFacts Batch);
 
 /// <summary>The marker that ends a producer's transaction in a partition.</summary>
 internal readonly record struct EndMarker(Offset Offset, BatchFacts Batch, bool IsCommit, int CoordinatorEpoch);
 
-/// <summary>The records of a log from its start to its end, as those who replay it want them.</summary>
-/// <remarks>
-/// Nothing is allocated for a record: it is seen in the chunk that was read or decompressed. What can't be read ends
-/// the replay with the partition and the offset; nobody is to go on with a part of it.
-/// </remarks>
+/// <summary>
+/// Replays the records of a log from start to end.
+/// Records are views into the chunk that was read or decompressed, so none allocates. Unreadable data ends the replay
+/// with an exception that names the partition and offset; the caller must discard the partial result.
+/// </summary>
 internal static class LogRecords
 {
     private const int ChunkBytes = 1 << 20;
-    private const int MostDecompressedBytes = 1 << 28;
+    private const int MaxDecompressedBytes = 1 << 28;
     private const short Abort = 0;
     private const short Commit = 1;
 
     /// <summary>Calls <paramref name="replay"/> for every data record, with copies of its bytes.</summary>
-    /// <exception cref="IOException">The log can't be read, or a batch in it is not sound.</exception>
+    /// <exception cref="IOException">The log cannot be read, or a batch is corrupt.</exception>
     public static void Replay(PartitionLog log, Action<Memory<byte>?, Memory<byte>?> replay) =>
         Replay(log, record => replay(Copy(record.Key), Copy(record.Value)), _ => { });
 
     /// <summary>Calls back for every data record and every end of a transaction, in the order of the log.</summary>
-    /// <exception cref="IOException">The log can't be read, or a batch or record in it is not sound.</exception>
+    /// <exception cref="IOException">The log cannot be read, or a batch or record is corrupt.</exception>
     public static void Replay(PartitionLog log, Action<LogRecord> onRecord, Action<EndMarker> onMarker)
     {
         var replay = new LogReplay(log.Partition, onRecord, onMarker);
@@ -60,7 +60,7 @@ internal static class LogRecords
             }
 
             if (offset <= from)
-                throw new IOException($"{log.Partition} is damaged at offset {from}: no batch goes on from there.");
+                throw new IOException($"{log.Partition} is damaged at offset {from}: no batch follows.");
         }
     }
 
@@ -70,7 +70,7 @@ internal static class LogRecords
     private readonly struct LogReplay(
         TopicPartition partition, Action<LogRecord> onRecord, Action<EndMarker> onMarker)
     {
-        /// <summary>Replays whole batches from an offset on, and says where the next begins.</summary>
+        /// <summary>Replays complete batches from an offset, and returns the offset of the next batch.</summary>
         public Offset Chunk(ReadOnlyMemory<byte> chunk, Offset from)
         {
             foreach (var batch in RecordBatch.Enumerate(chunk.Span))
@@ -94,7 +94,7 @@ internal static class LogRecords
             }
 
             var result = Codec.TryDecompress(
-                batch.Compression, batch.RecordBytes, MostDecompressedBytes, out var content);
+                batch.Compression, batch.RecordBytes, MaxDecompressedBytes, out var content);
             if (result != DecompressResult.Ok)
                 throw new IOException($"{partition} can't be decompressed at offset {batch.BaseOffset}: {result}.");
             using (content)
@@ -134,7 +134,9 @@ internal static class LogRecords
                 throw new IOException($"{partition} is damaged at offset {batch.BaseOffset}: {error}");
         }
 
-        /// <summary>Key and value begin with their versions; higher ones may only add to what is read here.</summary>
+        /// <summary>
+        /// Reads a control record. Key and value start with a version; later versions only add fields.
+        /// </summary>
         private void Control(scoped in Record record, BatchFacts facts)
         {
             const int KeyBytes = 4, ValueBytes = 6;

@@ -3,13 +3,13 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// Opens the logs that were there at the start and that nobody has used since, one at a time: what is damaged is soon
-/// told, and retention knows what is old. What the disk refuses is tried again: on a full one, only retention makes
-/// room. On a loop that may wait for the disk.
+/// Opens, one at a time, the logs that existed at startup and are still unused, so that corruption is reported early
+/// and retention covers them. Failed opens are retried, because on a full disk only retention frees space. Runs on a
+/// loop that may block on the disk.
 /// </summary>
 internal sealed class OpeningTask(TopicPartitions topics, ILoop loop, Action<Notice> log)
 {
-    /// <summary>Who waits for the start comes first.</summary>
+    /// <summary>The initial delay, which gives priority to the clients waiting for startup.</summary>
     private const long DelayMs = 1000;
 
     private const long RetryMs = 5000;
@@ -18,10 +18,10 @@ internal sealed class OpeningTask(TopicPartitions topics, ILoop loop, Action<Not
     private Queue<Partition> _left = [];
     private int _opened;
 
-    /// <summary>The logs are checked by being opened.</summary>
+    /// <summary>Whether opening the logs recovers them from an unclean shutdown.</summary>
     public required bool AreToBeChecked { get; init; }
 
-    /// <param name="then">When all are open.</param>
+    /// <param name="then">Called after every log has been tried once.</param>
     public void Start(Action then) => loop.Schedule(loop.Steady + DelayMs, () =>
     {
         _left = new(topics.Topics.SelectMany(topic => topic.Partitions).Where(partition => !partition.IsNew));
@@ -41,14 +41,14 @@ internal sealed class OpeningTask(TopicPartitions topics, ILoop loop, Action<Not
             }
             finally
             {
-                loop.Post(() => Run(then)); // whatever is wrong with one log
+                loop.Post(() => Run(then)); // Continue even if this log failed.
             }
 
             return;
         }
 
         if (AreToBeChecked && _opened > 0)
-            log.Info($"After an unclean stop {_opened.As("opened")} {(_opened == 1 ? "log was" : "logs were")} "
+            log.Info($"After an unclean shutdown, {_opened.As("opened")} {(_opened == 1 ? "log was" : "logs were")} "
                 + $"checked.");
         then();
         OpenRefused();

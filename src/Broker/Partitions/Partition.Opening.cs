@@ -4,39 +4,39 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Partitions;
 
-/// <summary>Opens or makes the log of a partition that is first used.</summary>
-/// <exception cref="IOException">The disk refuses it.</exception>
+/// <summary>Opens or creates a partition's log on first use.</summary>
+/// <exception cref="IOException">The log cannot be opened.</exception>
 internal delegate PartitionLog LogOpener(Partition partition, LogSettings settings);
 
-/// <content>
-/// The log is opened when the partition is first used: those that nobody uses cost no file, and no time at the start.
-/// </content>
+/// <content>Lazy opening of the log, so that unused partitions cost no files and no startup time.</content>
 internal sealed partial class Partition
 {
     private readonly LogOpener? _opener;
     private LogSettings _settings = LogSettings.Default;
     private bool _isClosed;
 
-    /// <summary>Of a log that is not open yet.</summary>
+    /// <summary>Creates a partition whose log is opened on first use.</summary>
     public Partition(TopicPartition id, Uuid topicId, LogOpener opener, IFlushQueue flushQueue)
         : this(id, topicId, log: null, flushQueue) => _opener = opener;
 
-    /// <summary>Made since the start: before its first use nothing of it is on the disk.</summary>
+    /// <summary>Whether the partition was created since startup. It then has no files until first used.</summary>
     public bool IsNew { get; init; }
 
-    /// <summary>Not before; set by the opener, for to fail may take as long as to recover the log.</summary>
+    /// <summary>
+    /// The earliest retry of a failed open. The opener sets it: a failure can take as long as recovery.
+    /// </summary>
     public Instant OpensAgainAt { get; set; }
 
-    /// <summary>There is nothing of it on the disk.</summary>
+    /// <summary>Whether the partition has no files yet.</summary>
     public bool IsUnused => IsNew && !IsOpen;
 
     public bool IsOpen => Volatile.Read(ref _log) is not null;
 
-    /// <summary>Opened by now if it was not.</summary>
+    /// <summary>The log, which is opened if necessary.</summary>
     /// <exception cref="IOException">It can't be opened; the next use tries again.</exception>
     public PartitionLog Log => Volatile.Read(ref _log) ?? Open();
 
-    /// <summary>The topic's, for the log; may be replaced at any time.</summary>
+    /// <summary>The topic's log settings. They may be replaced at any time.</summary>
     public LogSettings Settings
     {
         set
@@ -50,7 +50,7 @@ internal sealed partial class Partition
         }
     }
 
-    /// <summary>False where the disk refuses the log, which whoever opens it tells.</summary>
+    /// <summary>Opens the log if necessary. Returns false on a disk error, which the opener logs.</summary>
     public bool TryOpen()
     {
         if (IsOpen)

@@ -5,7 +5,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Partitions;
 
-/// <content>Transactions as one partition knows them.</content>
+/// <content>The transaction state of one partition.</content>
 internal sealed partial class Partition
 {
     /// <summary>Whether the producer has begun a transaction here that no marker has ended.</summary>
@@ -23,21 +23,21 @@ internal sealed partial class Partition
     }
 
     /// <summary>
-    /// Ends the producer's transaction here, if there is one. The listener hears when the marker is on stable storage,
-    /// unless the append fails.
+    /// Ends the producer's transaction in this partition, if it has one. The listener is notified when the marker is on
+    /// stable storage, unless the append fails.
     /// </summary>
-    /// <param name="producer">With the epoch that fences what is late.</param>
+    /// <param name="producer">The producer, with the epoch that fences late writes.</param>
     /// <param name="marker">Commit or abort.</param>
     /// <param name="raisesEpoch">The epoch must be above that of an open transaction (KIP-890).</param>
     /// <param name="now">The marker's timestamp.</param>
-    /// <param name="durable">Who waits.</param>
+    /// <param name="durable">The listener to notify after the flush.</param>
     public ErrorCode AppendMarker(
         ProducerIdAndEpoch producer, TransactionMarker marker, bool raisesEpoch, Instant now, IFlushListener durable) =>
         raisesEpoch && HasOpenTransaction(producer)
             ? ErrorCode.InvalidProducerEpoch
             : Append(marker.Encode(producer, now), AppendOrigin.Coordinator, now, durable).Error;
 
-    /// <summary>The producers that wrote here and are remembered, by id.</summary>
+    /// <summary>Describes the tracked producers of this partition, by id.</summary>
     public List<DescribeProducersResponse.ProducerState> DescribeProducers()
     {
         lock (_lock)

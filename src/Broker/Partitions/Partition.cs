@@ -6,34 +6,34 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// A partition that this node leads: its log, how much of it consumers may see, and who waits for more.
+/// A partition that this node leads: its log, its high watermark and its waiters. Owned by
+/// <see cref="TopicPartitions"/>.
+/// 1. One lock serialises appends. It is never held while waiting, except while the log is being opened.
+/// 2. Readers take no lock.
+/// 3. The high watermark only grows and never passes the log end offset.
+/// 4. Records with acks=all become visible once they are on stable storage. Other records become visible at once,
+/// unless they follow unflushed acks=all records. With log.flush.relaxed all are visible at once.
+/// 5. Flush waiters are notified in append order.
+/// 6. A partition that a lookup returns has an open log.
 /// </summary>
-/// <remarks>
-/// <para>Owned by <see cref="TopicPartitions"/>. 1. Appends are serialised by one lock, which is never held while
-/// waiting, but while the log is opened. 2. Readers take no lock. 3. The high watermark only grows and never passes
-/// the log's end. 4. Records of an append with acks=all become visible when they are on stable storage, not before;
-/// those of other appends at once, unless they stand behind such records; with log.flush.relaxed all are of the second
-/// kind. 5. Who waits for stable storage is answered in the order of appends. 6. Who finds the partition finds its log
-/// open.</para>
-/// </remarks>
 internal sealed partial class Partition(TopicPartition id, Uuid topicId, PartitionLog? log, IFlushQueue flushQueue)
 {
-    /// <summary>How long what is appended waits for a checkpoint, which bounds what recovery has to read.</summary>
+    /// <summary>Checkpoint this long after an append, to bound what recovery must re-read.</summary>
     private const long CheckpointMs = 10_000;
 
-    /// <summary>So much is not left for it to read, but for what is appended meanwhile.</summary>
+    /// <summary>Checkpoint after this many bytes, to bound what recovery must re-read.</summary>
     private const long CheckpointBytes = 32 << 20;
 
     private readonly Lock _lock = new();
     private readonly Queue<FlushWaiter> _flushWaiters = new();
     private readonly List<IFlushListener> _progressWaiters = [];
-    private readonly List<IFlushListener> _released = []; // of the flush that is at work, of which there is one
+    private readonly List<IFlushListener> _released = []; // used by the single running flush
     private readonly Lock _readersLock = new();
     private readonly HashSet<IAppendListener> _listeners = [];
     private PartitionLog? _log = log;
     private long _highWatermark = log?.LogEndOffset.Value ?? 0;
-    private int _isFailureTold;
-    private int _isFullTold;
+    private int _isFailureLogged;
+    private int _isFullLogged;
     private long _checkpointedBytes;
     private long _fetchedBytes;
     private Instant _unflushedSince = Instant.Never;
@@ -44,18 +44,18 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
 
     public Uuid TopicId { get; } = topicId;
 
-    /// <summary>Of this node's leadership; set by the metadata publisher, and never back.</summary>
+    /// <summary>The epoch of this node's leadership. The metadata publisher sets it; it never decreases.</summary>
     public LeaderEpoch LeaderEpoch { get; set; }
 
-    /// <summary>Hears of every change that <see cref="Maintain"/> or a checkpoint must learn of; may be null.</summary>
+    /// <summary>Tracks the changes that need <see cref="Maintain"/> or a checkpoint; may be null.</summary>
     public UnsettledPartitions? Unsettled { get; init; }
 
-    /// <summary>Consumers see what lies below.</summary>
+    /// <summary>The offset below which consumers can read.</summary>
     public Offset HighWatermark
     {
         get
         {
-            _ = Log; // which knows it
+            _ = Log; // Opening the log initializes the high watermark.
             return new Offset(Volatile.Read(ref _highWatermark));
         }
     }
@@ -63,27 +63,27 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     /// <summary>The end of what read_committed shows: the high watermark, or the first open transaction.</summary>
     public Offset LastStableOffset => Log.LastStableOffset(HighWatermark);
 
-    /// <summary>Producers are faster than the disk, and are to wait with <see cref="AwaitProgress"/>.</summary>
+    /// <summary>Whether producers outpace the disk and must wait with <see cref="AwaitProgress"/>.</summary>
     public bool IsAheadOfDisk => Log.PendingBytes >= Log.Settings.MaxPendingBytes;
 
-    /// <summary>Bytes of records that clients were given since the start.</summary>
+    /// <summary>The record bytes sent to clients since startup.</summary>
     public long FetchedBytes => Interlocked.Read(ref _fetchedBytes);
 
-    /// <summary>Serialises what changes the log; never held while waiting for a flush.</summary>
+    /// <summary>Serialises changes to the log. Never held while waiting for a flush.</summary>
     internal Lock Gate => _lock;
 
-    /// <summary>Held by <see cref="UnsettledPartitions"/> while the partition stands in it.</summary>
+    /// <summary>Nonzero while the partition is queued in <see cref="UnsettledPartitions"/>.</summary>
     internal int UnsettledState;
 
-    /// <summary>The same for those that need a checkpoint soon.</summary>
+    /// <summary>Nonzero while the partition is queued for an early checkpoint.</summary>
     internal int HurryState;
 
-    /// <summary>Held by the flush queue while the partition stands in it.</summary>
+    /// <summary>The partition's state in the flush queue, which owns this field.</summary>
     internal int FlushState;
 
     /// <summary>
-    /// Appends one batch, stamping it in place. With <paramref name="durable"/> the waiter hears when the records are
-    /// on stable storage, unless the append fails, which the result alone tells.
+    /// Appends one batch, assigning its offsets in place. <paramref name="durable"/> is notified when the records are
+    /// on stable storage. A failed append is reported only through the result.
     /// </summary>
     public AppendResult Append(Span<byte> batch, AppendOrigin origin, Instant now, IFlushListener? durable)
     {
@@ -127,7 +127,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         return result;
     }
 
-    /// <summary>The listener hears when all that is appended by now is on stable storage.</summary>
+    /// <summary>Notifies the listener when all records appended so far are on stable storage.</summary>
     public void AwaitFlush(IFlushListener listener)
     {
         bool mustFlush;
@@ -144,7 +144,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             listener.OnFlushed(ErrorCode.None);
     }
 
-    /// <summary>The listener hears when the flush that is at work has ended, or else the next.</summary>
+    /// <summary>Notifies the listener when the running flush, or else the next one, has finished.</summary>
     public void AwaitProgress(IFlushListener listener)
     {
         lock (_lock)
@@ -152,9 +152,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         flushQueue.Enqueue(this);
     }
 
-    /// <summary>
-    /// Forces the log to stable storage and answers those who wait for it. On one thread at a time, which may wait.
-    /// </summary>
+    /// <summary>Flushes the log and notifies the waiters. Blocks, and must be called by one thread at a time.</summary>
     public void Flush()
     {
         var error = Log.Flush();
@@ -168,7 +166,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             _progressWaiters.Clear();
             if (error == ErrorCode.None)
             {
-                // Behind the flushed records may stand others that wait for nothing but them.
+                // With no waiter left, the records after the flushed ones need no flush to become visible.
                 var visible = _flushWaiters.Count == 0 ? Log.LogEndOffset : flushed;
                 isVisible = visible > HighWatermark;
                 if (isVisible)
@@ -183,7 +181,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         }
         finally
         {
-            _released.Clear(); // each is called once, whatever one of them throws
+            _released.Clear(); // Each listener is called at most once, even if one throws.
         }
 
         if (isVisible || error != ErrorCode.None)
@@ -193,10 +191,10 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     }
 
     /// <summary>
-    /// Deletes segments that are too old or too many, forgets silent producers, and gives back the memory of segments
-    /// that nobody reads.
+    /// Deletes segments beyond the time or size limit, expires inactive producers, and releases the memory of idle
+    /// segments.
     /// </summary>
-    /// <returns>What was deleted.</returns>
+    /// <returns>The amount of data deleted.</returns>
     public Expired ApplyRetention(Instant now)
     {
         Expired deleted;
@@ -217,7 +215,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         return deleted;
     }
 
-    /// <summary>What retention would delete now.</summary>
+    /// <summary>Returns the amount of data that retention would delete now.</summary>
     public Expired DueForRetention(Instant now)
     {
         Expired due;
@@ -228,8 +226,8 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     }
 
     /// <summary>
-    /// Moves the log's start to an offset, -1 for the high watermark (DeleteRecords). Nothing below is given any more;
-    /// that it stays so over a crash is the checkpoints' matter.
+    /// Advances the log start offset (DeleteRecords); -1 means the high watermark. Earlier records become unreadable at
+    /// once, and the next checkpoint makes that durable.
     /// </summary>
     public ErrorCode DeleteRecords(Offset before)
     {
@@ -248,11 +246,11 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     }
 
     /// <summary>
-    /// What a log needs now and then: a flush after flush.ms, a checkpoint when much or long ago was appended since the
-    /// last, its file trimmed when it is at rest, its dropped files deleted. On a thread that may wait.
+    /// Runs periodic maintenance: flushes after flush.ms, checkpoints when due, trims the file of an idle log, and
+    /// deletes obsolete files. May block.
     /// </summary>
     /// <returns>True when nothing is left to do until something changes.</returns>
-    /// <exception cref="IOException">The disk refuses what is tried again at the next call.</exception>
+    /// <exception cref="IOException">A disk operation failed; the next call retries it.</exception>
     public bool Maintain(Instant now, bool isDiskFull = false)
     {
         var end = Log.LogEndOffset;
@@ -286,8 +284,10 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             || (isSettled && end == _checkpointed && end == Log.FlushedOffset && end == HighWatermark);
     }
 
-    /// <summary>Spares recovery what is appended by now. On the thread of <see cref="Maintain"/>.</summary>
-    /// <exception cref="IOException">Recovery reads more than it had to.</exception>
+    /// <summary>
+    /// Writes a checkpoint, so that recovery skips the records so far. Call on the thread of <see cref="Maintain"/>.
+    /// </summary>
+    /// <exception cref="IOException">The checkpoint failed, so recovery will read more.</exception>
     public void Checkpoint()
     {
         LogCheckpoint? checkpoint;
@@ -320,30 +320,30 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
     }
 
     /// <summary>
-    /// What took the log offline, that it takes no records, or that it takes them again: in words for the operator,
-    /// once each; null if there is nothing to tell.
+    /// Returns a log message, once each, when the log goes offline, the disk fills up, or writes resume; otherwise
+    /// null.
     /// </summary>
     public Notice? TakeFailure()
     {
-        if (Log.Failure is { } failure && Interlocked.Exchange(ref _isFailureTold, 1) == 0)
-            return Notice.Error($"{Id.As("id")} is offline: {failure.Message.TrimEnd('.').As("failure_message")}. Mend "
-                + $"the disk, then restart.");
-        if (Log.IsDiskFull && Interlocked.Exchange(ref _isFullTold, 1) == 0)
-            return $"{Id.As("id")} takes no records: the disk is full. Writing goes on when there is room; "
-                + $"deleting topics helps.";
-        if (!Log.IsDiskFull && Interlocked.Exchange(ref _isFullTold, 0) == 1)
-            return Notice.Info($"{Id.As("id")} takes records again.");
+        if (Log.Failure is { } failure && Interlocked.Exchange(ref _isFailureLogged, 1) == 0)
+            return Notice.Error($"{Id.As("id")} is offline: {failure.Message.TrimEnd('.').As("failure_message")}. "
+                + $"Repair or replace the disk, then restart the broker.");
+        if (Log.IsDiskFull && Interlocked.Exchange(ref _isFullLogged, 1) == 0)
+            return $"{Id.As("id")} rejects writes: the disk is full. Writes resume when space is freed, "
+                + $"for example by deleting topics.";
+        if (!Log.IsDiskFull && Interlocked.Exchange(ref _isFullLogged, 0) == 1)
+            return Notice.Info($"{Id.As("id")} accepts writes again.");
         return null;
     }
 
-    /// <summary>Whether the request's view of the leadership is this one (KIP-320); -1 is no view.</summary>
+    /// <summary>Checks a request's leader epoch against the current one (KIP-320); -1 skips the check.</summary>
     public ErrorCode CheckLeaderEpoch(int currentLeaderEpoch) =>
         currentLeaderEpoch == LeaderEpoch.None.Value || currentLeaderEpoch == LeaderEpoch.Value ? ErrorCode.None
         : currentLeaderEpoch < LeaderEpoch.Value ? ErrorCode.FencedLeaderEpoch
         : ErrorCode.UnknownLeaderEpoch;
 
     /// <summary>
-    /// Where an epoch ends (KIP-101). The leader's own begins at the log's end before a record of it stands there.
+    /// Returns where an epoch ends (KIP-101). The current epoch starts at the log end offset until it has a record.
     /// </summary>
     public EpochEndOffset EndOffsetForEpoch(LeaderEpoch epoch)
     {
@@ -354,10 +354,10 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             epoch == LeaderEpoch || latest == LeaderEpoch.None ? epoch : latest, Log.LogEndOffset);
     }
 
-    /// <summary>A client is given records. From any thread.</summary>
+    /// <summary>Counts record bytes sent to a client. Thread-safe.</summary>
     public void OnFetched(int bytes) => Interlocked.Add(ref _fetchedBytes, bytes);
 
-    /// <summary>From now on <paramref name="listener"/> hears of every record that becomes visible.</summary>
+    /// <summary>Registers <paramref name="listener"/> to be notified whenever records become visible.</summary>
     public void Listen(IAppendListener listener)
     {
         lock (_readersLock)
@@ -370,7 +370,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             _listeners.Remove(listener);
     }
 
-    /// <summary>The partition is deleted: who waits is told so.</summary>
+    /// <summary>Closes a deleted partition and fails its waiters.</summary>
     public void Close()
     {
         List<IFlushListener> released;
@@ -386,17 +386,17 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
         NotifyListeners();
     }
 
-    /// <summary>The flush queue tells the operator, and those who wait for a flush that now fails.</summary>
+    /// <summary>Enqueues a flush, which logs the state change and fails the waiters if the log is offline.</summary>
     private void ReportFailure()
     {
-        if ((Log.Failure is not null && Volatile.Read(ref _isFailureTold) == 0)
-            || Log.IsDiskFull != (Volatile.Read(ref _isFullTold) == 1))
+        if ((Log.Failure is not null && Volatile.Read(ref _isFailureLogged) == 0)
+            || Log.IsDiskFull != (Volatile.Read(ref _isFullLogged) == 1))
             flushQueue.Enqueue(this);
     }
 
     private void NotifyListeners()
     {
-        // The new watermark must be seen by whoever is not yet seen as a listener here.
+        // A listener that registers too late to be seen here must see the new high watermark.
         Interlocked.MemoryBarrier();
         if (_listeners.Count == 0)
             return;
@@ -420,13 +420,13 @@ internal interface IFlushListener
 /// <summary>Waits for records to become visible.</summary>
 internal interface IAppendListener
 {
-    /// <summary>Called from any thread with a lock held: it may note the news and post, no more.</summary>
+    /// <summary>Called from any thread with a lock held, so it may only set a flag and post work.</summary>
     void OnAppended();
 }
 
-/// <summary>Takes partitions whose logs are to be forced to stable storage.</summary>
+/// <summary>A queue of partitions whose logs must be flushed.</summary>
 internal interface IFlushQueue
 {
-    /// <summary>The partition is flushed soon, once for all that was appended until then. From any thread.</summary>
+    /// <summary>Schedules one flush that covers all appends made before it starts. Thread-safe.</summary>
     void Enqueue(Partition partition);
 }

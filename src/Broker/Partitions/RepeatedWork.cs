@@ -3,17 +3,17 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// Does what is tried again and again, and tells of it once when the disk begins to refuse it, and once when that is
-/// over. From any thread.
+/// Runs work that is retried repeatedly. Logs once when it starts to fail with a disk error and once when it succeeds
+/// again. Thread-safe.
 /// </summary>
 internal sealed class RepeatedWork(Action<Notice> log)
 {
     private readonly HashSet<string> _failing = [];
 
-    /// <summary>False where the disk refuses it.</summary>
-    /// <param name="what">What the line begins with, such as <c>orders-0</c>.</param>
-    /// <param name="problem">How it goes on when the work fails, such as <c>can't be opened</c>.</param>
-    /// <param name="success">How it goes on when the work is done after all, such as <c>is open</c>.</param>
+    /// <summary>Runs the work. Returns false on a disk error.</summary>
+    /// <param name="what">The subject of the log line, such as <c>orders-0</c>.</param>
+    /// <param name="problem">The text after the subject on failure, such as <c>can't be opened</c>.</param>
+    /// <param name="success">The text after the subject on recovery, such as <c>is open</c>.</param>
     public bool Try(Action work, string what, string problem, string success)
     {
         try

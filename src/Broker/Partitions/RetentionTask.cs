@@ -5,8 +5,8 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// Applies retention to every partition now and then, on the background loop, and tells of each topic what went. First
-/// of all it tells what the first check will take, while there is time to change a setting.
+/// Periodically applies retention to every partition, on the maintenance loop, and logs the deletions per topic. At
+/// startup it logs what the first check will delete, while there is still time to change a setting.
 /// </summary>
 internal sealed class RetentionTask(TopicPartitions topics, ILoop loop, BrokerSettings settings, Action<Notice> log)
 {
@@ -48,12 +48,14 @@ internal sealed class RetentionTask(TopicPartitions topics, ILoop loop, BrokerSe
             return;
         var names = string.Join(", ", due.Take(TopicsNamed).Select(topic => topic.Name));
         var all = due.Aggregate(default(Expired), (sum, topic) => sum + topic.Expired);
-        log($"Retention will delete {all} at its first check, in {_intervalMs / 1000} s, of {names}"
+        log($"Retention will delete {all} at its first check, in {_intervalMs / 1000} s, from {names}"
             + (due.Count > TopicsNamed ? $" and {due.Count - TopicsNamed} more" : "")
-            + ": to keep them set retention.ms, or retention.bytes, to -1.");
+            + ". To keep these records, set retention.ms or retention.bytes to -1.");
     }
 
-    /// <summary>One partition that can't be read leaves the others their retention.</summary>
+    /// <summary>
+    /// Sums over a topic's open partitions. A disk error in one does not stop retention in the others.
+    /// </summary>
     private Expired Of(HostedTopic topic, Func<Partition, Expired> expired)
     {
         var sum = default(Expired);

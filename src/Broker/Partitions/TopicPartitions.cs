@@ -19,13 +19,13 @@ internal sealed class TopicPartitions
         ImmutableSortedDictionary.Create<string, HostedTopic>(StringComparer.Ordinal),
         ImmutableDictionary<Uuid, HostedTopic>.Empty);
 
-    /// <summary>Another object when anything has changed: what was found before is to be looked up again.</summary>
+    /// <summary>An object that changes whenever the topics do. Cached lookups are then stale.</summary>
     public object Generation => _state;
 
-    /// <summary>Where its partitions say that they have changed.</summary>
+    /// <summary>The partitions that have changed since their last maintenance.</summary>
     public UnsettledPartitions Unsettled { get; } = new();
 
-    /// <summary>In the order of the names: what is done for each is done in the same order in every process.</summary>
+    /// <summary>The topics sorted by name, so that iteration is deterministic.</summary>
     public IEnumerable<HostedTopic> Topics => _state.ByName.Values;
 
     public HostedTopic? Find(string name) => _state.ByName.GetValueOrDefault(name);
@@ -34,27 +34,27 @@ internal sealed class TopicPartitions
 
     public Partition? Find(string topic, int partition) => Find(Find(topic), partition);
 
-    /// <summary>With its log open; null where the disk refuses that too.</summary>
+    /// <summary>Returns the partition with its log open; null if it does not exist or cannot be opened.</summary>
     public static Partition? Find(HostedTopic? topic, int partition) =>
         Has(topic, partition) && topic!.Partitions[partition] is var found && found.TryOpen() ? found : null;
 
-    /// <summary>The same, but one that is <see cref="Partition.IsUnused"/> stays so.</summary>
+    /// <summary>Looks up a partition without creating the log of one that <see cref="Partition.IsUnused"/>.</summary>
     public static Partition? Peek(HostedTopic? topic, int partition) =>
         Has(topic, partition) && topic!.Partitions[partition] is { IsUnused: true } unused
             ? unused
             : Find(topic, partition);
 
-    /// <summary>Whether there is such a partition, which is not used by the question.</summary>
+    /// <summary>Whether the partition exists. Does not open its log.</summary>
     public static bool Has(HostedTopic? topic, int partition) =>
         topic is not null && (uint)partition < (uint)topic.Partitions.Length;
 
-    /// <summary>Those whose logs are open: the others have had no records since the start.</summary>
+    /// <summary>The partitions with an open log. The others have had no appends since startup.</summary>
     public IEnumerable<Partition> Open => Topics.SelectMany(topic => topic.Partitions).Where(it => it.IsOpen);
 
     public void Set(HostedTopic topic) =>
         _state = new State(_state.ByName.SetItem(topic.Name, topic), _state.ById.SetItem(topic.Id, topic));
 
-    /// <summary>Hears of topics that can't be found any more.</summary>
+    /// <summary>Called after a topic has been removed from lookups.</summary>
     public Action<HostedTopic> OnRemoved { get; set; } = _ => { };
 
     public void Remove(HostedTopic topic)

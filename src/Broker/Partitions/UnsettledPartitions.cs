@@ -3,27 +3,27 @@ using System.Collections.Concurrent;
 namespace Millrace.Broker.Partitions;
 
 /// <summary>
-/// The partitions in which something has happened that the disk must still learn of: the others cost nothing. Owned by
-/// <see cref="TopicPartitions"/>. 1. A partition that changes after it was taken stands here again.
+/// The partitions with changes that are not yet on disk, so that idle partitions cost nothing. Owned by
+/// <see cref="TopicPartitions"/>. A partition that changes after it was dequeued is queued again.
 /// </summary>
 internal sealed class UnsettledPartitions
 {
     private readonly ConcurrentQueue<Partition> _queue = new();
     private readonly ConcurrentQueue<Partition> _hurried = new();
 
-    /// <summary>Hears that <see cref="TakeHurried"/> has one. From any thread.</summary>
+    /// <summary>Called, on any thread, when <see cref="TakeHurried"/> has a new partition.</summary>
     public Action OnHurry { get; set; } = () => { };
 
-    /// <summary>After the change. From any thread.</summary>
+    /// <summary>Queues a partition after it has changed. Thread-safe.</summary>
     public void Add(Partition partition)
     {
-        Interlocked.MemoryBarrier(); // what has changed is seen by who takes the partition after the state is read
+        Interlocked.MemoryBarrier(); // Makes the change visible to a thread that dequeues after this read.
         if (Volatile.Read(ref partition.UnsettledState) == 0
             && Interlocked.Exchange(ref partition.UnsettledState, 1) == 0)
             _queue.Enqueue(partition);
     }
 
-    /// <summary>Null when none is left. On one thread at a time.</summary>
+    /// <summary>Dequeues a partition; null if there is none. Call from one thread at a time.</summary>
     public Partition? Take()
     {
         if (!_queue.TryDequeue(out var partition))
@@ -32,7 +32,7 @@ internal sealed class UnsettledPartitions
         return partition;
     }
 
-    /// <summary>Much was appended since the last checkpoint: the next is to come soon. From any thread.</summary>
+    /// <summary>Requests an early checkpoint after many bytes were appended. Thread-safe.</summary>
     public void Hurry(Partition partition)
     {
         if (Interlocked.Exchange(ref partition.HurryState, 1) != 0)
@@ -41,6 +41,9 @@ internal sealed class UnsettledPartitions
         OnHurry();
     }
 
-    /// <summary>Null when none is left. Who takes it brings it to its checkpoint, and then sets it free.</summary>
+    /// <summary>
+    /// Dequeues a partition for an early checkpoint; null if there is none. The caller checkpoints it, then resets its
+    /// HurryState.
+    /// </summary>
     public Partition? TakeHurried() => _hurried.TryDequeue(out var partition) ? partition : null;
 }

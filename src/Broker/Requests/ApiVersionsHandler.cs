@@ -6,22 +6,20 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// ApiVersions (key 18), versions 0 to 5. Tells which APIs and versions are served.
+/// ApiVersions (key 18), versions 0 to 5. Returns the supported APIs and versions.
+/// An unknown version gets UNSUPPORTED_VERSION in a version 0 body, so that the client can retry. From version 3 the
+/// client sends its software name and version, which are validated. Version 5 may name the expected cluster and node; a
+/// mismatch makes the client rebootstrap.
+/// Produce is advertised from version 0, because librdkafka before 2.11.1 otherwise disables compression (KAFKA-18659);
+/// versions 0 to 2 are rejected. Features with a minimum level of 0 are listed from version 4, because older clients
+/// reject that level.
 /// </summary>
-/// <remarks>
-/// <para>A version that is not known is answered with UNSUPPORTED_VERSION in a body of version 0, so that the client
-/// can ask again. From version 3 the client names its software, which must look like a name. Version 5 may say which
-/// cluster and node it wants: another one sends the client back to its bootstrap addresses.</para>
-/// <para>Produce is advertised from version 0, because librdkafka before 2.11.1 else switches compression off
-/// (KAFKA-18659); versions 0 to 2 are refused. Features that can be switched off (level 0) are told from version 4 on,
-/// for clients before that refuse a lowest level of 0.</para>
-/// </remarks>
 internal sealed class ApiVersionsHandler(NodeIdentity node, Func<(FeaturesImage, long)> finalizedFeatures)
     : RequestHandler
 {
     public RequestDispatcher? Dispatcher { get; set; }
 
-    /// <summary>Whether clients are asked for metrics: until then they are spared the APIs for them.</summary>
+    /// <summary>Whether client metrics are subscribed to. If not, the telemetry APIs are not advertised.</summary>
     public Func<bool> WantsClientMetrics { get; init; } = () => true;
 
     public override void Handle(PendingRequest pending, ref WireReader body)
@@ -34,13 +32,13 @@ internal sealed class ApiVersionsHandler(NodeIdentity node, Func<(FeaturesImage,
 
         var request = new ApiVersionsRequest();
         request.Read(ref body, pending.Version);
-        var answer = Answer(request, pending.Version);
+        var answer = BuildResponse(request, pending.Version);
         if (pending.Version >= 3 && answer.ErrorCode == ErrorCode.None)
             pending.Connection.Software = new(request.ClientSoftwareName, request.ClientSoftwareVersion);
         pending.Reply(answer);
     }
 
-    private ApiVersionsResponse Answer(ApiVersionsRequest request, short version)
+    private ApiVersionsResponse BuildResponse(ApiVersionsRequest request, short version)
     {
         if (version >= 3 && !(IsName(request.ClientSoftwareName) && IsName(request.ClientSoftwareVersion)))
             return new ApiVersionsResponse { ErrorCode = ErrorCode.InvalidRequest };
@@ -50,10 +48,10 @@ internal sealed class ApiVersionsHandler(NodeIdentity node, Func<(FeaturesImage,
             return new ApiVersionsResponse { ErrorCode = ErrorCode.RebootstrapRequired };
 
         var response = new ApiVersionsResponse();
-        var isTelemetryTold = WantsClientMetrics();
+        var advertisesTelemetry = WantsClientMetrics();
         foreach (var api in Dispatcher!.Served)
         {
-            if (isTelemetryTold || api.Key is not (ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry))
+            if (advertisesTelemetry || api.Key is not (ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry))
                 response.ApiKeys.Add(Entry(api));
         }
 
@@ -104,7 +102,7 @@ internal sealed class ApiVersionsHandler(NodeIdentity node, Func<(FeaturesImage,
         && char.IsAsciiLetterOrDigit(text[^1])
         && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
 
-    /// <summary>The answer to a version that nobody knows: always in the form of version 0.</summary>
+    /// <summary>The response to an unknown version, always encoded as version 0.</summary>
     private sealed class UnsupportedVersion : IMessage
     {
         public void Read(ref WireReader reader, short version) => throw new NotSupportedException();

@@ -4,8 +4,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// CreateTopics (key 19), versions 2 to 7. Answered once the topics are in the metadata log and can be used. Version 5
-/// tells the settings in force, 7 the ids.
+/// CreateTopics (key 19), versions 2 to 7. Responds once the topics are in the metadata log and usable. Version 5
+/// returns the effective settings, version 7 the topic ids.
 /// </summary>
 internal sealed class CreateTopicsHandler(ControllerShard controller) : RequestHandler<CreateTopicsRequest>
 {

@@ -7,14 +7,11 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// DeleteRecords (key 21), versions 0 to 2. Moves the log's start to an offset up to the high watermark, which -1
-/// stands for.
+/// DeleteRecords (key 21), versions 0 to 2. Advances the log start offset, at most to the high watermark (-1).
+/// Responds when the new start is on stable storage, so unlike in Kafka a crash cannot bring the records back. A
+/// partition listed twice gets one result, for its last offset. Compact-only topics get POLICY_VIOLATION, internal
+/// topics INVALID_TOPIC_EXCEPTION.
 /// </summary>
-/// <remarks>
-/// <para>Answered when the new start is on stable storage: unlike in Kafka no crash brings the records back. A
-/// partition that is named twice is answered once, by its last offset. Topics that are only compacted are refused
-/// with POLICY_VIOLATION, internal ones with INVALID_TOPIC_EXCEPTION.</para>
-/// </remarks>
 internal sealed class DeleteRecordsHandler(TopicPartitions topics, CheckpointTask checkpoints)
     : RequestHandler<DeleteRecordsRequest>
 {

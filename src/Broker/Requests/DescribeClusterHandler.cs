@@ -3,9 +3,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests;
 
-/// <summary>
-/// DescribeCluster (key 60), versions 0 to 2. On a broker's port the only endpoints that can be asked for are brokers'.
-/// </summary>
+/// <summary>DescribeCluster (key 60), versions 0 to 2. A broker's port describes only broker endpoints.</summary>
 internal sealed class DescribeClusterHandler(NodeIdentity node) : RequestHandler<DescribeClusterRequest>
 {
     private const sbyte Brokers = 1;

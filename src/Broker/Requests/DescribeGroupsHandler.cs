@@ -5,13 +5,13 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// DescribeGroups (key 15), versions 0 to 6. A group that is not there is Dead, and from version 6 an error;
-/// so is one that is not classic.
+/// DescribeGroups (key 15), versions 0 to 6. An unknown or non-classic group is reported as Dead, and from version 6 as
+/// an error.
 /// </summary>
 internal sealed class DescribeGroupsHandler(GroupCoordinators coordinators) : RequestHandler<DescribeGroupsRequest>
 {
     /// <summary>
-    /// A bit a Kafka operation code, for what may be done to a group: read, delete, describe, its configs too.
+    /// The authorized operations on a group, one bit per Kafka operation: read, delete, describe, configs.
     /// </summary>
     private const int GroupOperations = 3400;
 

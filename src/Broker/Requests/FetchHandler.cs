@@ -8,22 +8,19 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// Fetch (key 1), versions 4 to 18. Reads whole batches from the one that holds the fetch offset on, and waits up to
-/// the wanted time for the wanted bytes.
+/// Fetch (key 1), versions 4 to 18. Reads whole batches, starting with the one that contains the fetch offset, and
+/// waits up to the maximum wait time for the minimum bytes. An error ends the wait.
+/// <para>The first partition with data returns at least one batch regardless of the limits (KIP-74). Partitions are
+/// served in request order; in a session, those that returned nothing last time come first.</para>
+/// <para>Sessions (KIP-227): epoch 0 creates one and -1 closes it, both as full fetches. Any other epoch continues a
+/// session and lists only changes. An incremental response has the changed partitions and all errors. A wrong id or
+/// epoch, or a switch between topic names and ids, is a top-level error that leaves the session unchanged. A session
+/// without partitions is closed.</para>
+/// <para>Versions before 10 still get zstd; 12 checks the last fetched epoch; 13 uses topic ids. The preferred read
+/// replica is always -1: this node is the only replica, and replica fetches get NOT_LEADER_OR_FOLLOWER.</para>
+/// <para>read_committed stops at the last stable offset and lists the aborted transactions. A corrupt offset gets
+/// CORRUPT_MESSAGE; offsets after the corrupt range can be fetched.</para>
 /// </summary>
-/// <remarks>
-/// <para>The first partition with data gives at least one batch whatever the limits (KIP-74); partitions are served in
-/// the order of the request, in a session those first that got nothing last time. An error, or as many bytes as were
-/// wanted, ends the wait.</para>
-/// <para>Sessions (KIP-227): epoch 0 asks for one, -1 ends it, both with all partitions; any other goes on with one,
-/// naming what changes. A response in a session has what is new, and errors each time. A wrong id or epoch, or a change
-/// between names and ids, is an error for the whole that leaves the session as it was. A session that is left without
-/// partitions ends.</para>
-/// <para>Versions before 10 still get zstd; 12 checks the last fetched epoch; 13 names topics by id. The preferred read
-/// replica is always -1: this node is the only replica, and no replica fetches from it (NOT_LEADER_OR_FOLLOWER).</para>
-/// <para>read_committed ends at the last stable offset and names the aborted transactions. A damaged offset is
-/// CORRUPT_MESSAGE; one behind the damage can be fetched.</para>
-/// </remarks>
 internal sealed class FetchHandler(TopicPartitions topics, BrokerSettings settings, FetchSessions sessions)
     : RecyclingRequestHandler<FetchRequest>
 {
@@ -33,7 +30,7 @@ internal sealed class FetchHandler(TopicPartitions topics, BrokerSettings settin
     private const int InitialEpoch = 0;
     private const short FirstVersionWithIds = 13;
 
-    private readonly int _mostBytes = settings.Int("fetch.max.bytes");
+    private readonly int _maxBytes = settings.Int("fetch.max.bytes");
 
     protected override void Handle(PendingRequest pending, FetchRequest request)
     {
@@ -47,7 +44,7 @@ internal sealed class FetchHandler(TopicPartitions topics, BrokerSettings settin
         var usesTopicIds = pending.Version >= FirstVersionWithIds;
         var fetch = pending.Use<Fetch>();
         (fetch.Topics, fetch.Sessions) = (topics, sessions);
-        fetch.Begin(pending, request, _mostBytes);
+        fetch.Begin(pending, request, _maxBytes);
         if (isFull)
         {
             if (request.SessionId != 0)
@@ -58,7 +55,7 @@ internal sealed class FetchHandler(TopicPartitions topics, BrokerSettings settin
         {
             fetch.Refuse(ErrorCode.FetchSessionIdNotFound);
         }
-        else if (GoOn(session, request, usesTopicIds, pending) is var error and not ErrorCode.None)
+        else if (Continue(session, request, usesTopicIds, pending) is var error and not ErrorCode.None)
         {
             fetch.Refuse(error);
         }
@@ -69,11 +66,11 @@ internal sealed class FetchHandler(TopicPartitions topics, BrokerSettings settin
         }
         else
         {
-            fetch.GoOn(session);
+            fetch.Continue(session);
         }
     }
 
-    /// <summary>What is wrong for the whole is told of it and of each partition.</summary>
+    /// <summary>Builds a response with the error at the top level and in every partition.</summary>
     private static FetchResponse Refusal(FetchRequest request)
     {
         var failed = FetchedPartition.Failed(ErrorCode.UnknownServerError) with { Aborted = [] };
@@ -97,7 +94,7 @@ internal sealed class FetchHandler(TopicPartitions topics, BrokerSettings settin
         return session;
     }
 
-    private ErrorCode GoOn(FetchSession session, FetchRequest request, bool usesTopicIds, PendingRequest pending)
+    private ErrorCode Continue(FetchSession session, FetchRequest request, bool usesTopicIds, PendingRequest pending)
     {
         lock (session.Gate)
         {

@@ -8,14 +8,11 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// FindCoordinator (key 10), versions 0 to 6. On one node every coordinator is this broker; the first question for a
-/// group's makes <c>__consumer_offsets</c>, for a transaction's <c>__transaction_state</c>, for a share partition's
-/// <c>__share_group_state</c>, and is answered when it is there.
+/// FindCoordinator (key 10), versions 0 to 6. On a single node, this broker is every coordinator. The first request of
+/// each type creates its topic (<c>__consumer_offsets</c>, <c>__transaction_state</c> or <c>__share_group_state</c>)
+/// and waits for it.
+/// Version 4 takes several keys; version 6 adds share partition keys: <c>group:topicId:partition</c>.
 /// </summary>
-/// <remarks>
-/// <para>Version 4 asks for several keys at once, 6 for those of share partitions: <c>group:topicId:partition</c>.
-/// </para>
-/// </remarks>
 internal sealed class FindCoordinatorHandler(TopicPartitions topics, ControllerShard controller, NodeIdentity node)
     : RequestHandler<FindCoordinatorRequest>
 {
@@ -35,12 +32,12 @@ internal sealed class FindCoordinatorHandler(TopicPartitions topics, ControllerS
             _ => null,
         };
         if (topic is not null && topics.Find(topic) is null)
-            controller.CreateInternalTopic(topic, () => pending.Reply(Answer(pending, request)));
+            controller.CreateInternalTopic(topic, () => pending.Reply(BuildResponse(pending, request)));
         else
-            pending.Reply(Answer(pending, request));
+            pending.Reply(BuildResponse(pending, request));
     }
 
-    private FindCoordinatorResponse Answer(PendingRequest pending, FindCoordinatorRequest request)
+    private FindCoordinatorResponse BuildResponse(PendingRequest pending, FindCoordinatorRequest request)
     {
         var (host, port) = node.AddressFor(pending.Connection);
         var error = Error(request.KeyType, pending.Version);
@@ -56,11 +53,11 @@ internal sealed class FindCoordinatorHandler(TopicPartitions topics, ControllerS
         if (pending.Version < FirstVersionWithMany)
             return response;
         foreach (var key in request.CoordinatorKeys)
-            response.Coordinators.Add(Answer(key, request.KeyType, response));
+            response.Coordinators.Add(BuildResponse(key, request.KeyType, response));
         return response;
     }
 
-    private static FindCoordinatorResponse.Coordinator Answer(
+    private static FindCoordinatorResponse.Coordinator BuildResponse(
         string key, sbyte keyType, FindCoordinatorResponse response)
     {
         if (keyType == Share && (response.ErrorCode != ErrorCode.None || !SharePartitionKey.TryParse(key, out _)))

@@ -5,9 +5,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests;
 
-/// <summary>
-/// JoinGroup (key 11), versions 0 to 9. Answered when the group's next generation begins.
-/// </summary>
+/// <summary>JoinGroup (key 11), versions 0 to 9. Responds when the group's next generation starts.</summary>
 internal sealed class JoinGroupHandler(GroupCoordinators coordinators) : RequestHandler<JoinGroupRequest>
 {
     protected override void Handle(PendingRequest pending, JoinGroupRequest request)

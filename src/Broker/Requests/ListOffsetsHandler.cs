@@ -7,14 +7,14 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// ListOffsets (key 2), versions 1 to 11. Finds the first record at or after a time, or one of the special places.
+/// ListOffsets (key 2), versions 1 to 11. Finds the first record at or after a timestamp, or a special offset:
+/// -1: the high watermark, or the last stable offset for read_committed.
+/// -2: the log start offset.
+/// -3: the record with the largest timestamp (from version 7).
+/// -4: the local log start offset (from version 8).
+/// -5 and -6: tiered storage offsets (from versions 9 and 11), which do not exist here.
+/// A special value that the version lacks gets UNSUPPORTED_VERSION; a duplicate partition gets INVALID_REQUEST.
 /// </summary>
-/// <remarks>
-/// <para>-1 the high watermark, or for read_committed the last stable offset, -2 the log's start, -3 the record with
-/// the greatest time (from version 7), -4 the start of what is local (8), -5 and -6 what is in remote storage (9,
-/// 11), of which there is none here. A special time that the version does not know is UNSUPPORTED_VERSION; a
-/// partition that is asked for twice is INVALID_REQUEST.</para>
-/// </remarks>
 internal sealed class ListOffsetsHandler(TopicPartitions topics) : RequestHandler<ListOffsetsRequest>
 {
     private const sbyte ReadCommitted = 1;

@@ -9,22 +9,20 @@ namespace Millrace.Broker.Requests;
 
 /// <summary>
 /// Metadata (key 3), versions 0 to 13. Describes the brokers, and topics by name, by id, or all.
+/// All topics are requested by an empty list in version 0 and by null later. A missing topic is auto-created if the
+/// broker and (from version 4) the client allow it. As in Kafka, that response still has UNKNOWN_TOPIC_OR_PARTITION and
+/// the client retries; on a full disk it has KAFKA_STORAGE_ERROR. Topic ids are accepted from version 12, and a request
+/// with any id ignores entries that have only a name.
+/// There is no authorizer, so every operation is authorized.
 /// </summary>
-/// <remarks>
-/// <para>Version 0 takes an empty list for all topics, later versions null. A topic that is missing is created where
-/// the broker and (from version 4) the client allow it; this answer still says UNKNOWN_TOPIC_OR_PARTITION, as Kafka's
-/// does, and the client asks again; once the disk was found full it says KAFKA_STORAGE_ERROR. Ids are read from version
-/// 12 on; a request that has any leaves mere names unanswered.</para>
-/// <para>Without an authorizer every operation is authorized.</para>
-/// </remarks>
 internal sealed class MetadataHandler(
     TopicPartitions topics, ControllerShard controller, NodeIdentity node, BrokerSettings settings)
     : RequestHandler<MetadataRequest>
 {
-    /// <summary>A bit a Kafka operation code, for what may be done to a topic: read to alter configs.</summary>
+    /// <summary>The authorized operations on a topic, one bit per Kafka operation: read to alter configs.</summary>
     internal const int TopicOperations = 3576;
 
-    /// <summary>The same for the cluster.</summary>
+    /// <summary>The authorized operations on the cluster, one bit per Kafka operation.</summary>
     internal const int ClusterOperations = 8096;
 
     protected override void Handle(PendingRequest pending, MetadataRequest request)
@@ -70,7 +68,7 @@ internal sealed class MetadataHandler(
     }
 
     /// <summary>
-    /// The answer, for all topics alike, where one is named by an id too early or by nothing at all; else null.
+    /// Returns an error for all topics if one has an id before version 12, or neither name nor id; otherwise null.
     /// </summary>
     private static MetadataResponse? Refusal(List<MetadataRequest.Topic>? topics, short version)
     {

@@ -8,8 +8,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// OffsetCommit (key 8), versions 2 to 10. Answered when the offsets are on stable storage. Version 10 names topics by
-/// id. Partitions that do not exist are refused one by one.
+/// OffsetCommit (key 8), versions 2 to 10. Responds when the offsets are on stable storage. Version 10 uses topic ids.
+/// Unknown partitions fail individually.
 /// </summary>
 internal sealed class OffsetCommitHandler(GroupCoordinators coordinators, TopicPartitions topics)
     : RequestHandler<OffsetCommitRequest>

@@ -6,13 +6,11 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// OffsetFetch (key 9), versions 1 to 10. A group or partition without an offset is no error: its offset is -1.
+/// OffsetFetch (key 9), versions 1 to 10. A group or partition without a committed offset gets -1, not an error.
+/// Null topics (from version 2) means all. Version 8 takes several groups, and 10 uses topic ids. Returned offsets are
+/// on stable storage. With require_stable (version 7), a partition with an offset in an open transaction gets
+/// UNSTABLE_OFFSET_COMMIT (KIP-447), if it was requested or has a committed offset.
 /// </summary>
-/// <remarks>
-/// <para>Null topics (from version 2) ask for all. Version 8 asks for several groups, 10 names topics by id. What is
-/// answered is on stable storage. With require_stable (7) a partition for which an open transaction committed an offset
-/// is UNSTABLE_OFFSET_COMMIT (KIP-447), if the partition was named or has a committed offset.</para>
-/// </remarks>
 internal sealed class OffsetFetchHandler(GroupCoordinators coordinators, TopicPartitions topics)
     : RequestHandler<OffsetFetchRequest>
 {
@@ -25,7 +23,7 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators, TopicPa
         var delayed = new DelayedReply(pending, response);
         if (pending.Version >= FirstVersionWithGroups)
         {
-            var whole = new HashSet<string>(); // all of a group is told once: a few bytes would ask for gigabytes
+            var whole = new HashSet<string>(); // Returns a whole group once, or a few bytes could request gigabytes.
             foreach (var group in request.Groups.Where(group => group.Topics is not null || whole.Add(group.GroupId)))
                 response.Groups.Add(Fetch(group, pending.Version, request.RequireStable, delayed, response));
         }
@@ -63,7 +61,7 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators, TopicPa
         return found;
     }
 
-    /// <summary>The answer's topics stand in the order of the request's, if it named any.</summary>
+    /// <summary>Sets the topic ids. The response's topics are in request order, if the request listed any.</summary>
     private void NameByIds(OffsetFetchRequest.Group asked, OffsetFetchResponse.Group found)
     {
         if (asked.Topics is null)

@@ -5,14 +5,12 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// A request that was received, with the place that its response has in the connection's order. Made by the
-/// connection; answered exactly once by a handler, at once or later, from any thread.
+/// A received request and its response's position in the connection's order. The connection creates it, and a handler
+/// completes it exactly once, now or later, from any thread.
+/// Hot-path handlers get pooled objects from <see cref="Use"/>. The connection recycles them and the request when the
+/// response is written, so a handler must not touch them after responding. Requests that use no pooled objects are left
+/// to the garbage collector.
 /// </summary>
-/// <remarks>
-/// <para>A handler on the hot path takes what it needs with <see cref="Use"/>. When the answer is written the
-/// connection recycles all of that and the request itself: from the answer on the handler must not touch them.
-/// Requests whose handlers take nothing are left to the garbage collector.</para>
-/// </remarks>
 internal sealed class PendingRequest : IRecyclable
 {
     private readonly List<IRecyclable> _used = [];
@@ -32,24 +30,24 @@ internal sealed class PendingRequest : IRecyclable
 
     public ILoop Loop => Connection.Loop;
 
-    /// <summary>What waits to answer it, to be told if the client goes; null for nobody.</summary>
+    /// <summary>The delayed operation to abandon if the client disconnects; null if there is none.</summary>
     public IAbandonable? Waiter { get; set; }
 
-    /// <summary>What its client is held to; null, as a rule, for nothing.</summary>
+    /// <summary>The client's quota; null, as is usual, if it has none.</summary>
     public ClientQuota? Quota { get; set; }
 
-    /// <summary>What is to be sent when those in front have gone; null for nothing. The connection's own.</summary>
+    /// <summary>The response to send after the earlier ones; null for none. Owned by the connection.</summary>
     internal IMessage? Response { get; set; }
 
-    /// <summary>Goes on with the answered request on the connection's loop. The connection's own.</summary>
+    /// <summary>Completes the request on the connection's loop. Owned by the connection.</summary>
     internal Action? Continuation { get; set; }
 
-    /// <summary>When the request had come whole, and how large it was. The connection's own.</summary>
+    /// <summary>The timestamp at which the request was completely received. Owned by the connection.</summary>
     internal long ReceivedAt { get; set; }
 
     internal int Bytes { get; set; }
 
-    /// <summary>About what it and its answer take in memory. The connection's own.</summary>
+    /// <summary>The approximate memory of the parsed request and its response. Owned by the connection.</summary>
     internal int ParsedBytes { get; set; }
 
     /// <summary>Set by the connection once the response is known.</summary>
@@ -57,7 +55,7 @@ internal sealed class PendingRequest : IRecyclable
 
     public void Begin(IConnection connection, RequestHeader header) => (_connection, Header) = (connection, header);
 
-    /// <summary>Something clear that is the handler's until it answers.</summary>
+    /// <summary>Returns a cleared pooled object that the handler owns until it responds.</summary>
     public T Use<T>()
         where T : class, IRecyclable, new()
     {
@@ -70,12 +68,12 @@ internal sealed class PendingRequest : IRecyclable
 
     public void ReplyNothing() => Connection.CompleteSilently(this);
 
-    /// <summary>Ends the connection without an answer, as Kafka does where a request can't be understood.</summary>
+    /// <summary>Closes the connection without a response, as Kafka does for an invalid request.</summary>
     public void Refuse(string reason) => Connection.CloseAfter(this, reason);
 
     /// <summary>
-    /// Before its answer is written: tells the client for how many milliseconds it is over its quotas, and takes
-    /// nothing more of it for as long (KIP-219). The connection's own.
+    /// Sets the response's throttle time and pauses the connection's reads for that long (KIP-219). The connection
+    /// calls this before it writes the response.
     /// </summary>
     internal int Throttle()
     {
@@ -111,7 +109,7 @@ internal sealed class PendingRequest : IRecyclable
         IsDone = false;
     }
 
-    /// <summary>The answer is written, or nobody is there to take it.</summary>
+    /// <summary>Recycles the request after its response is written or its client has disconnected.</summary>
     public void Recycle()
     {
         if (_used.Count == 0)
@@ -121,9 +119,9 @@ internal sealed class PendingRequest : IRecyclable
     }
 }
 
-/// <summary>Waits with a request that nobody may want to have answered any more.</summary>
+/// <summary>A delayed operation whose client may disconnect before it completes.</summary>
 internal interface IAbandonable
 {
-    /// <summary>The client is gone: what waits is dropped, the request not answered. On the loop.</summary>
+    /// <summary>Drops the operation without a response, because the client is gone. Call on the loop.</summary>
     void Abandon();
 }

@@ -12,17 +12,16 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Requests;
 
 /// <summary>
-/// Produce (key 0), versions 3 to 13. Appends one batch to each partition that is named.
-/// </summary>
-/// <remarks>
-/// <para>acks=0 has no answer, and any error in it ends the connection; acks=1 is answered after the append, acks=-1
-/// when the records are on stable storage. A partition that is named twice is answered once, by its last batch.</para>
-/// <para>Version 13 names topics by id. Records at fault are named from version 8 on; as in Kafka only they come with a
+/// Produce (key 0), versions 3 to 13. Appends one batch to each listed partition.
+/// <para>acks=0 has no response, and any error closes the connection. acks=1 responds after the append, acks=-1 when
+/// the records are on stable storage. A partition listed twice gets one result, for its last batch.</para>
+/// <para>Version 13 uses topic ids. Invalid records are listed from version 8; as in Kafka, only they have an error
 /// message. zstd needs version 7.</para>
-/// <para>Before the first batch of a transaction in a partition the coordinator is asked whether the partition is part
-/// of the transaction; from version 12 on this makes it so (KIP-890). Meanwhile the connection's further requests are
-/// held back, for they must not overtake this one. So are they while a log is too far ahead of the disk.</para>
-/// </remarks>
+/// <para>Before a transaction's first batch in a partition, the coordinator verifies that the partition is in the
+/// transaction; from version 12 it adds the partition (KIP-890). The connection's reads are paused meanwhile, so that
+/// later requests cannot overtake this one. They are also paused, as backpressure, while a log has too many unflushed
+/// bytes.</para>
+/// </summary>
 internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier verifier)
     : RecyclingRequestHandler<ProduceRequest>
 {
@@ -32,33 +31,33 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
     private const short FirstVersionWithEpochs = 12;
     private const short FirstVersionWithIds = 13;
 
-    private const int LargestKept = 1 << 20;
-    private const int MostKept = 4;
+    private const int MaxKeptBytes = 1 << 20;
+    private const int MaxKept = 4;
 
     private static readonly Action<object, ErrorCode> StorageFailed = Fail;
 
-    /// <summary>Shared with nobody: what is checked here and written later must not change meanwhile.</summary>
-    private static readonly ArrayPool<byte> KeptRecords = ArrayPool<byte>.Create(LargestKept, MostKept);
+    /// <summary>A private pool, because records must not change between their validation and their append.</summary>
+    private static readonly ArrayPool<byte> KeptRecords = ArrayPool<byte>.Create(MaxKeptBytes, MaxKept);
 
     protected override void Handle(PendingRequest pending, ProduceRequest request)
     {
         if (request.TransactionalId is null || Unverified(pending, request) is not { } unverified)
-            Answer(pending, request, AppendAll(pending, request, null));
+            Respond(pending, request, AppendAll(pending, request, null));
         else
             Verify(pending, request, unverified);
     }
 
-    /// <summary>Appends, as far as the transaction may, and answers when nothing is locked.</summary>
+    /// <summary>Verifies the transaction, appends what it allows, and responds after all locks are released.</summary>
     private void Verify(
         PendingRequest pending, ProduceRequest request, Dictionary<TopicPartition, ProducerIdAndEpoch> unverified)
     {
         var kept = Keep(request);
         var producer = unverified.Values.First();
-        var asker = new TransactionalProducer(request.TransactionalId!, producer.Id, producer.Epoch);
+        var requester = new TransactionalProducer(request.TransactionalId!, producer.Id, producer.Epoch);
         var isOne = unverified.Values.All(other => other == producer);
         pending.Connection.HoldBack();
         verifier.Verify(
-            pending.Loop, asker, unverified.Keys, isOne && pending.Version >= FirstVersionWithEpochs, errors =>
+            pending.Loop, requester, unverified.Keys, isOne && pending.Version >= FirstVersionWithEpochs, errors =>
             {
                 var appended = AppendAll(pending, request, partition =>
                     !unverified.ContainsKey(partition) ? null
@@ -68,7 +67,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
                 var connection = pending.Connection;
                 connection.Loop.Post(() =>
                 {
-                    Answer(pending, request, appended);
+                    Respond(pending, request, appended);
                     connection.GoOn();
                 });
             });
@@ -91,7 +90,9 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
         return kept;
     }
 
-    /// <summary>Where the request would begin a transaction, and whose; null if nowhere.</summary>
+    /// <summary>
+    /// Returns the partitions in which the request would start a transaction; null if there are none.
+    /// </summary>
     private Dictionary<TopicPartition, ProducerIdAndEpoch>? Unverified(PendingRequest pending, ProduceRequest request)
     {
         Dictionary<TopicPartition, ProducerIdAndEpoch>? unverified = null;
@@ -120,8 +121,8 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
     /// <summary>Appends to every partition.</summary>
     /// <param name="pending">The request.</param>
     /// <param name="request">Its body.</param>
-    /// <param name="verdict">What the coordinator says of a partition's transaction, null where it was not asked; null
-    /// for all.</param>
+    /// <param name="verdict">Returns the coordinator's result for a partition, or null if it was not verified. Null if
+    /// no partition was verified.</param>
     private Appended AppendAll(
         PendingRequest pending, ProduceRequest request, Func<TopicPartition, ErrorCode?>? verdict)
     {
@@ -153,16 +154,17 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
         return new Appended(response, delayed, hasFailed);
     }
 
-    /// <summary>Answers, or lets the answer wait for stable storage. Nothing may be locked, nor used
-    /// afterwards.</summary>
-    private static void Answer(PendingRequest pending, ProduceRequest request, in Appended appended)
+    /// <summary>
+    /// Responds now or after the flush. The caller must hold no lock and must not use the request afterwards.
+    /// </summary>
+    private static void Respond(PendingRequest pending, ProduceRequest request, in Appended appended)
     {
         if (appended.Delayed is { } delayed)
             delayed.Seal();
         else if (request.Acks != 0)
             pending.Reply(appended.Response);
         else if (appended.HasFailed)
-            pending.Refuse("a Produce with acks=0 failed, which has no other way to be told");
+            pending.Refuse("a Produce with acks=0 failed, and closing the connection is the only way to report that");
         else
             pending.ReplyNothing();
     }
@@ -196,7 +198,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
             answer.BaseOffset = result.BaseOffset.Value;
             answer.LogStartOffset = partition.Log.LogStartOffset.Value;
             if (partition.IsAheadOfDisk)
-                partition.AwaitProgress(new HeldBack(pending.Connection));
+                partition.AwaitProgress(new Backpressure(pending.Connection));
             return answer;
         }
 
@@ -231,18 +233,20 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
             : ErrorCode.None;
     }
 
-    /// <summary>As Kafka tells it: what may pass is NOT_ENOUGH_REPLICAS, upon which all clients try again.</summary>
+    /// <summary>
+    /// Maps a verification error as Kafka does: retriable ones become NOT_ENOUGH_REPLICAS, which all clients retry.
+    /// </summary>
     private static (ErrorCode Error, string? Message) Unverified(ErrorCode error, short version) => error switch
     {
         ErrorCode.ProducerFenced => (ErrorCode.InvalidProducerEpoch, null),
         ErrorCode.TransactionAbortable when version < FirstVersionWithAbortable =>
             (ErrorCode.InvalidTxnState, "The partition was not added to the transaction."),
         ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator =>
-            (ErrorCode.NotEnoughReplicas, $"It can't be told whether the partition is in the transaction: {error}."),
+            (ErrorCode.NotEnoughReplicas, $"Cannot verify that the partition is in the transaction: {error}."),
         _ => (error, null),
     };
 
-    /// <summary>The storage of records that were appended has failed.</summary>
+    /// <summary>Sets the error of a partition whose appended records could not be flushed.</summary>
     private static void Fail(object answer, ErrorCode error)
     {
         var partition = (ProduceResponse.PartitionProduceResponse)answer;
@@ -250,7 +254,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
         partition.BaseOffset = -1;
     }
 
-    /// <summary>Where in the list each partition stands for the last time.</summary>
+    /// <summary>Returns the index of each partition's last occurrence in the list.</summary>
     private static Dictionary<int, int> LastOfEach(
         PendingRequest pending, List<ProduceRequest.PartitionProduceData> data)
     {
@@ -262,25 +266,25 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
 
     private readonly record struct Appended(ProduceResponse Response, DelayedReply? Delayed, bool HasFailed);
 
-    /// <summary>A connection of which no more is read until a flush has ended.</summary>
-    private sealed class HeldBack : IFlushListener
+    /// <summary>Pauses a connection's reads until a flush has finished.</summary>
+    private sealed class Backpressure : IFlushListener
     {
         private readonly IConnection _connection;
 
-        public HeldBack(IConnection connection) => (_connection = connection).HoldBack();
+        public Backpressure(IConnection connection) => (_connection = connection).HoldBack();
 
         public void OnFlushed(ErrorCode error) => _connection.Loop.Post(_connection.GoOn);
     }
 
     private sealed class Places : IRecyclable
     {
-        private const int MostKept = 1024;
+        private const int MaxKept = 1024;
 
         public Dictionary<int, int> OfPartitions { get; private set; } = [];
 
         public void Clear()
         {
-            if (OfPartitions.Count > MostKept)
+            if (OfPartitions.Count > MaxKept)
                 OfPartitions = [];
             else
                 OfPartitions.Clear();

@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Requests;
 
-/// <summary>The one table from API key to handler: what stands in it is what the broker advertises.</summary>
+/// <summary>The table from API key to handler. The broker advertises exactly these APIs.</summary>
 internal sealed class RequestDispatcher
 {
     private readonly RequestHandler?[] _handlers;
@@ -20,12 +20,12 @@ internal sealed class RequestDispatcher
     /// <summary>The APIs that have a handler, by key.</summary>
     public IReadOnlyList<ApiVersions> Served { get; }
 
-    /// <summary>What the clients are held to, who must not be asked more than they may.</summary>
+    /// <summary>The client quotas; null disables throttling.</summary>
     public ClientQuotas? Quotas { get; init; }
 
     /// <summary>
-    /// Hands the request to its handler. An unknown API or version ends the connection, but for ApiVersions, whose
-    /// handler tells the client what it may ask.
+    /// Passes the request to its handler. An unknown API or version closes the connection, except for ApiVersions,
+    /// whose handler returns the supported versions.
     /// </summary>
     public void Dispatch(PendingRequest pending, ref WireReader body)
     {

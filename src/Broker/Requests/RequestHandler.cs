@@ -2,15 +2,15 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Requests;
 
-/// <summary>Answers the requests of one API.</summary>
+/// <summary>Handles the requests of one API.</summary>
 internal abstract class RequestHandler
 {
-    /// <summary>Reads the body and replies, now or later. Slices of the body die when this returns.</summary>
+    /// <summary>Reads the body and responds, now or later. Slices of the body are invalid once this returns.</summary>
     /// <exception cref="MalformedFrameException">The body does not follow the specification.</exception>
     public abstract void Handle(PendingRequest pending, ref WireReader body);
 }
 
-/// <summary>Answers the requests of one API, given as <typeparamref name="TRequest"/>.</summary>
+/// <summary>Handles the requests of one API, parsed as <typeparamref name="TRequest"/>.</summary>
 internal abstract class RequestHandler<TRequest> : RequestHandler
     where TRequest : IMessage, new()
 {
@@ -24,7 +24,7 @@ internal abstract class RequestHandler<TRequest> : RequestHandler
     protected abstract void Handle(PendingRequest pending, TRequest request);
 }
 
-/// <summary>The same for the hot path: the request is recycled once it is answered.</summary>
+/// <summary>A handler for the hot path, whose request object is recycled after the response.</summary>
 internal abstract class RecyclingRequestHandler<TRequest> : RequestHandler
     where TRequest : class, IMessage, IRecyclable, new()
 {

@@ -4,9 +4,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests;
 
-/// <summary>
-/// SyncGroup (key 14), versions 0 to 5. Answered when the leader's assignment is on stable storage.
-/// </summary>
+/// <summary>SyncGroup (key 14), versions 0 to 5. Responds when the leader's assignment is on stable storage.</summary>
 internal sealed class SyncGroupHandler(GroupCoordinators coordinators) : RequestHandler<SyncGroupRequest>
 {
     protected override void Handle(PendingRequest pending, SyncGroupRequest request)

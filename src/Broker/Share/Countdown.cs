@@ -1,8 +1,7 @@
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// Something that is done once all that it was told to wait for has come, from any thread, and
-/// <see cref="Start"/> was called.
+/// Runs an action once all awaited signals have arrived, from any thread, and <see cref="Start"/> was called.
 /// </summary>
 internal sealed class Countdown
 {
@@ -17,7 +16,7 @@ internal sealed class Countdown
             _done!();
     }
 
-    /// <summary>All that is to be waited for is known.</summary>
+    /// <summary>Sets the action. Call after the last <see cref="Await"/>.</summary>
     public void Start(Action done)
     {
         _done = done;

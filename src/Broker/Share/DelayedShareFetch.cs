@@ -5,14 +5,12 @@ using Millrace.Core.Model;
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// A ShareFetch that waits for records: it hears of appends to its partitions and of records that are released there,
-/// and tries again on its own loop.
+/// A ShareFetch that waits for records. It is notified of appended and released records and retries on its own loop.
+/// Owned by its connection's loop; only <see cref="OnAppended"/> is called from other threads.
+/// 1. It completes once: on records, an error or its deadline.
+/// 2. At most one attempt is posted at a time.
+/// 3. It holds no records.
 /// </summary>
-/// <remarks>
-/// <para>Owned by the loop of its connection; <see cref="OnAppended"/> alone comes from elsewhere. 1. It is answered
-/// once: by records, by an error, or by its deadline. 2. However much happens, at most one look is posted. 3. It holds
-/// no records.</para>
-/// </remarks>
 internal sealed class DelayedShareFetch : IAppendListener
 {
     private readonly PendingRequest _pending;
@@ -32,9 +30,10 @@ internal sealed class DelayedShareFetch : IAppendListener
     }
 
     /// <param name="pending">The request.</param>
-    /// <param name="deadline">When it is answered in any case.</param>
-    /// <param name="find">What it reads; asked again when one of these was closed.</param>
-    /// <param name="tryComplete">Replies if there is enough, or in any case when told true; whether it did.</param>
+    /// <param name="deadline">The latest time to respond.</param>
+    /// <param name="find">Returns the partitions to read. Called again when one of them is closed.</param>
+    /// <param name="tryComplete">Responds if there is enough data or its argument is true, and returns whether it
+    /// did.</param>
     public static void Wait(
         PendingRequest pending, Instant deadline, Func<IReadOnlyList<SharedPartition>> find,
         Func<bool, bool> tryComplete)
@@ -43,7 +42,7 @@ internal sealed class DelayedShareFetch : IAppendListener
         fetch.Listen();
         fetch._timer = pending.Loop.Schedule(deadline, () => fetch.Look(isLast: true));
 
-        // What happened between the first look and the listening would otherwise be missed.
+        // Try again to catch changes between the first attempt and the registration.
         fetch.Look(isLast: false);
     }
 

@@ -6,7 +6,7 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// What a request acknowledges and releases, in however many partitions. 1. It is done once, when everything is on
+/// The acknowledgements and releases of one request, across partitions. It completes once, after every change is on
 /// stable storage or has failed and <see cref="WhenStored"/> was called.
 /// </summary>
 internal sealed class ShareAcknowledgements(
@@ -15,7 +15,7 @@ internal sealed class ShareAcknowledgements(
     private readonly List<AcknowledgeResult> _results = [];
     private readonly Countdown _stored = new();
 
-    /// <summary>One for each partition that was acknowledged in, in the order of the request.</summary>
+    /// <summary>One result per acknowledged partition, in request order.</summary>
     public IReadOnlyList<AcknowledgeResult> Results => _results;
 
     public void Acknowledge(
@@ -37,7 +37,7 @@ internal sealed class ShareAcknowledgements(
             Acknowledge(present, batches, result);
     }
 
-    /// <summary>The member gives back what it has in the partition.</summary>
+    /// <summary>Releases the member's acquired records in the partition.</summary>
     public void Release(ShareSessionPartition partition)
     {
         if (shared.Find(partition.KeyIn(groupId)) is not { } present)
@@ -46,7 +46,7 @@ internal sealed class ShareAcknowledgements(
         present.Release(memberId, _ => _stored.Signal());
     }
 
-    /// <summary>Everything was said: the action follows, from any thread.</summary>
+    /// <summary>Runs the action, on any thread, once all changes are stored. Call after the last change.</summary>
     public void WhenStored(Action done) => _stored.Start(done);
 
     private void Acknowledge(
@@ -65,7 +65,7 @@ internal sealed class ShareAcknowledgements(
     }
 }
 
-/// <summary>What came of the acknowledgements in a partition.</summary>
+/// <summary>The result of the acknowledgements in one partition.</summary>
 internal sealed class AcknowledgeResult(Uuid topicId, int partition)
 {
     public Uuid TopicId { get; } = topicId;

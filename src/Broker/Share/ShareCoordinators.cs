@@ -10,22 +10,20 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// The shards of the share coordinator, one for each partition of <c>__share_group_state</c>. The metadata publisher
-/// alone sets them; readers take no lock.
+/// The shards of the share coordinator, one per partition of <c>__share_group_state</c>. Only the metadata publisher
+/// sets them; readers take no lock.
+/// Each callback runs once, on any thread: at once if the coordinator is unavailable or rejects the call, otherwise
+/// when the returned state is on stable storage.
 /// </summary>
-/// <remarks>
-/// <para>An answer comes once, from any thread: at once where the coordinator can't be had or refuses, else when all it
-/// tells of is on stable storage.</para>
-/// </remarks>
 internal sealed class ShareCoordinators(ILoop timers, BrokerSettings settings) : ICoordinators
 {
     private readonly int _updatesPerSnapshot = settings.Int("share.coordinator.snapshot.update.records.per.snapshot");
     private volatile CoordinatorShard<ShareCoordinator>[] _shards = [];
 
-    /// <summary>Hears of states that can't be served.</summary>
+    /// <summary>Receives messages about states that cannot be served.</summary>
     public Action<Notice> Log { get; init; } = _ => { };
 
-    /// <summary>Hears of a state that was begun anew or deleted: what is known of it is to be read anew.</summary>
+    /// <summary>Called when a state was reset or deleted, so that cached copies are reloaded.</summary>
     public Action<SharePartitionKey> OnReplaced { get; set; } = _ => { };
 
     public string Topic => TopicName.ShareGroupState;
@@ -63,7 +61,7 @@ internal sealed class ShareCoordinators(ILoop timers, BrokerSettings settings) :
         });
     }
 
-    /// <summary>With a leader epoch the asker is the leader from now on; -1 only looks.</summary>
+    /// <summary>Reads a state. A leader epoch makes the caller the leader; -1 only reads.</summary>
     public void Read(in SharePartitionKey key, int leaderEpoch, Action<ShareStateReply> answer)
     {
         var partition = key;
@@ -74,7 +72,7 @@ internal sealed class ShareCoordinators(ILoop timers, BrokerSettings settings) :
         });
     }
 
-    /// <summary>Like <see cref="Read"/>, but of what was never begun it tells that without an error.</summary>
+    /// <summary>Like <see cref="Read"/>, but an uninitialized state is not an error.</summary>
     public void ReadSummary(in SharePartitionKey key, Action<ShareStateReply> answer)
     {
         var partition = key;
@@ -90,7 +88,7 @@ internal sealed class ShareCoordinators(ILoop timers, BrokerSettings settings) :
     }
 
     /// <summary>
-    /// What is stored, be it on stable storage or not: nobody hears of it but who needs it to go on here.
+    /// Returns the state for the local leader without waiting for a flush. The result is not sent to clients.
     /// </summary>
     public ShareStateReply Lead(in SharePartitionKey key, int leaderEpoch)
     {

@@ -4,12 +4,13 @@ using Millrace.Protocol;
 
 namespace Millrace.Broker.Share;
 
-/// <summary>What members of share groups are told when the share coordinator refuses.</summary>
+/// <summary>Maps share coordinator errors to the errors for share group members.</summary>
 internal static class ShareErrors
 {
     public const string NotAcquired = "The offset cannot be acknowledged. The offset is not acquired.";
 
-    /// <summary>As Kafka: what fences a leader means that another one leads; what is not there is no known error.
+    /// <summary>
+    /// Maps an error as Kafka does: fencing means that another node leads, and a missing state is an unknown error.
     /// </summary>
     public static ErrorCode For(ErrorCode coordinator) => coordinator switch
     {
@@ -20,13 +21,13 @@ internal static class ShareErrors
         _ => coordinator,
     };
 
-    /// <summary>Whether the share coordinator can be asked about the partition.</summary>
+    /// <summary>Validates a key before it is passed to the share coordinator.</summary>
     public static ErrorCode Check(in SharePartitionKey key, TopicPartitions topics) =>
         key.GroupId.Length == 0 || key.TopicId.IsZero || key.Partition < 0 ? ErrorCode.InvalidRequest
         : !TopicPartitions.Has(topics.Find(key.TopicId), key.Partition) ? ErrorCode.UnknownTopicOrPartition
         : ErrorCode.None;
 
-    /// <summary>Why a member's acknowledgement was refused, in words; null where there is nothing to explain.</summary>
+    /// <summary>Returns the message for a rejected acknowledgement; null if the error needs none.</summary>
     public static string? Explain(ErrorCode error) => error switch
     {
         ErrorCode.InvalidRecordState => NotAcquired,

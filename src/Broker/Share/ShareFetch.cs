@@ -44,7 +44,7 @@ internal sealed class ShareFetch(
             : null;
     }
 
-    /// <summary>Replies if there is something to say or nothing more is to be waited for; whether it did.</summary>
+    /// <summary>Responds if there is a result or no reason to wait, and returns whether it did.</summary>
     private bool TryComplete(bool isLast)
     {
         if (open.Session.IsEnded)
@@ -83,8 +83,7 @@ internal sealed class ShareFetch(
         return bytes >= request.MinBytes || records >= request.MaxRecords;
     }
 
-    /// <summary>Each partition gets its share of the bytes; which one is first changes from request to request.
-    /// </summary>
+    /// <summary>Acquires records. Partitions share the byte limit, and the first one rotates per request.</summary>
     private List<(Uuid TopicId, ShareFetchResponse.PartitionData Data)> Acquire(out bool hasNews)
     {
         var data = new List<(Uuid, ShareFetchResponse.PartitionData)>();
@@ -144,7 +143,7 @@ internal sealed class ShareFetch(
 
         var response = new ShareFetchResponse
         {
-            // What is acquired is sent all the same, or nobody would have it until its lock ends.
+            // Acquired records are sent even when throttled, or they would be stuck until their lock expires.
             ThrottleTimeMs = pending.Quota?.Fetched?.Add(
                 data.Sum(entry => entry.Data.Records.Length), pending.Loop.Steady) ?? 0,
             AcquisitionLockTimeoutMs = shared.SettingsOf(open.GroupId).LockDurationMs,

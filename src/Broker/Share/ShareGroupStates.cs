@@ -12,13 +12,13 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// Has the share coordinator begin and delete states for share groups. The group's own record says first what is to be
-/// done, and afterwards that it is: each step begins when the one before is on stable storage.
+/// Initializes and deletes share group state through the share coordinator. The group's record stores the intent first
+/// and the completion afterwards; each step starts when the previous one is on stable storage.
 /// </summary>
 internal sealed class ShareGroupStates(
     GroupCoordinators groups, ShareCoordinators coordinators, TopicPartitions topics, ControllerShard controller)
 {
-    /// <summary>A group's heartbeat found partitions without a state.</summary>
+    /// <summary>Initializes the partitions for which a group's heartbeat found no state.</summary>
     public void Begin(InitializeShareStates wanted)
     {
         var offsets = wanted.Topics.SelectMany(topic => topic.Partitions.Select(partition =>
@@ -27,8 +27,8 @@ internal sealed class ShareGroupStates(
     }
 
     /// <summary>
-    /// Begins states at offsets; the answer is the error of each, in their order, or none where all that follows from
-    /// it is on stable storage.
+    /// Initializes states at the given offsets. The callback gets one error code per offset, in order; NONE means that
+    /// the state is on stable storage.
     /// </summary>
     public void Initialize(
         string groupId, int stateEpoch, IReadOnlyList<(SharedTopic Topic, int Partition, long Offset)> offsets,
@@ -41,7 +41,7 @@ internal sealed class ShareGroupStates(
             InitializeAll(groupId, stateEpoch, offsets, answer);
     }
 
-    /// <summary>Deletes the states of the topics, of all and then the group itself if none is named.</summary>
+    /// <summary>Deletes the topics' states. If the topics are null, deletes all states and then the group.</summary>
     public void Delete(string groupId, IReadOnlySet<Uuid>? topicIds, Action<ErrorCode> answer)
     {
         IReadOnlyList<SharedTopic> deleted = [];
@@ -63,7 +63,7 @@ internal sealed class ShareGroupStates(
             });
     }
 
-    /// <summary>A step of the group coordinator; what follows begins when it is on stable storage.</summary>
+    /// <summary>Runs a step in the group coordinator and calls back when it is on stable storage.</summary>
     public void Decide(
         string groupId, Func<GroupCoordinator, Effects, ErrorCode> decide, Action<ErrorCode> then)
     {

@@ -21,11 +21,11 @@ internal sealed class ShareGroups
     private readonly ShareSessionCache _sessions;
     private readonly GroupCoordinators _groups;
 
-    /// <param name="topics">What is read.</param>
-    /// <param name="groups">Who knows the members.</param>
-    /// <param name="timers">Where locks end.</param>
-    /// <param name="settings">The broker's own.</param>
-    /// <param name="log">Hears of states that can't be served.</param>
+    /// <param name="topics">The hosted topics.</param>
+    /// <param name="groups">The group coordinators, which track the members.</param>
+    /// <param name="timers">The loop on which acquisition locks expire.</param>
+    /// <param name="settings">The broker's settings.</param>
+    /// <param name="log">Receives messages about states that cannot be served.</param>
     public ShareGroups(
         TopicPartitions topics, GroupCoordinators groups, ILoop timers, BrokerSettings settings, Action<Notice> log)
     {
@@ -42,10 +42,10 @@ internal sealed class ShareGroups
     /// <summary>Null before <see cref="Start"/>.</summary>
     public ShareGroupStates? States { get; private set; }
 
-    /// <summary>What the cluster has been told of groups by now.</summary>
+    /// <summary>Returns the cluster's current dynamic settings, including those of groups.</summary>
     public Func<ConfigsImage> Configs { get; set; } = () => ConfigsImage.Empty;
 
-    /// <summary>Takes up what groups want of the share coordinator. Before the first of them is served.</summary>
+    /// <summary>Connects the groups to the share coordinator. Call before any group is served.</summary>
     public void Start(ControllerShard controller)
     {
         Configs = () => controller.Image.Configs;
@@ -57,7 +57,9 @@ internal sealed class ShareGroups
         };
     }
 
-    /// <summary>The handlers of what members ask the leader of partitions, and leaders the share coordinator.</summary>
+    /// <summary>
+    /// The handlers for members' requests to leaders, and leaders' requests to the share coordinator.
+    /// </summary>
     public IEnumerable<KeyValuePair<ApiKey, RequestHandler>> PartitionHandlers() =>
     [
         new(ApiKey.ShareFetch, new ShareFetchHandler(_topics, _shared, _sessions)),
@@ -69,7 +71,7 @@ internal sealed class ShareGroups
         new(ApiKey.ReadShareGroupStateSummary, new ReadShareGroupStateSummaryHandler(_topics, Coordinators)),
     ];
 
-    /// <summary>Those, and the handlers of what is asked about groups.</summary>
+    /// <summary>The partition handlers and the handlers for group requests.</summary>
     public IEnumerable<KeyValuePair<ApiKey, RequestHandler>> Handlers() =>
     [
         .. PartitionHandlers(),

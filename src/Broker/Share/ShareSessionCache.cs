@@ -5,7 +5,7 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// The share sessions of this node, for all loops. When a connection ends, its members give back what they have.
+/// The node's share sessions, for all loops. When a connection closes, its members' records are released.
 /// </summary>
 internal sealed class ShareSessionCache(SharedPartitions shared, int limit) : IConnectionListener
 {
@@ -28,7 +28,9 @@ internal sealed class ShareSessionCache(SharedPartitions shared, int limit) : IC
         return error;
     }
 
-    /// <summary>With the epoch -1 the session has ended, and who asked has to have its records released.</summary>
+    /// <summary>
+    /// Continues a session. Epoch -1 closes it, and the caller must then release the member's records.
+    /// </summary>
     public ErrorCode TryContinue(
         ShareSessionKey key, int epoch, IEnumerable<(Uuid Topic, int Partition)> added,
         IEnumerable<(Uuid Topic, int Partition)> forgotten, out OpenShareSession? open)
@@ -56,7 +58,7 @@ internal sealed class ShareSessionCache(SharedPartitions shared, int limit) : IC
     }
 }
 
-/// <summary>A session as one request finds it.</summary>
+/// <summary>One request's snapshot of a session.</summary>
 internal sealed record OpenShareSession(ShareSession Session, IReadOnlyList<ShareSessionPartition> Partitions)
 {
     public string MemberId => Session.Key.MemberId;

@@ -6,16 +6,14 @@ using Millrace.Protocol;
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// The shell of one <see cref="SharePartition"/> on the node that leads the partition: reads the log for it, has its
-/// changes stored, ends locks in time, and tells those who wait that there may be something to acquire.
+/// The shell around one <see cref="SharePartition"/> on the partition's leader. It reads the log, stores state changes,
+/// expires locks, and notifies waiting fetches. Owned by <see cref="SharedPartitions"/>.
+/// 1. The core is called under one lock, which is not held while the log is read.
+/// 2. Changes go to the share coordinator in decision order.
+/// 3. If a change cannot be stored, this object is closed, and the next lookup reloads the state.
+/// 4. Nothing is acquired before the start offset is on stable storage.
+/// 5. A callback for a stored change may run under this object's lock, but no other, so it must only record the result.
 /// </summary>
-/// <remarks>
-/// <para>Owned by <see cref="SharedPartitions"/>. 1. The core is called under one lock, which is not held while the log
-/// is read. 2. Changes are handed to the share coordinator in the order of the decisions. 3. Once a change can't be
-/// stored this one is closed: whoever asks next gets one that was read anew. 4. Nothing is acquired before the start
-/// offset is on stable storage. 5. Who is told of a stored change is told with no lock of another's held but this
-/// one's, so he only notes it.</para>
-/// </remarks>
 internal sealed class SharedPartition
 {
     private readonly SharedPartitions _owner;
@@ -49,10 +47,10 @@ internal sealed class SharedPartition
 
     public Partition Partition { get; }
 
-    /// <summary>It is not to be used any more.</summary>
+    /// <summary>Whether this object is closed and must no longer be used.</summary>
     public bool IsClosed => _isClosed;
 
-    /// <summary>Stores where the group begins, if that is new.</summary>
+    /// <summary>Stores the group's start offset if the state is new.</summary>
     public void Begin()
     {
         if (!_isReady)
@@ -61,7 +59,7 @@ internal sealed class SharedPartition
     }
 
     /// <summary>
-    /// Gives the member what there is to be had, up to the limits; of records at least one batch, then no more than
+    /// Acquires available records for the member within the limits: at least one batch, and beyond that at most
     /// <paramref name="maxBytes"/>.
     /// </summary>
     public SharedRecords Fetch(string memberId, int maxBytes, in FetchLimits limits)
@@ -91,8 +89,8 @@ internal sealed class SharedPartition
     }
 
     /// <summary>
-    /// What a fetch could acquire now. It is full if waiting can't add to it: the read failed, or a limit of bytes or
-    /// of record locks ends it before the log does.
+    /// Returns how much a fetch could acquire now. IsFull means that waiting cannot add more: the read failed, or the
+    /// byte or record lock limit is reached before the log's end.
     /// </summary>
     public (int Bytes, long Records, bool IsFull) Available(int maxBytes)
     {
@@ -109,8 +107,8 @@ internal sealed class SharedPartition
     }
 
     /// <summary>
-    /// What a member says of records that it has. With None the answer of the storage comes to
-    /// <paramref name="stored"/>, once; else nothing has changed.
+    /// Applies a member's acknowledgements. If this returns NONE, <paramref name="stored"/> gets the storage result
+    /// once; otherwise nothing has changed.
     /// </summary>
     public ErrorCode Acknowledge(
         string memberId, IReadOnlyList<AcknowledgementBatch> batches, Action<ErrorCode> stored)
@@ -130,7 +128,7 @@ internal sealed class SharedPartition
         return ErrorCode.None;
     }
 
-    /// <summary>The member gives back what it has.</summary>
+    /// <summary>Releases the member's acquired records.</summary>
     public void Release(string memberId, Action<ErrorCode> stored)
     {
         lock (_lock)
@@ -147,7 +145,7 @@ internal sealed class SharedPartition
         Notify();
     }
 
-    /// <summary>From now on the listener hears of records that may be acquired.</summary>
+    /// <summary>Registers the listener to be notified when records may be available.</summary>
     public void Listen(IAppendListener listener)
     {
         lock (_readersLock)
@@ -162,7 +160,7 @@ internal sealed class SharedPartition
         Partition.Unlisten(listener);
     }
 
-    /// <summary>Who has acquired records here can't acknowledge them any more.</summary>
+    /// <summary>Closes this object. Records acquired through it can no longer be acknowledged.</summary>
     public void Close()
     {
         _isClosed = true;
@@ -209,7 +207,7 @@ internal sealed class SharedPartition
         }
     }
 
-    /// <summary>Where a group begins that has not been here.</summary>
+    /// <summary>Returns the start offset for a group that has no state in this partition.</summary>
     private long StartOf(ShareOffsetReset reset)
     {
         var log = Partition.Log;
@@ -234,7 +232,7 @@ internal sealed class SharedPartition
         Notify();
     }
 
-    /// <summary>Hands on what is to be stored. Under the lock, so that the order is that of the decisions.</summary>
+    /// <summary>Passes a change to the coordinator. Call under the lock, to preserve decision order.</summary>
     private void Store(StateChange? change, Action<ErrorCode> stored)
     {
         if (change is null)

@@ -6,8 +6,9 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Share;
 
 /// <summary>
-/// The partitions that share groups read from this node. 1. There is one for each key that is not closed. 2. Only
-/// such are known whose state the share coordinator has: nobody can make more of them by asking.
+/// The partitions that share groups read from this node.
+/// 1. Each key has at most one open instance.
+/// 2. Only keys with state in the share coordinator are cached, so requests cannot create unbounded entries.
 /// </summary>
 internal sealed class SharedPartitions
 {
@@ -15,8 +16,8 @@ internal sealed class SharedPartitions
     private readonly Dictionary<SharePartitionKey, SharedPartition> _partitions = [];
     private readonly Func<string, ShareSettings> _settings;
 
-    /// <param name="coordinators">Who keeps the states.</param>
-    /// <param name="timers">Where locks end.</param>
+    /// <param name="coordinators">The coordinators that store the states.</param>
+    /// <param name="timers">The loop on which acquisition locks expire.</param>
     /// <param name="settings">The settings of a group.</param>
     public SharedPartitions(ShareCoordinators coordinators, ILoop timers, Func<string, ShareSettings> settings)
     {
@@ -32,7 +33,7 @@ internal sealed class SharedPartitions
 
     public ShareSettings SettingsOf(string groupId) => _settings(groupId);
 
-    /// <summary>The partition as the group reads it; null with the error that its members are told.</summary>
+    /// <summary>Finds or loads a share partition. Returns null, with the error for the member, on failure.</summary>
     public SharedPartition? Find(in SharePartitionKey key, Partition partition, out ErrorCode error)
     {
         error = ErrorCode.None;
@@ -57,14 +58,14 @@ internal sealed class SharedPartitions
         return shared;
     }
 
-    /// <summary>What is there already.</summary>
+    /// <summary>Returns a share partition if it is already loaded.</summary>
     public SharedPartition? Find(in SharePartitionKey key)
     {
         lock (_lock)
             return _partitions.GetValueOrDefault(key);
     }
 
-    /// <summary>It is closed, and whoever looks for it gets one that was read anew.</summary>
+    /// <summary>Closes a share partition, so that the next lookup reloads it.</summary>
     public void Drop(SharedPartition? shared)
     {
         if (shared is null)
@@ -78,7 +79,7 @@ internal sealed class SharedPartitions
         shared.Close();
     }
 
-    /// <summary>The topic is deleted.</summary>
+    /// <summary>Closes the share partitions of a deleted topic.</summary>
     public void Drop(Uuid topicId)
     {
         List<SharedPartition> dropped;

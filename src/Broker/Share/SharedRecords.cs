@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Share;
 
-/// <summary>What a member got of a partition: whole batches, and which of their records are its own.</summary>
+/// <summary>A member's fetch result for one partition: whole batches, and the records acquired in them.</summary>
 internal readonly record struct SharedRecords(
     ErrorCode Error, RecordData Records, IReadOnlyList<AcquiredRecords> Acquired)
 {

@@ -9,14 +9,12 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Share;
 
-/// <summary>
-/// A part of a log as a share partition needs it: where its batches begin and end, without their records.
-/// </summary>
+/// <summary>The batch boundaries of a log slice, which a share partition needs without the records.</summary>
 internal sealed class SharedRecordsReader
 {
     private readonly LogSlice _slice;
     private readonly List<FetchedBatch> _batches = [];
-    private readonly List<long> _ends = []; // of the batches, counted in bytes from the slice's begin
+    private readonly List<long> _ends = []; // each batch's end, in bytes from the start of the slice
 
     private SharedRecordsReader(LogSlice slice)
     {
@@ -28,9 +26,7 @@ internal sealed class SharedRecordsReader
 
     public IReadOnlyList<FetchedBatch> Batches => _batches;
 
-    /// <summary>
-    /// Reads from an offset on; of as many offsets as may be of use, and the rest of the batch that holds the last.
-    /// </summary>
+    /// <summary>Reads the batch headers from an offset, up to the batch that contains the last useful offset.</summary>
     public static SharedRecordsReader Read(
         Partition partition, long from, int maxBytes, Offset visible, long offsets, bool isReadCommitted)
     {

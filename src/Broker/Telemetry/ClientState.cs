@@ -2,17 +2,17 @@ using Millrace.Core.Telemetry;
 
 namespace Millrace.Broker.Telemetry;
 
-/// <summary>A client that was heard of its metrics, for people to see.</summary>
-/// <param name="ClientInstanceId">The id that it keeps while it runs.</param>
-/// <param name="ClientId">As it is configured.</param>
-/// <param name="SoftwareName">The library.</param>
-/// <param name="SoftwareVersion">Its version.</param>
-/// <param name="Address">Host and port that it came from.</param>
-/// <param name="PushIntervalMs">How often it is to push.</param>
-/// <param name="RequestedMetrics">Prefixes of the metrics that it is to push.</param>
-/// <param name="LastPush">When it pushed the metrics; null if it has not yet.</param>
-/// <param name="IsTerminating">It said that it pushed for the last time.</param>
-/// <param name="Metrics">Its latest.</param>
+/// <summary>The telemetry state of one client, for display.</summary>
+/// <param name="ClientInstanceId">The client instance id, which is stable while the client runs.</param>
+/// <param name="ClientId">The client's client.id.</param>
+/// <param name="SoftwareName">The client library's name.</param>
+/// <param name="SoftwareVersion">The client library's version.</param>
+/// <param name="Address">The client's host and port.</param>
+/// <param name="PushIntervalMs">The requested push interval.</param>
+/// <param name="RequestedMetrics">The prefixes of the requested metrics.</param>
+/// <param name="LastPush">The time of the last push; null if there was none.</param>
+/// <param name="IsTerminating">Whether the client marked its last push as final.</param>
+/// <param name="Metrics">The latest metrics.</param>
 public sealed record ClientState(
     string ClientInstanceId, string ClientId, string SoftwareName, string SoftwareVersion, string Address,
     int PushIntervalMs, IReadOnlyList<string> RequestedMetrics, DateTimeOffset? LastPush, bool IsTerminating,
@@ -31,10 +31,10 @@ public sealed record ClientState(
 }
 
 /// <summary>One number that a client measured.</summary>
-/// <param name="Name">The metric's.</param>
-/// <param name="Unit">Often empty.</param>
-/// <param name="Attributes">What tells it from others of its name.</param>
-/// <param name="Value">The number.</param>
-/// <param name="IsDelta">It counts from the push before on, not from the client's start.</param>
+/// <param name="Name">The metric's name.</param>
+/// <param name="Unit">The unit, which is often empty.</param>
+/// <param name="Attributes">The attributes that distinguish it from other samples of the metric.</param>
+/// <param name="Value">The measured value.</param>
+/// <param name="IsDelta">Whether the value counts from the previous push instead of the client's start.</param>
 public sealed record ClientMetric(
     string Name, string Unit, IReadOnlyDictionary<string, string> Attributes, double Value, bool IsDelta);

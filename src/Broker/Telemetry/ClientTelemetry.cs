@@ -7,11 +7,11 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Telemetry;
 
-/// <summary>The metrics that clients push (KIP-714), for whoever asks. From any thread, one at a time.</summary>
-internal sealed class ClientTelemetry(ControllerShard controller, IRandomness randomness, int mostBytes)
+/// <summary>Stores the metrics that clients push (KIP-714). Thread-safe.</summary>
+internal sealed class ClientTelemetry(ControllerShard controller, IRandomness randomness, int maxBytes)
 {
     private readonly Lock _gate = new();
-    private readonly ClientInstances _instances = new(randomness, mostBytes);
+    private readonly ClientInstances _instances = new(randomness, maxBytes);
 
     public GetTelemetrySubscriptionsResponse Get(PendingRequest pending, GetTelemetrySubscriptionsRequest request)
     {
@@ -25,7 +25,7 @@ internal sealed class ClientTelemetry(ControllerShard controller, IRandomness ra
             return _instances.Push(request, Facts(pending), controller.Image.Configs, pending.Loop.Steady);
     }
 
-    /// <summary>What is known now, by client instance.</summary>
+    /// <summary>Returns the current state of each client instance.</summary>
     public IReadOnlyList<ClientState> States()
     {
         lock (_gate)

@@ -30,7 +30,7 @@ internal sealed partial class Epoll : IDisposable
     {
         _epoll = Check(epoll_create1(CloseOnExec));
         _wake = Check(eventfd(0, CloseOnExec | NonBlocking));
-        Watch(_wake, Readable | EdgeTriggered); // each write wakes once, so nobody has to read
+        Watch(_wake, Readable | EdgeTriggered); // Each write wakes once, so the eventfd is never read.
     }
 
     /// <summary>One ready descriptor. Packed, as the kernel has it on x86-64 only.</summary>
@@ -61,7 +61,7 @@ internal sealed partial class Epoll : IDisposable
     public void Forget(int descriptor) => Control(Delete, descriptor, 0);
 
     /// <summary>
-    /// Waits for at most <paramref name="milliseconds"/> (-1: for ever); the count of ready descriptors.
+    /// Waits up to <paramref name="milliseconds"/> (-1: no timeout) and returns the number of ready descriptors.
     /// </summary>
     public unsafe int Wait(Span<PackedEvent> ready, int milliseconds)
     {
@@ -84,10 +84,10 @@ internal sealed partial class Epoll : IDisposable
         return Marshal.GetLastPInvokeError() == Interrupted ? 0 : throw new Win32Exception();
     }
 
-    /// <summary>True when the descriptor is this one's own interruption.</summary>
+    /// <summary>Whether the descriptor is the wake-up eventfd.</summary>
     public bool IsWake(int descriptor) => descriptor == _wake;
 
-    /// <summary>Ends a wait, or the next one. From any thread.</summary>
+    /// <summary>Interrupts the current wait, or the next one. Thread-safe.</summary>
     public unsafe void Wake()
     {
         ulong one = 1;
@@ -116,7 +116,7 @@ internal sealed partial class Epoll : IDisposable
     private static unsafe partial int epoll_ctl(int epoll, int operation, int descriptor, void* change);
 
     [LibraryImport("libc", SetLastError = true)]
-    private static unsafe partial int epoll_wait(int epoll, void* events, int most, int milliseconds);
+    private static unsafe partial int epoll_wait(int epoll, void* events, int maxEvents, int milliseconds);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int eventfd(uint initial, int flags);

@@ -5,10 +5,9 @@ using Millrace.Core.Log;
 namespace Millrace.Broker.Io.Linux;
 
 /// <summary>
-/// The calls of the C library on files, by descriptor. .NET's own take three calls to open a file (it locks each and
-/// looks at it), report success of a flush that the disk refused, and have several kinds of exceptions; here every
-/// failure is an <see cref="IOException"/> that names the call and the file, and a full disk a
-/// <see cref="DiskFullException"/>.
+/// File operations of the C library, by descriptor. .NET's own need three system calls per open (they lock and stat the
+/// file), report success for a failed flush, and throw several exception types. Here every failure is an
+/// <see cref="IOException"/> that names the call and the file; a full disk is a <see cref="DiskFullException"/>.
 /// </summary>
 internal static partial class Native
 {
@@ -29,7 +28,7 @@ internal static partial class Native
     private const int ReadWrite = 2;
     private const int Create = 0x40;
     private const int CloseOnExec = 0x80000;
-    private const int AnyoneMayReadAndWrite = 0x1B6; // less what the process's umask takes away
+    private const int AnyoneMayReadAndWrite = 0x1B6; // reduced by the process's umask
     private const int AnyoneMayEnter = 0x1FF;
     private const int KeepSize = 1;
     private const int FromEnd = 2;
@@ -37,7 +36,7 @@ internal static partial class Native
     private const int NoWait = 8;
     private const int CacheStat = 451;
 
-    /// <summary>Opens for reading and writing; for reading alone a file that must not be written.</summary>
+    /// <summary>Opens a file for reading and writing, or read-only if it is not writable.</summary>
     /// <exception cref="TooManyOpenFilesException">The process or the system has no descriptor left.</exception>
     public static int Open(string path, bool create)
     {
@@ -54,7 +53,7 @@ internal static partial class Native
         return descriptor;
     }
 
-    /// <summary>A failure to close says nothing that a flush did not say before.</summary>
+    /// <summary>Closes a descriptor. Errors are ignored, because an earlier flush has reported them.</summary>
     public static void Close(int descriptor) => CloseCall(descriptor);
 
     public static long Length(int descriptor, string path)
@@ -107,7 +106,7 @@ internal static partial class Native
     }
 
     /// <summary>Makes a file's content and length durable.</summary>
-    /// <exception cref="IOException">The disk refused.</exception>
+    /// <exception cref="IOException">The flush failed.</exception>
     public static void Fdatasync(int descriptor, string path)
     {
         while (FdatasyncCall(descriptor) != 0)
@@ -121,7 +120,7 @@ internal static partial class Native
     }
 
     /// <summary>Makes the names in a directory durable.</summary>
-    /// <exception cref="IOException">The disk refused, or there is no such directory.</exception>
+    /// <exception cref="IOException">The flush failed, or the directory does not exist.</exception>
     public static void FsyncDirectory(string path)
     {
         int directory;
@@ -139,9 +138,10 @@ internal static partial class Native
     }
 
     /// <summary>
-    /// Takes disk space for the first bytes of a file, whose length stays; nothing where the file system can't.
+    /// Allocates disk space for the first bytes of a file without changing its length. Does nothing if the file system
+    /// does not support that.
     /// </summary>
-    /// <exception cref="DiskFullException">There is not so much room.</exception>
+    /// <exception cref="DiskFullException">There is not enough disk space.</exception>
     public static void Reserve(int descriptor, long length, string path)
     {
         while (Fallocate(descriptor, KeepSize, 0, length) != 0)
@@ -153,14 +153,14 @@ internal static partial class Native
     }
 
     /// <summary>
-    /// Lets pages of a file go that are on the disk: the others stay, and no error is told, taken or lost by it.
+    /// Evicts a range's clean pages from the page cache. Dirty pages stay, and no writeback error is consumed.
     /// </summary>
     public static void LetGo(int descriptor, long position, long length) =>
         AdviseCall(descriptor, position, length, DontNeed);
 
     /// <summary>
-    /// Whether the page at a position of a file is in memory; also true where the system can't tell. Without cachestat
-    /// (before Linux 6.5, or under a filter of calls) a read that may not wait tells.
+    /// Whether the page at a file position is in the page cache; also true if unknown. Without cachestat (before Linux
+    /// 6.5, or under a seccomp filter), a non-blocking read is the probe.
     /// </summary>
     public static unsafe bool IsCached(int descriptor, long position)
     {
@@ -178,14 +178,14 @@ internal static partial class Native
             throw Failure("rename", from);
     }
 
-    /// <summary>Nothing if there is no such file.</summary>
+    /// <summary>Deletes a file. Does nothing if it does not exist.</summary>
     public static void Unlink(string path)
     {
         if (UnlinkCall(path) != 0 && Marshal.GetLastPInvokeError() != NotFound)
             throw Failure("unlink", path);
     }
 
-    /// <summary>Nothing if it is there. The directory above must be.</summary>
+    /// <summary>Creates a directory unless it exists. The parent must exist.</summary>
     public static void MakeDirectory(string path)
     {
         if (MakeDirectoryCall(path, AnyoneMayEnter) != 0 && Marshal.GetLastPInvokeError() != Exists)
@@ -199,7 +199,7 @@ internal static partial class Native
         return Marshal.GetLastPInvokeError() is NotFound or NotADirectory ? false : throw Failure("access", path);
     }
 
-    /// <summary>The same for what .NET throws in calls that this class has not.</summary>
+    /// <summary>Maps an exception from a .NET file call to the exception types of this class.</summary>
     public static IOException Translated(Exception failure) =>
         failure is IOException { HResult: NoSpace or QuotaExceeded } ? new DiskFullException(failure.Message, failure)
         : failure as IOException ?? new IOException(failure.Message, failure);
@@ -216,7 +216,7 @@ internal static partial class Native
         var message = $"{path}: {Marshal.GetPInvokeErrorMessage(error)} ({call})";
         return error switch
         {
-            // A flush that finds the disk full has lost what it was to write.
+            // A flush that finds the disk full has lost data, so it is not a retriable DiskFullException.
             NoSpace or QuotaExceeded when call != FlushCall => new DiskFullException(message),
             NotFound => new FileNotFoundException(message, path),
             TooManyFiles or TooManyFilesInSystem => new TooManyOpenFilesException(message),
@@ -273,5 +273,5 @@ internal static partial class Native
     private static partial int AccessCall(string path, int mode);
 }
 
-/// <summary>No descriptor is left, in the process (ulimit -n) or in the system: as if there were no room.</summary>
+/// <summary>The process (ulimit -n) or the system is out of descriptors. Handled like a full disk.</summary>
 internal sealed class TooManyOpenFilesException(string message) : DiskFullException(message);

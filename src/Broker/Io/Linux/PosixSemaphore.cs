@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Millrace.Broker.Io.Linux;
 
 /// <summary>
-/// A semaphore that wakes a thread with one call and no lock held. With .NET's own a thread that is woken on the
-/// waker's processor finds the waker's locks taken, and the two change places three times.
+/// A semaphore that wakes a thread with one call and no lock held. With .NET's own, a thread woken on the waker's
+/// processor finds the waker's locks taken, which costs three context switches.
 /// </summary>
 internal sealed partial class PosixSemaphore
 {
-    /// <summary>A <c>sem_t</c>, which holds nothing that would have to be given back.</summary>
+    /// <summary>A <c>sem_t</c>. It holds no resources, so it needs no disposal.</summary>
     private readonly long[] _state = GC.AllocateArray<long>(16, pinned: true);
 
     public PosixSemaphore() => _ = sem_init(_state, 0, 0);
@@ -19,7 +19,7 @@ internal sealed partial class PosixSemaphore
     {
         while (sem_wait(_state) != 0)
         {
-            // A signal has come.
+            // Interrupted by a signal: retry.
         }
     }
 

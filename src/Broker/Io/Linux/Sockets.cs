@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Millrace.Broker.Io.Linux;
 
 /// <summary>
-/// The calls of the C library that move bytes through a connected, non-blocking socket. Each gives the count of bytes
-/// that it moved, or one of the two negative values.
+/// C library calls that transfer bytes on a connected, non-blocking socket. Each returns the byte count,
+/// <see cref="WouldBlock"/> or <see cref="Failed"/>.
 /// </summary>
 internal static unsafe partial class Sockets
 {
-    /// <summary>Nothing can be moved now: the socket is empty, or full.</summary>
+    /// <summary>The call would block: the socket's buffer is empty or full.</summary>
     public const int WouldBlock = -1;
 
     /// <summary>The connection is broken.</summary>
@@ -19,7 +19,7 @@ internal static unsafe partial class Sockets
     private const int NoSignal = 0x4000;
     private const int More = 0x8000;
 
-    /// <summary>0 when the other side has said all.</summary>
+    /// <summary>Receives into a buffer. Returns 0 at the end of the stream.</summary>
     public static int Receive(int socket, Span<byte> buffer)
     {
         nint count;
@@ -32,7 +32,7 @@ internal static unsafe partial class Sockets
         return Result(count);
     }
 
-    /// <summary>The same into two places: what the first has no room for goes into the second.</summary>
+    /// <summary>Receives into the first buffer and overflows into the second.</summary>
     public static int Receive(int socket, Span<byte> first, Span<byte> second)
     {
         fixed (byte* one = first, two = second)
@@ -46,7 +46,7 @@ internal static unsafe partial class Sockets
         }
     }
 
-    /// <param name="more">More follows at once: the last packet need not go before.</param>
+    /// <param name="more">More data follows at once, so a partial packet may be delayed (MSG_MORE).</param>
     public static int Send(int socket, ReadOnlySpan<byte> source, bool more)
     {
         nint count;
@@ -59,7 +59,7 @@ internal static unsafe partial class Sockets
         return Result(count);
     }
 
-    /// <summary>Sends from a file; <see cref="Failed"/> too if that ends before, or can't be read.</summary>
+    /// <summary>Sends a file range. Also returns <see cref="Failed"/> if the file is too short or unreadable.</summary>
     public static int SendFile(int socket, int file, long position, int length)
     {
         nint count;

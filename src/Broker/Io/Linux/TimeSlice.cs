@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 namespace Millrace.Broker.Io.Linux;
 
 /// <summary>
-/// How long the kernel lets a thread run before others get their turn. Who asks for less is let on a busy processor
-/// sooner when it wakes: what a thread that answers clients wants, which runs for some microseconds and waits again.
+/// A thread's scheduler time slice. A thread with a shorter slice is scheduled sooner when it wakes on a busy
+/// processor, which suits threads that serve a request for a few microseconds and wait again.
+/// Linux 6.12 and later honour it (EEVDF, <c>sched_attr.sched_runtime</c>); it needs no privilege.
 /// </summary>
-/// <remarks>Linux 6.12 and later heed it (EEVDF, <c>sched_attr.sched_runtime</c>); it wants no privilege.</remarks>
 internal static partial class TimeSlice
 {
     private const ulong ShortestNanoseconds = 100_000;
@@ -18,7 +18,7 @@ internal static partial class TimeSlice
         _ => default,
     };
 
-    /// <summary>For the calling thread. An older kernel, or one that refuses, leaves everything as it is.</summary>
+    /// <summary>Requests the shortest slice for this thread. Has no effect if the kernel is older or refuses.</summary>
     public static void AskForShort()
     {
         if (Calls.Set == 0)

@@ -4,8 +4,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Admin;
 
 /// <summary>
-/// AddRaftVoter (key 80), versions 0 and 1. The quorum is this node alone, as configured (kraft.version 0):
-/// UNSUPPORTED_VERSION, behind what is wrong with the request itself.
+/// AddRaftVoter (key 80), versions 0 and 1. The quorum is static and consists of this node (kraft.version 0), so a
+/// valid request gets UNSUPPORTED_VERSION.
 /// </summary>
 internal sealed class AddRaftVoterHandler(NodeIdentity node) : RequestHandler<AddRaftVoterRequest>
 {

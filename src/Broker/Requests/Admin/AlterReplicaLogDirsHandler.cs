@@ -5,8 +5,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Admin;
 
 /// <summary>
-/// AlterReplicaLogDirs (key 34), versions 1 and 2. There is one data directory, where a partition may be put that is in
-/// it; any other is LOG_DIR_NOT_FOUND.
+/// AlterReplicaLogDirs (key 34), versions 1 and 2. There is one data directory: moving a partition to it succeeds, and
+/// any other directory is LOG_DIR_NOT_FOUND.
 /// </summary>
 internal sealed class AlterReplicaLogDirsHandler(TopicPartitions topics, ILogDirectory directory)
     : RequestHandler<AlterReplicaLogDirsRequest>

@@ -4,13 +4,11 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Admin;
 
 /// <summary>
-/// DescribeLogDirs (key 35), versions 1 to 5. The data directory, the size of its volume, and the bytes that the logs
-/// of each partition take.
+/// DescribeLogDirs (key 35), versions 1 to 5. Returns the data directory, its volume's size and each partition's log
+/// size.
+/// Null means all partitions, an empty list none. Unknown partitions are omitted. As in Kafka, sizes exclude the
+/// indexes.
 /// </summary>
-/// <remarks>
-/// <para>Null means all partitions, an empty list none. What is not here is left out. Known gap: the sizes are those of
-/// the records, without the indexes, as in Kafka.</para>
-/// </remarks>
 internal sealed class DescribeLogDirsHandler(TopicPartitions topics, ILogDirectory directory)
     : RequestHandler<DescribeLogDirsRequest>
 {

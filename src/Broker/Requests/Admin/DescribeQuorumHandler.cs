@@ -6,8 +6,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Admin;
 
 /// <summary>
-/// DescribeQuorum (key 55), versions 0 to 2. The quorum of the metadata log is this node, which leads it. Its listener
-/// is that of the broker: there is no port of the controller's own.
+/// DescribeQuorum (key 55), versions 0 to 2. This node is the metadata quorum's only voter and its leader. The response
+/// has the broker's listener, because the controller has no separate port.
 /// </summary>
 internal sealed class DescribeQuorumHandler(ControllerShard controller, NodeIdentity node)
     : RequestHandler<DescribeQuorumRequest>
@@ -20,7 +20,7 @@ internal sealed class DescribeQuorumHandler(ControllerShard controller, NodeIden
     private DescribeQuorumResponse Describe(PendingRequest pending, DescribeQuorumRequest request)
     {
         var response = new DescribeQuorumResponse { ErrorMessage = "" };
-        var isTold = false;
+        var isDescribed = false;
         foreach (var topic in request.Topics)
         {
             var answer = new DescribeQuorumResponse.TopicData { TopicName = topic.TopicName };
@@ -28,12 +28,12 @@ internal sealed class DescribeQuorumHandler(ControllerShard controller, NodeIden
             foreach (var partition in topic.Partitions)
             {
                 var isMetadata = topic.TopicName == TopicName.ClusterMetadata && partition.PartitionIndex == 0;
-                isTold |= isMetadata;
+                isDescribed |= isMetadata;
                 answer.Partitions.Add(isMetadata ? Metadata() : Unknown(partition.PartitionIndex));
             }
         }
 
-        if (isTold)
+        if (isDescribed)
         {
             var (host, port) = node.AddressFor(pending.Connection);
             response.Nodes.Add(new()
@@ -50,7 +50,7 @@ internal sealed class DescribeQuorumHandler(ControllerShard controller, NodeIden
     {
         PartitionIndex = partition,
         ErrorCode = ErrorCode.UnknownTopicOrPartition,
-        ErrorMessage = "That is no log of the quorum.",
+        ErrorMessage = "The partition is not the metadata log.",
     };
 
     private DescribeQuorumResponse.PartitionData Metadata()

@@ -7,16 +7,13 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Admin;
 
 /// <summary>
-/// DescribeTopicPartitions (key 75), version 0 (KIP-966). The topics in the order of their names, so many partitions in
-/// all; the next page begins at the cursor that the response tells.
+/// DescribeTopicPartitions (key 75), version 0 (KIP-966). Returns topics sorted by name, up to a partition limit, with
+/// a cursor for the next page. An empty topic list means all topics.
 /// </summary>
-/// <remarks>
-/// <para>No topics named means all, of which those that are gone meanwhile are left out.</para>
-/// </remarks>
 internal sealed class DescribeTopicPartitionsHandler(
     TopicPartitions topics, NodeIdentity node, BrokerSettings settings) : RequestHandler<DescribeTopicPartitionsRequest>
 {
-    private readonly int _mostPartitions = settings.Int("max.request.partition.size.limit");
+    private readonly int _maxPartitions = settings.Int("max.request.partition.size.limit");
 
     protected override void Handle(PendingRequest pending, DescribeTopicPartitionsRequest request)
     {
@@ -27,7 +24,7 @@ internal sealed class DescribeTopicPartitionsHandler(
         }
 
         var response = new DescribeTopicPartitionsResponse { NextCursor = null };
-        var left = Math.Max(Math.Min(request.ResponsePartitionLimit, _mostPartitions), 1);
+        var left = Math.Max(Math.Min(request.ResponsePartitionLimit, _maxPartitions), 1);
         foreach (var name in Names(request))
         {
             if (left == 0)

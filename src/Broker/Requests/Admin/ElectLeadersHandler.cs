@@ -5,8 +5,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Admin;
 
 /// <summary>
-/// ElectLeaders (key 43), versions 0 to 2. The only replica of a partition leads it: ELECTION_NOT_NEEDED for each that
-/// is named; where all are meant, those that need none are left out.
+/// ElectLeaders (key 43), versions 0 to 2. Each partition's only replica already leads it, so named partitions get
+/// ELECTION_NOT_NEEDED. A request for all partitions omits those that need no election.
 /// </summary>
 internal sealed class ElectLeadersHandler(ControllerShard controller) : RequestHandler<ElectLeadersRequest>
 {

@@ -4,13 +4,10 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Configs;
 
 /// <summary>
-/// AlterConfigs (key 33), versions 0 to 2. Replaces all settings of topics, brokers, groups and client
-/// metrics.
+/// AlterConfigs (key 33), versions 0 to 2. Replaces all settings of topics, brokers, groups and client metrics.
+/// Responds once the settings are in the metadata log and applied. The broker's topic defaults and connection limits
+/// are dynamic; its other settings are read at startup.
 /// </summary>
-/// <remarks>
-/// <para>Answered once the settings are in the metadata log and in force. Of the broker's settings those change that
-/// give topics their defaults; the others are given at its start.</para>
-/// </remarks>
 internal sealed class AlterConfigsHandler(ControllerShard controller)
     : RequestHandler<AlterConfigsRequest>
 {

@@ -9,14 +9,12 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Configs;
 
 /// <summary>
-/// DescribeConfigs (key 32), versions 1 to 4. The settings of topics, of this broker and its logger, of groups and
-/// client metrics, with where each value comes from.
+/// DescribeConfigs (key 32), versions 1 to 4. Returns the settings of topics, this broker and its logger, groups and
+/// client metrics, with each value's source.
+/// A null or empty key list means all keys; unknown keys are omitted. The broker named "" has only the cluster-wide
+/// settings. A resource that is requested in full twice is returned once, because its result is hundreds of times
+/// larger than its name.
 /// </summary>
-/// <remarks>
-/// <para>No keys, null or none listed, means all of them; unknown keys are left out. The broker named "" has only
-/// what was set for the whole cluster. A resource of which all is wanted twice is told once: an answer is hundreds of
-/// times as long as a name.</para>
-/// </remarks>
 internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerSettings settings)
     : RequestHandler<DescribeConfigsRequest>
 {

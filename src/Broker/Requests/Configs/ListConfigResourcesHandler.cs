@@ -7,8 +7,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Configs;
 
 /// <summary>
-/// ListConfigResources (key 74), versions 0 and 1. What can have settings: topics, brokers and their loggers, and those
-/// groups and client metrics that have some. Version 0 asks for client metrics alone; no types mean all.
+/// ListConfigResources (key 74), versions 0 and 1. Lists topics, brokers, broker loggers, and the groups and client
+/// metrics that have settings. Version 0 lists only client metrics; an empty type list means all.
 /// </summary>
 internal sealed class ListConfigResourcesHandler(ControllerShard controller, NodeIdentity node)
     : RequestHandler<ListConfigResourcesRequest>

@@ -11,7 +11,7 @@ internal sealed class ConsumerGroupDescribeHandler(GroupCoordinators coordinator
     : RequestHandler<ConsumerGroupDescribeRequest>
 {
     /// <summary>
-    /// A bit a Kafka operation code, for what may be done to a group: read, delete, describe, its configs too.
+    /// The authorized operations on a group, one bit per Kafka operation: read, delete, describe, configs.
     /// </summary>
     private const int GroupOperations = 3400;
 

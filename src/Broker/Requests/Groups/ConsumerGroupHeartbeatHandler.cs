@@ -5,9 +5,9 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Groups;
 
 /// <summary>
-/// ConsumerGroupHeartbeat (key 68), versions 0 and 1 (KIP-848). Answered when all that it tells is on stable storage.
+/// ConsumerGroupHeartbeat (key 68), versions 0 and 1 (KIP-848). Responds when the returned state is on stable storage.
+/// Version 0 assigns missing member ids; version 1 adds regex subscriptions.
 /// </summary>
-/// <remarks>Version 0 gives a member an id that has none; version 1 knows regular expressions.</remarks>
 internal sealed class ConsumerGroupHeartbeatHandler(GroupCoordinators coordinators)
     : RequestHandler<ConsumerGroupHeartbeatRequest>
 {

@@ -7,8 +7,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Groups;
 
 /// <summary>
-/// DeleteGroups (key 42), versions 0 to 3. Deletes groups of all kinds that nobody is in, with their offsets; answered
-/// when that is on stable storage.
+/// DeleteGroups (key 42), versions 0 to 3. Deletes empty groups of any type with their offsets, and responds when the
+/// deletion is on stable storage.
 /// </summary>
 internal sealed class DeleteGroupsHandler(GroupCoordinators coordinators, ShareGroupStates shares)
     : RequestHandler<DeleteGroupsRequest>

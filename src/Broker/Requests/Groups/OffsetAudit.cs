@@ -3,21 +3,21 @@ using Millrace.Core.Model;
 
 namespace Millrace.Broker.Requests.Groups;
 
-/// <summary>Puts into the server's log what an administrator did to the offsets of a group, if anything.</summary>
+/// <summary>Writes an administrator's changes to a group's offsets to the audit log.</summary>
 internal static class OffsetAudit
 {
     private const int MinuteMs = 60_000;
-    private const int MostAMinute = 10;
+    private const int MaxPerMinute = 10;
 
     private static readonly ConditionalWeakTable<IConnection, LastMove> Moves = [];
 
     public static void Moved(
         PendingRequest pending, string groupId, IEnumerable<(string Topic, int Partition, long Offset)> to) =>
-        Tell(pending, $"moved group {groupId} to", to.Select(it => $"{it.Offset} of {it.Topic}-{it.Partition}"));
+        Audit(pending, $"moved group {groupId} to", to.Select(it => $"{it.Offset} of {it.Topic}-{it.Partition}"));
 
     /// <summary>
-    /// The same for a commit that may be a consumer's: a few a minute for a connection and a group, since a consumer
-    /// keeps on, and an administrator does not.
+    /// Audits a commit that may come from a consumer. Limited to a few per minute for each connection and group,
+    /// because a consumer commits continuously and an administrator does not.
     /// </summary>
     public static void Committed(
         PendingRequest pending, string groupId, IEnumerable<(string Topic, int Partition, long Offset)> to)
@@ -26,17 +26,17 @@ internal static class OffsetAudit
         var now = pending.Loop.Steady;
         if (last.GroupId != groupId || now >= last.Since + MinuteMs)
             (last.GroupId, last.Since, last.Count) = (groupId, now, 0);
-        if (last.Count++ < MostAMinute)
+        if (last.Count++ < MaxPerMinute)
             Moved(pending, groupId, to);
     }
 
-    /// <param name="pending">What was asked.</param>
+    /// <param name="pending">The request.</param>
     /// <param name="groupId">The group.</param>
-    /// <param name="names">Of topics or partitions.</param>
+    /// <param name="names">The names of the topics or partitions.</param>
     public static void Deleted(PendingRequest pending, string groupId, IEnumerable<string> names) =>
-        Tell(pending, $"deleted the offsets of group {groupId} in", names);
+        Audit(pending, $"deleted the offsets of group {groupId} in", names);
 
-    private static void Tell(PendingRequest pending, string what, IEnumerable<string> places)
+    private static void Audit(PendingRequest pending, string what, IEnumerable<string> places)
     {
         if (string.Join(", ", places) is { Length: > 0 } all)
             pending.Connection.Audit(pending, $"{what} {all}");

@@ -8,8 +8,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Groups;
 
 /// <summary>
-/// OffsetDelete (key 47), version 0. Deletes committed offsets of topics that no member of the group subscribes to;
-/// answered when that is on stable storage.
+/// OffsetDelete (key 47), version 0. Deletes the committed offsets of topics that no group member subscribes to, and
+/// responds when the deletion is on stable storage.
 /// </summary>
 internal sealed class OffsetDeleteHandler(GroupCoordinators coordinators, TopicPartitions topics)
     : RequestHandler<OffsetDeleteRequest>

@@ -5,14 +5,14 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Groups;
 
 /// <summary>
-/// StreamsGroupDescribe (key 89), versions 0 and 1 (KIP-1071). Groups of other kinds are GROUP_ID_NOT_FOUND. Version 1
-/// tells the assignor; descriptions of topologies are not stored.
+/// StreamsGroupDescribe (key 89), versions 0 and 1 (KIP-1071). Groups of other types get GROUP_ID_NOT_FOUND. Version 1
+/// returns the assignor; topology descriptions are not stored.
 /// </summary>
 internal sealed class StreamsGroupDescribeHandler(GroupCoordinators coordinators)
     : RequestHandler<StreamsGroupDescribeRequest>
 {
     /// <summary>
-    /// A bit a Kafka operation code, for what may be done to a group: read, delete, describe, its configs too.
+    /// The authorized operations on a group, one bit per Kafka operation: read, delete, describe, configs.
     /// </summary>
     private const int GroupOperations = 3400;
 

@@ -5,12 +5,10 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Groups;
 
 /// <summary>
-/// StreamsGroupHeartbeat (key 88), versions 0 and 1 (KIP-1071). Answered when all that it tells is on stable storage.
+/// StreamsGroupHeartbeat (key 88), versions 0 and 1 (KIP-1071). Responds when the returned state is on stable storage.
+/// Version 1 returns the acceptable recovery lag and missing client tags. Topology descriptions are never requested, as
+/// in Kafka without a plug-in for them. Missing internal topics are created after the response.
 /// </summary>
-/// <remarks>
-/// Version 1 tells the acceptable recovery lag and which client tags are missing. Descriptions of topologies are never
-/// asked for, as by a Kafka without a plug-in for them. Internal topics that are missing are created after the answer.
-/// </remarks>
 internal sealed class StreamsGroupHeartbeatHandler(GroupCoordinators coordinators)
     : RequestHandler<StreamsGroupHeartbeatRequest>
 {

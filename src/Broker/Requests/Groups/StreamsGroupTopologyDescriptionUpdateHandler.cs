@@ -4,8 +4,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Groups;
 
 /// <summary>
-/// StreamsGroupTopologyDescriptionUpdate (key 93), version 0. Refused, as by a Kafka that has no plug-in to store
-/// descriptions of topologies with; no heartbeat asks for one.
+/// StreamsGroupTopologyDescriptionUpdate (key 93), version 0. Rejected, as in Kafka without a plug-in that stores
+/// topology descriptions. No heartbeat requests one.
 /// </summary>
 internal sealed class StreamsGroupTopologyDescriptionUpdateHandler
     : RequestHandler<StreamsGroupTopologyDescriptionUpdateRequest>
@@ -14,6 +14,6 @@ internal sealed class StreamsGroupTopologyDescriptionUpdateHandler
         pending.Reply(new StreamsGroupTopologyDescriptionUpdateResponse
         {
             ErrorCode = ErrorCode.UnsupportedVersion,
-            ErrorMessage = "Descriptions of topologies are not stored here.",
+            ErrorMessage = "This broker does not store topology descriptions.",
         });
 }

@@ -5,8 +5,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Security;
 
 /// <summary>
-/// AlterClientQuotas (key 49), versions 0 and 1. In force when it is answered. Known gap: connections may be made at
-/// any rate.
+/// AlterClientQuotas (key 49), versions 0 and 1. Quotas apply by the time of the response. Known gap: the connection
+/// rate quota is not enforced.
 /// </summary>
 internal sealed class AlterClientQuotasHandler(ControllerShard controller) : RequestHandler<AlterClientQuotasRequest>
 {

@@ -5,8 +5,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Security;
 
 /// <summary>
-/// AlterUserScramCredentials (key 51), version 0. A user's changes are granted all or none, and stored in the metadata
-/// log. Known gap: nobody logs in with them yet.
+/// AlterUserScramCredentials (key 51), version 0. Each user's changes are applied atomically and stored in the metadata
+/// log. Known gap: authentication does not use them yet.
 /// </summary>
 internal sealed class AlterUserScramCredentialsHandler(ControllerShard controller)
     : RequestHandler<AlterUserScramCredentialsRequest>

@@ -4,7 +4,7 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Security;
 
 /// <summary>
-/// CreateDelegationToken (key 38), versions 1 to 3. Nobody is authenticated: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+/// CreateDelegationToken (key 38), versions 1 to 3. Without authentication: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
 /// </summary>
 internal sealed class CreateDelegationTokenHandler : RequestHandler<CreateDelegationTokenRequest>
 {

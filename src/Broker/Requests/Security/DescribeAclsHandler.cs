@@ -9,10 +9,10 @@ namespace Millrace.Broker.Requests.Security;
 /// </summary>
 internal sealed class DescribeAclsHandler : RequestHandler<DescribeAclsRequest>
 {
-    /// <summary>Kafka's code for a kind that nobody knows, in each of the four enumerations of an ACL.</summary>
+    /// <summary>Kafka's UNKNOWN code in each of an ACL's four enumerations.</summary>
     internal const sbyte Unknown = 0;
 
-    internal const string NoAuthorizer = "There is no authorizer: the broker serves everybody.";
+    internal const string NoAuthorizer = "No authorizer is configured: the broker allows all operations.";
 
     protected override void Handle(PendingRequest pending, DescribeAclsRequest request)
     {

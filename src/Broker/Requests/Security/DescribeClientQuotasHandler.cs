@@ -4,8 +4,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests.Security;
 
-/// <summary>DescribeClientQuotas (key 48), versions 0 and 1. The quotas that are stored for whom the filter names.
-/// </summary>
+/// <summary>DescribeClientQuotas (key 48), versions 0 and 1. Returns the stored quotas that match the filter.</summary>
 internal sealed class DescribeClientQuotasHandler(ControllerShard controller)
     : RequestHandler<DescribeClientQuotasRequest>
 {

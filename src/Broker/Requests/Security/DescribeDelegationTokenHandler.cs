@@ -4,7 +4,7 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Security;
 
 /// <summary>
-/// DescribeDelegationToken (key 41), versions 1 to 3. Nobody is authenticated: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+/// DescribeDelegationToken (key 41), versions 1 to 3. Without authentication: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
 /// </summary>
 internal sealed class DescribeDelegationTokenHandler : RequestHandler<DescribeDelegationTokenRequest>
 {

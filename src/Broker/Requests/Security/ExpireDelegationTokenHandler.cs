@@ -4,7 +4,7 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Security;
 
 /// <summary>
-/// ExpireDelegationToken (key 40), versions 1 and 2. Nobody is authenticated: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+/// ExpireDelegationToken (key 40), versions 1 and 2. Without authentication: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
 /// </summary>
 internal sealed class ExpireDelegationTokenHandler : RequestHandler<ExpireDelegationTokenRequest>
 {

@@ -4,8 +4,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Security;
 
 /// <summary>
-/// SaslAuthenticate (key 36), versions 0 to 2. The listener has no SASL: ILLEGAL_SASL_STATE, and the connection goes
-/// on.
+/// SaslAuthenticate (key 36), versions 0 to 2. SASL is not supported: returns ILLEGAL_SASL_STATE and keeps the
+/// connection open.
 /// </summary>
 internal sealed class SaslAuthenticateHandler : RequestHandler<SaslAuthenticateRequest>
 {
@@ -13,6 +13,6 @@ internal sealed class SaslAuthenticateHandler : RequestHandler<SaslAuthenticateR
         pending.Reply(new SaslAuthenticateResponse
         {
             ErrorCode = ErrorCode.IllegalSaslState,
-            ErrorMessage = "This listener takes connections without authentication.",
+            ErrorMessage = "This listener accepts connections without authentication.",
         });
 }

@@ -4,7 +4,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Security;
 
 /// <summary>
-/// SaslHandshake (key 17), versions 0 and 1. The listener has no SASL: ILLEGAL_SASL_STATE, and the connection goes on.
+/// SaslHandshake (key 17), versions 0 and 1. SASL is not supported: returns ILLEGAL_SASL_STATE and keeps the connection
+/// open.
 /// </summary>
 internal sealed class SaslHandshakeHandler : RequestHandler<SaslHandshakeRequest>
 {

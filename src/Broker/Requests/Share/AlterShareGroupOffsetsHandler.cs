@@ -8,8 +8,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// AlterShareGroupOffsets (key 91), version 0 (KIP-932). Begins a share group anew at offsets, any ones; nobody may be
-/// in it, and one that is not there is made. Answered when all is on stable storage.
+/// AlterShareGroupOffsets (key 91), version 0 (KIP-932). Resets an empty share group to arbitrary offsets, creating the
+/// group if necessary. Responds when the change is on stable storage.
 /// </summary>
 internal sealed class AlterShareGroupOffsetsHandler(TopicPartitions topics, ShareGroupStates states)
     : RequestHandler<AlterShareGroupOffsetsRequest>

@@ -9,13 +9,11 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// DescribeShareGroupOffsets (key 90), versions 0 and 1 (KIP-932). Where share groups begin in partitions; version 1
-/// tells how many records are left.
+/// DescribeShareGroupOffsets (key 90), versions 0 and 1 (KIP-932). Returns the start offsets of share groups; version 1
+/// adds the lag.
+/// Null topics means all of the group's topics. An unknown group or topic, or a partition without state, gets offset
+/// -1, not an error.
 /// </summary>
-/// <remarks>
-/// <para>No topics, null, means all that the group has. A group or topic that is not there, or where the group has not
-/// been, is at offset -1, which is no error.</para>
-/// </remarks>
 internal sealed class DescribeShareGroupOffsetsHandler(
     GroupCoordinators groups, ShareCoordinators coordinators, TopicPartitions topics)
     : RequestHandler<DescribeShareGroupOffsetsRequest>
@@ -79,7 +77,7 @@ internal sealed class DescribeShareGroupOffsetsHandler(
         return result;
     }
 
-    /// <summary>The lag is what is visible, from the start on, without what is done.</summary>
+    /// <summary>Fills in a result. The lag is the visible records from the start offset, less completed ones.</summary>
     private static void Fill(
         DescribeShareGroupOffsetsResponse.Partition place, ShareStateReply reply,
         Partitions.Partition partition)

@@ -6,8 +6,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// InitializeShareGroupState (key 83), version 0. Begins the state of a share group in partitions, or begins it anew.
-/// Answered when it is on stable storage.
+/// InitializeShareGroupState (key 83), version 0. Initializes or resets a share group's state in partitions. Responds
+/// when the state is on stable storage.
 /// </summary>
 internal sealed class InitializeShareGroupStateHandler(TopicPartitions topics, ShareCoordinators coordinators)
     : RequestHandler<InitializeShareGroupStateRequest>

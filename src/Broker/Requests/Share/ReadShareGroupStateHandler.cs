@@ -6,8 +6,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// ReadShareGroupState (key 84), version 0. Gives the leader of partitions what is stored of a share group there; from
-/// then on older leaders can't write.
+/// ReadShareGroupState (key 84), version 0. Returns a share group's stored state to the partition leader, and fences
+/// older leaders.
 /// </summary>
 internal sealed class ReadShareGroupStateHandler(TopicPartitions topics, ShareCoordinators coordinators)
     : RequestHandler<ReadShareGroupStateRequest>

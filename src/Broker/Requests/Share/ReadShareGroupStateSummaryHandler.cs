@@ -6,8 +6,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// ReadShareGroupStateSummary (key 87), versions 0 and 1. Where a share group begins in partitions; -1 where it has not
-/// been. Version 1 tells how many records from there on are done.
+/// ReadShareGroupStateSummary (key 87), versions 0 and 1. Returns a share group's start offsets; -1 for a partition
+/// without state. Version 1 adds the count of completed records.
 /// </summary>
 internal sealed class ReadShareGroupStateSummaryHandler(TopicPartitions topics, ShareCoordinators coordinators)
     : RequestHandler<ReadShareGroupStateSummaryRequest>

@@ -7,13 +7,11 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// ShareAcknowledge (key 79), versions 1 and 2. A member of a share group says what of records that it has acquired;
-/// with the epoch -1 it also gives back the rest and ends its session.
+/// ShareAcknowledge (key 79), versions 1 and 2. A share group member acknowledges records that it has acquired. Epoch
+/// -1 also releases its remaining records and closes its session.
+/// Responds when all changes are on stable storage. Errors are per partition; partitions without acknowledgements are
+/// omitted. Version 2 can renew acquisition locks (KIP-1222).
 /// </summary>
-/// <remarks>
-/// <para>Answered when all of it is on stable storage. What a partition refuses has its error there; partitions without
-/// acknowledgements are not named. Version 2 may lengthen locks, if the request says so (KIP-1222).</para>
-/// </remarks>
 internal sealed class ShareAcknowledgeHandler(
     TopicPartitions topics, SharedPartitions shared, ShareSessionCache sessions)
     : RequestHandler<ShareAcknowledgeRequest>
@@ -57,10 +55,10 @@ internal sealed class ShareAcknowledgeHandler(
         }
 
         var lockDuration = shared.SettingsOf(open.GroupId).LockDurationMs;
-        acknowledgements.WhenStored(() => pending.Reply(Answer(acknowledgements, lockDuration)));
+        acknowledgements.WhenStored(() => pending.Reply(BuildResponse(acknowledgements, lockDuration)));
     }
 
-    private static ShareAcknowledgeResponse Answer(ShareAcknowledgements acknowledgements, int lockDurationMs)
+    private static ShareAcknowledgeResponse BuildResponse(ShareAcknowledgements acknowledgements, int lockDurationMs)
     {
         var response = new ShareAcknowledgeResponse { AcquisitionLockTimeoutMs = lockDurationMs };
         foreach (var topic in acknowledgements.Results.GroupBy(result => result.TopicId))

@@ -7,16 +7,13 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// ShareFetch (key 78), versions 1 and 2. Acquires records for a member of a share group in the partitions of its
-/// session, after it has acknowledged others (KIP-932).
+/// ShareFetch (key 78), versions 1 and 2 (KIP-932). Applies a share group member's acknowledgements, then acquires
+/// records from its session's partitions.
+/// Acknowledgements are on stable storage before records are acquired. Whole batches are returned even if only some of
+/// their records are acquired. Without records, the request waits up to its maximum wait time. A session's first
+/// request may not acknowledge; its last acquires nothing and releases the member's records.
+/// Version 2 adds a strict record limit (KIP-1206) and lock renewal without fetching (KIP-1222).
 /// </summary>
-/// <remarks>
-/// <para>The acknowledgements are on stable storage before the records are acquired. Whole batches are given even where
-/// only some of their records are acquired; without any the request waits as long as it says. A session that begins may
-/// not acknowledge; one that ends acquires nothing and gives back what it has.</para>
-/// <para>Version 2 may ask for no record more than it wants (KIP-1206), and may lengthen locks, fetching nothing
-/// (KIP-1222).</para>
-/// </remarks>
 internal sealed class ShareFetchHandler(TopicPartitions topics, SharedPartitions shared, ShareSessionCache sessions)
     : RequestHandler<ShareFetchRequest>
 {
@@ -49,7 +46,7 @@ internal sealed class ShareFetchHandler(TopicPartitions topics, SharedPartitions
     private ErrorCode TryOpen(PendingRequest pending, ShareFetchRequest request, out OpenShareSession? open)
     {
         open = null;
-        if (request.GroupId is not { } groupId || string.IsNullOrEmpty(request.MemberId) || !IsSound(request))
+        if (request.GroupId is not { } groupId || string.IsNullOrEmpty(request.MemberId) || !IsValid(request))
             return ErrorCode.InvalidRequest;
         var key = new ShareSessionKey(groupId, request.MemberId);
         var added = request.Topics.SelectMany(
@@ -61,8 +58,10 @@ internal sealed class ShareFetchHandler(TopicPartitions topics, SharedPartitions
         return sessions.TryContinue(key, request.ShareSessionEpoch, added, forgotten, out open);
     }
 
-    /// <summary>Who begins has nothing to acknowledge, who lengthens locks wants no records.</summary>
-    private static bool IsSound(ShareFetchRequest request)
+    /// <summary>
+    /// Checks that a session's first request acknowledges nothing, and that a renewal fetches nothing.
+    /// </summary>
+    private static bool IsValid(ShareFetchRequest request)
     {
         if (request.IsRenewAck)
             return request is { MaxWaitMs: 0, MinBytes: 0, MaxBytes: 0, MaxRecords: 0 };

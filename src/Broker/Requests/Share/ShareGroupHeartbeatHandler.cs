@@ -5,8 +5,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// ShareGroupHeartbeat (key 76), version 1 (KIP-932). A member joins, keeps up and leaves; answered when all that it
-/// tells is on stable storage.
+/// ShareGroupHeartbeat (key 76), version 1 (KIP-932). A member joins, stays in or leaves a group. Responds when the
+/// returned state is on stable storage.
 /// </summary>
 internal sealed class ShareGroupHeartbeatHandler(GroupCoordinators coordinators)
     : RequestHandler<ShareGroupHeartbeatRequest>

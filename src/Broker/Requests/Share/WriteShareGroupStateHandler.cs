@@ -6,8 +6,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Share;
 
 /// <summary>
-/// WriteShareGroupState (key 85), versions 0 and 1. Stores what changed in partitions that a share group reads.
-/// Answered when it is on stable storage. Version 1 tells how many records are done.
+/// WriteShareGroupState (key 85), versions 0 and 1. Stores changes to a share group's partition state, and responds
+/// when they are on stable storage. Version 1 adds the count of completed records.
 /// </summary>
 internal sealed class WriteShareGroupStateHandler(TopicPartitions topics, ShareCoordinators coordinators)
     : RequestHandler<WriteShareGroupStateRequest>

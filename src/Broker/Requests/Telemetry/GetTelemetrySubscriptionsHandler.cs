@@ -4,8 +4,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Telemetry;
 
 /// <summary>
-/// GetTelemetrySubscriptions (key 71), version 0 (KIP-714). Which metrics the client shall push and how often, by the
-/// client-metrics resources that it matches; an id for a client that has none. Before the interval has passed:
+/// GetTelemetrySubscriptions (key 71), version 0 (KIP-714). Returns the metrics to push and the push interval from the
+/// matching client-metrics resources, and assigns an id to a new client. A request before the interval has passed gets
 /// THROTTLING_QUOTA_EXCEEDED.
 /// </summary>
 internal sealed class GetTelemetrySubscriptionsHandler(ClientTelemetry telemetry)

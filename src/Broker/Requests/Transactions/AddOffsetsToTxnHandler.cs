@@ -15,7 +15,7 @@ internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinator
     protected override void Handle(PendingRequest pending, AddOffsetsToTxnRequest request)
     {
         var response = new AddOffsetsToTxnResponse();
-        var asker = new TransactionalProducer(request.TransactionalId, request.ProducerId, request.ProducerEpoch);
+        var requester = new TransactionalProducer(request.TransactionalId, request.ProducerId, request.ProducerEpoch);
         if (groups.PartitionOf(request.GroupId) is not { } partition)
         {
             response.ErrorCode = ErrorCode.CoordinatorNotAvailable;
@@ -26,7 +26,7 @@ internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinator
         var isServed = coordinators.Find(request.TransactionalId)?.Run((core, now, effects) =>
         {
             response.ErrorCode = core.AddPartitions(
-                asker, [new TopicPartition(groups.Topic, partition)], clientVersion: 0, now, effects);
+                requester, [new TopicPartition(groups.Topic, partition)], clientVersion: 0, now, effects);
             effects.Reply(new CoordinatorRequest(_ => Reply(pending, response)), response, afterCommit: true);
         });
         if (isServed == true)

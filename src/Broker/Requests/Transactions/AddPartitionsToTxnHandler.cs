@@ -8,33 +8,31 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
-/// AddPartitionsToTxn (key 24), versions 0 to 5. Makes partitions part of a transaction: all of them, or none where one
-/// does not exist.
+/// AddPartitionsToTxn (key 24), versions 0 to 5. Adds partitions to a transaction: all of them, or none if one does not
+/// exist.
+/// From version 4 a request has several transactions and may only verify, as brokers do (KIP-890). While the producer's
+/// previous transaction is ending, the response waits briefly, because a client's backoff after CONCURRENT_TRANSACTIONS
+/// would take longer. An empty transaction list, to which Kafka never responds, closes the connection. So does one of
+/// more than 10,000, which would block the loop.
 /// </summary>
-/// <remarks>
-/// <para>From version 4 it is for several transactions at once and may only ask whether partitions are part of them, as
-/// brokers do (KIP-890). While the producer's former transaction is being ended, the answer waits a moment for that: a
-/// client that is told CONCURRENT_TRANSACTIONS sleeps longer than it takes. An empty list of transactions, which Kafka
-/// never answers, ends the connection, and so does one of more than 10,000, which would hold up the loop.</para>
-/// </remarks>
 internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordinators, TopicPartitions topics)
     : RequestHandler<AddPartitionsToTxnRequest>
 {
     private const short FirstVersionWithMany = 4;
     private const short FirstVersionWithEpochs = 5;
-    private const int MostTransactions = 10_000;
-    private const int LongestWaitMs = 100;
+    private const int MaxTransactions = 10_000;
+    private const int MaxWaitMs = 100;
 
     protected override void Handle(PendingRequest pending, AddPartitionsToTxnRequest request)
     {
         if (pending.Version < FirstVersionWithMany)
         {
-            var asker = new TransactionalProducer(
+            var requester = new TransactionalProducer(
                 request.V3AndBelowTransactionalId, request.V3AndBelowProducerId, request.V3AndBelowProducerEpoch);
-            Decide(pending, asker, request.V3AndBelowTopics, isVerifying: false, topics =>
+            Decide(pending, requester, request.V3AndBelowTopics, isVerifying: false, topics =>
                 pending.Reply(new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = topics }));
         }
-        else if (request.Transactions.Count is 0 or > MostTransactions)
+        else if (request.Transactions.Count is 0 or > MaxTransactions)
         {
             pending.Refuse($"AddPartitionsToTxn of {request.Transactions.Count} transactions");
         }
@@ -44,18 +42,18 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         }
     }
 
-    /// <summary>The answer goes when the last of the transactions has its own.</summary>
+    /// <summary>Handles several transactions and responds when the last has its result.</summary>
     private void DecideAll(PendingRequest pending, List<AddPartitionsToTxnRequest.Transaction> transactions)
     {
         var response = new AddPartitionsToTxnResponse();
         var open = transactions.Count;
         foreach (var transaction in transactions)
         {
-            var asker = new TransactionalProducer(
+            var requester = new TransactionalProducer(
                 transaction.TransactionalId, transaction.ProducerId, transaction.ProducerEpoch);
             var result = new AddPartitionsToTxnResponse.Result { TransactionalId = transaction.TransactionalId };
             response.ResultsByTransaction.Add(result);
-            Decide(pending, asker, transaction.Topics, transaction.VerifyOnly, topics =>
+            Decide(pending, requester, transaction.Topics, transaction.VerifyOnly, topics =>
             {
                 result.TopicResults = topics;
                 if (Interlocked.Decrement(ref open) == 0)
@@ -65,7 +63,7 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
     }
 
     private void Decide(
-        PendingRequest pending, TransactionalProducer asker, List<AddPartitionsToTxnRequest.Topic> wanted,
+        PendingRequest pending, TransactionalProducer requester, List<AddPartitionsToTxnRequest.Topic> wanted,
         bool isVerifying, Action<List<AddPartitionsToTxnResponse.TopicResult>> answer)
     {
         var partitions = wanted.SelectMany(
@@ -91,25 +89,25 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         var clientVersion = pending.Version >= FirstVersionWithEpochs
             ? TransactionCoordinator.EpochsVersion
             : (short)0;
-        var deadline = pending.Loop.Steady + LongestWaitMs;
-        Ask();
+        var deadline = pending.Loop.Steady + MaxWaitMs;
+        Attempt();
 
-        void Ask()
+        void Attempt()
         {
             var error = ErrorCode.None;
-            var isServed = coordinators.Find(asker.TransactionalId)?.Run((core, now, effects) =>
+            var isServed = coordinators.Find(requester.TransactionalId)?.Run((core, now, effects) =>
             {
                 if (isVerifying)
                 {
-                    Set(results, partition => core.VerifyPartition(asker, partition));
+                    Set(results, partition => core.VerifyPartition(requester, partition));
                 }
                 else
                 {
-                    error = core.AddPartitions(asker, partitions, clientVersion, now, effects);
+                    error = core.AddPartitions(requester, partitions, clientVersion, now, effects);
                     Set(results, _ => FencedError.For(error, pending.Version));
                 }
 
-                effects.Reply(new CoordinatorRequest(_ => Answer(error)), results, afterCommit: true);
+                effects.Reply(new CoordinatorRequest(_ => OnResult(error)), results, afterCommit: true);
             });
             if (isServed == true)
                 return;
@@ -117,18 +115,18 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
             answer(results.ResultsByTopicV3AndBelow);
         }
 
-        void Answer(ErrorCode error)
+        void OnResult(ErrorCode error)
         {
             if (error != ErrorCode.ConcurrentTransactions)
                 answer(results.ResultsByTopicV3AndBelow);
             else
-                pending.Loop.Post(AskAgain);
+                pending.Loop.Post(Retry);
         }
 
-        void AskAgain()
+        void Retry()
         {
             if (pending.Loop.Steady < deadline)
-                coordinators.AwaitEnd(asker.TransactionalId, pending.Loop, deadline, Ask);
+                coordinators.AwaitEnd(requester.TransactionalId, pending.Loop, deadline, Attempt);
             else
                 answer(results.ResultsByTopicV3AndBelow);
         }

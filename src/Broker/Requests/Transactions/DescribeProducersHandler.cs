@@ -5,9 +5,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests.Transactions;
 
-/// <summary>
-/// DescribeProducers (key 61), version 0: who wrote to partitions, and whose transactions are open there.
-/// </summary>
+/// <summary>DescribeProducers (key 61), version 0. Lists each partition's producers and open transactions.</summary>
 internal sealed class DescribeProducersHandler(TopicPartitions topics) : RequestHandler<DescribeProducersRequest>
 {
     protected override void Handle(PendingRequest pending, DescribeProducersRequest request) =>

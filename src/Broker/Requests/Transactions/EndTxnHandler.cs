@@ -7,13 +7,11 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
-/// EndTxn (key 26), versions 0 to 5. Commits or aborts a transaction: answered when the decision is on stable storage;
-/// the markers follow.
+/// EndTxn (key 26), versions 0 to 5. Commits or aborts a transaction. Responds when the decision is on stable storage;
+/// the markers are written afterwards.
+/// Version 5 bumps the producer epoch with each transaction and returns it (KIP-890). A fenced producer gets
+/// PRODUCER_FENCED from version 2, INVALID_PRODUCER_EPOCH before.
 /// </summary>
-/// <remarks>
-/// <para>Version 5 raises the producer's epoch with each end and answers the new one (KIP-890). A fenced producer is
-/// PRODUCER_FENCED from version 2, INVALID_PRODUCER_EPOCH before.</para>
-/// </remarks>
 internal sealed class EndTxnHandler(ProducerIds producerIds, TransactionCoordinators coordinators)
     : RequestHandler<EndTxnRequest>
 {

@@ -7,14 +7,12 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
-/// InitProducerId (key 22), versions 0 to 5. Gives an idempotent producer a new id, whatever it had before; gives a
-/// transactional one its id with a higher epoch, which fences all before it.
+/// InitProducerId (key 22), versions 0 to 5. An idempotent producer always gets a new id. A transactional producer gets
+/// its id with a higher epoch, which fences earlier instances.
+/// From version 3 a producer may send its id and epoch to resume after an error (KIP-360). An open transaction is
+/// aborted, and the client gets CONCURRENT_TRANSACTIONS until that is complete. A fenced producer gets PRODUCER_FENCED
+/// from version 4, INVALID_PRODUCER_EPOCH before.
 /// </summary>
-/// <remarks>
-/// <para>From version 3 a producer may name its id and epoch to go on after an error (KIP-360). Where a transaction is
-/// open it is aborted, and the client told CONCURRENT_TRANSACTIONS until that is done. A fenced producer is
-/// PRODUCER_FENCED from version 4, INVALID_PRODUCER_EPOCH before.</para>
-/// </remarks>
 internal sealed class InitProducerIdHandler(ProducerIds producerIds, TransactionCoordinators coordinators)
     : RequestHandler<InitProducerIdRequest>
 {

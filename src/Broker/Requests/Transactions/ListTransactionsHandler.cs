@@ -7,14 +7,12 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
-/// ListTransactions (key 66), versions 0 to 2: the transactional ids of every shard, filtered by state, producer id,
-/// how long the transaction lasts (1) and a pattern that the whole id must match (2).
+/// ListTransactions (key 66), versions 0 to 2. Lists the transactional ids of every shard, filtered by state, producer
+/// id, duration (version 1) and a pattern that the whole id must match (version 2).
+/// Ids are matched outside the shards' locks, in linear time like Kafka's RE2, and in slices between which the loop
+/// serves other clients. An invalid or oversized pattern (<see cref="LinearPattern"/>) gets INVALID_REGULAR_EXPRESSION.
+/// Unknown state filters are reported and match nothing.
 /// </summary>
-/// <remarks>
-/// <para>Ids are matched outside of the shards' locks, in time that is linear in their length, as RE2 does in Kafka,
-/// and the loop serves others between slices of them. Too large a pattern (<see cref="LinearPattern"/>) is
-/// INVALID_REGULAR_EXPRESSION, as is one that is none. States that nobody knows are told and match nothing.</para>
-/// </remarks>
 internal sealed class ListTransactionsHandler(TransactionCoordinators coordinators)
     : RequestHandler<ListTransactionsRequest>
 {
@@ -48,7 +46,7 @@ internal sealed class ListTransactionsHandler(TransactionCoordinators coordinato
         pending.Reply(response);
     }
 
-    /// <summary>Matches a slice of what was found, from one on, and then has the loop go on, or replies.</summary>
+    /// <summary>Matches one slice of the transactions, then posts the next slice or responds.</summary>
     private static void Match(
         PendingRequest pending, LinearPattern pattern, List<ListTransactionsResponse.TransactionStateData> found,
         int next, ListTransactionsResponse response)

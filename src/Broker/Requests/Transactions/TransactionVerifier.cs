@@ -7,39 +7,37 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
-/// Sees to it that partitions are part of a transaction before records of it are written there (KIP-890): otherwise
-/// nobody would ever end it there.
+/// Verifies that partitions are in a transaction before its records are written to them (KIP-890). Otherwise the
+/// transaction would hang there without a marker.
+/// 1. Records written in <c>use</c> are followed by the transaction's marker: the partition's membership is on stable
+/// storage, and the transaction cannot end before <c>use</c> returns.
+/// 2. While the previous transaction is ending, verification waits for a limited time.
 /// </summary>
-/// <remarks>
-/// <para>1. What is written under <c>use</c> is followed by the transaction's marker: that the partition is part of the
-/// transaction is on stable storage, and its end is not decided before <c>use</c> returns. 2. While the former
-/// transaction is being ended the question waits, for a while.</para>
-/// </remarks>
 internal sealed class TransactionVerifier(TransactionCoordinators coordinators)
 {
-    private const int LongestWaitMs = 1_000;
+    private const int MaxWaitMs = 1_000;
 
-    /// <summary>Asks about partitions, or adds them, then calls <paramref name="use"/> once.</summary>
-    /// <param name="loop">Where <paramref name="use"/> is called, later.</param>
-    /// <param name="asker">The producer.</param>
-    /// <param name="partitions">They exist.</param>
+    /// <summary>Verifies or adds the partitions, then calls <paramref name="use"/> once.</summary>
+    /// <param name="loop">The loop on which <paramref name="use"/> is called later.</param>
+    /// <param name="requester">The producer.</param>
+    /// <param name="partitions">The partitions, which must exist.</param>
     /// <param name="adds">Whether to add those that are not part of the transaction.</param>
-    /// <param name="use">Gets the error of each partition. It runs under the shard's lock: it must not answer.</param>
+    /// <param name="use">Gets each partition's error. It runs under the shard's lock, so it must not respond.</param>
     public void Verify(
-        ILoop loop, TransactionalProducer asker, IReadOnlyCollection<TopicPartition> partitions, bool adds,
+        ILoop loop, TransactionalProducer requester, IReadOnlyCollection<TopicPartition> partitions, bool adds,
         Action<Func<TopicPartition, ErrorCode>> use)
     {
-        var deadline = loop.Steady + LongestWaitMs;
-        Ask();
+        var deadline = loop.Steady + MaxWaitMs;
+        Attempt();
 
-        void Ask()
+        void Attempt()
         {
             var response = new AddOffsetsToTxnResponse();
-            var isServed = coordinators.Find(asker.TransactionalId)?.Run((core, now, effects) =>
+            var isServed = coordinators.Find(requester.TransactionalId)?.Run((core, now, effects) =>
             {
                 if (adds)
                     response.ErrorCode = core.AddPartitions(
-                        asker, partitions, TransactionCoordinator.EpochsVersion, now, effects);
+                        requester, partitions, TransactionCoordinator.EpochsVersion, now, effects);
                 effects.Reply(
                     new CoordinatorRequest(_ => loop.Post(() => Use(response.ErrorCode))), response, afterCommit: true);
             });
@@ -50,18 +48,18 @@ internal sealed class TransactionVerifier(TransactionCoordinators coordinators)
         void Use(ErrorCode error)
         {
             var isUsed = false;
-            var isServed = error != ErrorCode.None || coordinators.Find(asker.TransactionalId)?.Read(core =>
+            var isServed = error != ErrorCode.None || coordinators.Find(requester.TransactionalId)?.Read(core =>
             {
-                error = core.VerifyPartition(asker, partitions.First());
+                error = core.VerifyPartition(requester, partitions.First());
                 isUsed = error != ErrorCode.ConcurrentTransactions;
                 if (isUsed)
-                    use(partition => core.VerifyPartition(asker, partition));
+                    use(partition => core.VerifyPartition(requester, partition));
                 return core;
             }) is not null;
             if (isUsed)
                 return;
             if (isServed && error == ErrorCode.ConcurrentTransactions && loop.Steady < deadline)
-                coordinators.AwaitEnd(asker.TransactionalId, loop, deadline, Ask);
+                coordinators.AwaitEnd(requester.TransactionalId, loop, deadline, Attempt);
             else
                 use(_ => isServed ? error : ErrorCode.NotCoordinator);
         }

@@ -9,15 +9,13 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
-/// TxnOffsetCommit (key 28), versions 0 to 6. Commits a group's offsets within a transaction: they count when it is
-/// committed. Answered when they are on stable storage.
+/// TxnOffsetCommit (key 28), versions 0 to 6. Commits a group's offsets in a transaction; they take effect when it
+/// commits. Responds when they are on stable storage.
+/// Before version 5 the group must already be in the transaction (AddOffsetsToTxn); later versions add it. Version 6
+/// uses topic ids. Unknown partitions fail individually.
+/// The group's shard is called under the transaction shard's lock, so the transaction ends either before or after this
+/// commit, and its marker follows both.
 /// </summary>
-/// <remarks>
-/// <para>Before version 5 the group must be part of the transaction (AddOffsetsToTxn), from then on this makes it so.
-/// Version 6 names topics by id. Partitions that do not exist are refused one by one.</para>
-/// <para>The group's shard is called under the lock of the transaction's: the end of the transaction is decided before
-/// or after the commit, and its marker follows both.</para>
-/// </remarks>
 internal sealed class TxnOffsetCommitHandler(
     TransactionVerifier verifier, GroupCoordinators groups, TopicPartitions topics)
     : RequestHandler<TxnOffsetCommitRequest>
@@ -42,14 +40,14 @@ internal sealed class TxnOffsetCommitHandler(
             return;
         }
 
-        var asker = new TransactionalProducer(request.TransactionalId, request.ProducerId, request.ProducerEpoch);
+        var requester = new TransactionalProducer(request.TransactionalId, request.ProducerId, request.ProducerEpoch);
         var offsets = new TopicPartition(groups.Topic, partition);
         verifier.Verify(
-            pending.Loop, asker, [offsets], pending.Version >= FirstVersionWithEpochs,
+            pending.Loop, requester, [offsets], pending.Version >= FirstVersionWithEpochs,
             errors => Commit(pending, request, response, ErrorFor(errors(offsets), pending.Version)));
     }
 
-    /// <summary>Under the lock of the transaction's shard: nothing is answered here.</summary>
+    /// <summary>Commits the offsets. Runs under the transaction shard's lock, so the response is posted.</summary>
     private void Commit(
         PendingRequest pending, TxnOffsetCommitRequest request, TxnOffsetCommitResponse response, ErrorCode error)
     {

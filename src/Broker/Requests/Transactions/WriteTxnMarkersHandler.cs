@@ -7,13 +7,11 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Transactions;
 
 /// <summary>
-/// WriteTxnMarkers (key 27), versions 1 and 2. Ends a producer's transaction in partitions, whatever its coordinator
-/// says: the way to end one that hangs. Answered when the markers are on stable storage.
+/// WriteTxnMarkers (key 27), versions 1 and 2. Ends a producer's transaction in partitions regardless of its
+/// coordinator, which is how a hanging transaction is aborted. Responds when the markers are on stable storage.
+/// Version 2 carries the transaction.version; from 2 on, the epoch must exceed that of an open transaction. A marker
+/// without partitions has no result.
 /// </summary>
-/// <remarks>
-/// <para>Version 2 tells the transaction.version: from 2 on the epoch must be above that of an open transaction. A
-/// marker without a partition has no result.</para>
-/// </remarks>
 internal sealed class WriteTxnMarkersHandler(MarkerWriter markers) : RequestHandler<WriteTxnMarkersRequest>
 {
     private const sbyte FirstTransactionVersionWithEpochs = 2;
