@@ -207,5 +207,5 @@ internal sealed class Round
     /// <summary>Settings that a request changed may let records go.</summary>
     private static bool IsExpected(string line) =>
         line.StartsWith("Retention", StringComparison.Ordinal)
-        || line.StartsWith("After an unclean stop", StringComparison.Ordinal);
+        || line.StartsWith("After an unclean shutdown", StringComparison.Ordinal);
 }

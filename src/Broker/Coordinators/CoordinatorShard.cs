@@ -129,7 +129,7 @@ internal sealed class CoordinatorShard<TCore>
     }
 
     /// <summary>Passes an update to the core, even while changes are rejected.</summary>
-    public void Tell(Action<TCore, Instant> update)
+    public void Notify(Action<TCore, Instant> update)
     {
         lock (_lock)
         {

@@ -58,7 +58,7 @@ internal sealed class GroupCoordinators(ILoop timers, BrokerSettings settings, I
     {
         _image = image;
         foreach (var shard in _shards)
-            shard.Tell((core, now) => core.OnMetadata(image, now));
+            shard.Notify((core, now) => core.OnMetadata(image, now));
     }
 
     /// <summary>Removes a deleted topic from the state of all groups.</summary>

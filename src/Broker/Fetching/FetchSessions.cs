@@ -4,7 +4,7 @@ namespace Millrace.Broker.Fetching;
 
 /// <summary>
 /// The node's bounded cache of fetch sessions (KIP-227). Owned by the fetch handler and used from any loop.
-/// 1. It holds at most <paramref name="slots"/> sessions, with a total weight of at most <see cref="MostWeight"/>.
+/// 1. It holds at most <paramref name="slots"/> sessions, with a total weight of at most <see cref="MaxWeight"/>.
 /// 2. A new session evicts the least recently used one if that was idle for <see cref="IdleMs"/>; otherwise the
 /// smallest that is older than that and smaller than the new one.
 /// 3. If nothing can be evicted, the client fetches without a session.
@@ -12,7 +12,7 @@ namespace Millrace.Broker.Fetching;
 internal sealed class FetchSessions(int slots, IRandomness randomness)
 {
     /// <summary>The maximum number of partitions in all sessions, given typical topic names.</summary>
-    public const long MostWeight = 1_000_000;
+    public const long MaxWeight = 1_000_000;
 
     /// <summary>The name of the setting for the maximum number of sessions.</summary>
     public const string Slots = "max.incremental.fetch.session.cache.slots";
@@ -32,7 +32,7 @@ internal sealed class FetchSessions(int slots, IRandomness randomness)
         }
     }
 
-    /// <summary>See <see cref="MostWeight"/>.</summary>
+    /// <summary>See <see cref="MaxWeight"/>.</summary>
     public long Weight => Volatile.Read(ref _weight);
 
     public FetchSession? Find(int id)
@@ -54,7 +54,7 @@ internal sealed class FetchSessions(int slots, IRandomness randomness)
         {
             if (_slots.Count >= slots)
                 Evict(session.Count, now);
-            if (_slots.Count >= slots || _weight + session.Weight > MostWeight)
+            if (_slots.Count >= slots || _weight + session.Weight > MaxWeight)
                 return;
             session.Id = NewId();
             _slots[session.Id] = new Slot(session, now);
@@ -69,7 +69,7 @@ internal sealed class FetchSessions(int slots, IRandomness randomness)
         {
             if (_slots.ContainsKey(session.Id))
                 Use(session, now);
-            if (_weight <= MostWeight)
+            if (_weight <= MaxWeight)
                 return true;
             RemoveSlot(session.Id);
             return false;

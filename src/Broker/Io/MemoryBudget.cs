@@ -14,7 +14,7 @@ internal sealed class MemoryBudget(long maxBytes)
 
     private long _bytes;
 
-    public long MostBytes => maxBytes;
+    public long MaxBytes => maxBytes;
 
     public bool IsLimited => maxBytes < Unlimited;
 

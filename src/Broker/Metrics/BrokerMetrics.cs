@@ -83,7 +83,7 @@ public static class BrokerMetrics
         },
         {
             Gauge, "millrace_fetch_session_partitions_limit", "Maximum partitions in all fetch sessions.",
-            _ => FetchSessions.MostWeight
+            _ => FetchSessions.MaxWeight
         },
         {
             Gauge, "millrace_groups", "Groups that have members or committed offsets.",
@@ -188,7 +188,7 @@ public static class BrokerMetrics
     ];
 
     private static double? Limit(IEnumerable<MemoryBudget> budgets) =>
-        budgets.All(budget => budget.IsLimited) ? budgets.Sum(budget => budget.MostBytes) : null;
+        budgets.All(budget => budget.IsLimited) ? budgets.Sum(budget => budget.MaxBytes) : null;
 
     private static double? Known(long bytes) => bytes < 0 ? null : bytes;
 }

@@ -35,7 +35,7 @@ public sealed class HealthTests
         {
             var (status, text) = await Scrape.Get(server, path);
             Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
-            Assert.Contains("Mend the disk, then restart.", text, StringComparison.Ordinal);
+            Assert.Contains("Repair or replace the disk, then restart the broker.", text, StringComparison.Ordinal);
         }
 
         Assert.Equal((HttpStatusCode.OK, "ok"), await Scrape.Get(server, "/livez"));

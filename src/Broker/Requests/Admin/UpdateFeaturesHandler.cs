@@ -5,8 +5,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Requests.Admin;
 
 /// <summary>
-/// UpdateFeatures (key 57), versions 0 to 2. All updates or none; what is wrong is told for the whole
-/// (INVALID_UPDATE_VERSION), with no list in any version.
+/// UpdateFeatures (key 57), versions 0 to 2. Applies all updates or none. A failure is a top-level error
+/// (INVALID_UPDATE_VERSION), with no per-feature results in any version.
 /// </summary>
 internal sealed class UpdateFeaturesHandler(ControllerShard controller) : RequestHandler<UpdateFeaturesRequest>
 {

@@ -12,7 +12,7 @@ internal sealed class DescribeAclsHandler : RequestHandler<DescribeAclsRequest>
     /// <summary>Kafka's UNKNOWN code in each of an ACL's four enumerations.</summary>
     internal const sbyte Unknown = 0;
 
-    internal const string NoAuthorizer = "No authorizer is configured: the broker allows all operations.";
+    internal const string NoAuthorizer = "There is no authorizer: the broker allows all operations.";
 
     protected override void Handle(PendingRequest pending, DescribeAclsRequest request)
     {

@@ -121,7 +121,10 @@ public sealed class ControllerShardTests
         Assert.Equal(ErrorCode.None, Create("u").ErrorCode);
         Assert.False(_controller.IsDiskFull);
         Assert.Equal(
-            ["The disk is full: the cluster takes no changes but deletions.", "The cluster takes changes again."],
+            [
+                "The disk is full: metadata changes are rejected, except topic deletions.",
+                "Metadata changes are accepted again.",
+            ],
             _told);
     }
 

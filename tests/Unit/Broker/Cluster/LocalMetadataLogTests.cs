@@ -154,8 +154,8 @@ public sealed class LocalMetadataLogTests
 
         var refusal = Assert.ThrowsAny<IOException>(() => Open(_disk, recoveryPoint: end));
 
-        Assert.Contains($"and had {end}", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("Restore the folder from a copy", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"but was flushed up to {end}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Restore the folder from a backup", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed class LocalMetadataLogTests
 
         var refusal = Assert.ThrowsAny<IOException>(() => Open(_disk));
 
-        Assert.Contains("Restore __cluster_metadata-0 from a copy", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Restore __cluster_metadata-0 from a backup", refusal.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Cutting them off would give its reserve back.</summary>

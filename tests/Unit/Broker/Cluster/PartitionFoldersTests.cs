@@ -41,7 +41,7 @@ public sealed class PartitionFoldersTests
             _disk.List("").Order(StringComparer.Ordinal));
         Assert.Equal(3, _told.Count);
         Assert.Contains(_told, line => line.StartsWith(
-            "The metadata does not know new-0 (no topic id)", StringComparison.Ordinal));
+            "The folder new-0 (no topic id) is not in the metadata", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class PartitionFoldersTests
         Assert.False(folders.Admit(new TopicPartition("orders", 1), Orders));
 
         Assert.Equal(["orders-0.00000000ffffffff0000000000000000-stray"], _disk.List(""));
-        Assert.Contains("does not know orders-0", Assert.Single(_told), StringComparison.Ordinal);
+        Assert.Matches("folder orders-0 .* is not in the metadata", Assert.Single(_told));
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class PartitionFoldersTests
         Assert.Equal(3, adopted[2].Epochs[0].Value);
         Assert.Equal(Orders, adopted[2].Id);
         Assert.Contains(
-            _told, line => line.Contains("a.b_c has no folder of the partitions 1", StringComparison.Ordinal));
+            _told, line => line.Contains("a.b_c has no folder for the partitions 1", StringComparison.Ordinal));
     }
 
     private PartitionFolders InOrder(ClusterImage image, params Uuid[] deleted)

@@ -220,7 +220,8 @@ public sealed class KafkaGroupsTests
         const string Damaged = "__consumer_offsets-1/00000000000000000000.log";
         var groups = new KafkaGroups(KafkaArchive.Stopped, disk => disk.Content(Damaged)[1500] ^= 0x40);
 
-        Assert.Matches("groups of __consumer_offsets-1 are not served.* at offset 12:", Assert.Single(groups.Lines));
+        Assert.Matches(
+            "Cannot load the groups of __consumer_offsets-1,.* at offset 12:", Assert.Single(groups.Lines));
         foreach (var (group, offsets) in groups.ExpectedOffsets())
         {
             if (groups.Of(group).Id.Partition == 1)

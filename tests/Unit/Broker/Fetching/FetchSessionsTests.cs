@@ -50,7 +50,7 @@ public sealed class FetchSessionsTests
     public void AllTogetherHoldSoManyPartitionsAndNoMore()
     {
         var session = Add(partitions: 1, at: 0);
-        session.Update(Request((int)FetchSessions.MostWeight - 1, from: 1));
+        session.Update(Request((int)FetchSessions.MaxWeight - 1, from: 1));
         Assert.True(_sessions.Touch(session, new Instant(0)));
         Assert.Equal(0, Add(partitions: 1, at: 0).Id);
 

@@ -50,7 +50,7 @@ public sealed class FileDiskTests : IDisposable
     {
         const int Block = (int)CachedPages.Block;
         const int Budget = 2 * Block;
-        var disk = new FileDisk(_folder, mostHandles: 64, Budget);
+        var disk = new FileDisk(_folder, maxHandles: 64, Budget);
         byte[] content = new byte[7 * Block + 100];
         new Random(1).NextBytes(content);
         using IDiskFile file = disk.Open("a");
@@ -91,7 +91,7 @@ public sealed class FileDiskTests : IDisposable
         const int Pieces = 80;
         const int Budget = 64 * Piece;
         byte[] content = new byte[Piece];
-        var writer = new FileDisk(_folder, mostHandles: 64, cacheBytes: 0);
+        var writer = new FileDisk(_folder, maxHandles: 64, cacheBytes: 0);
         using (IDiskFile file = writer.Open("a"))
         {
             for (int i = 0; i < Pieces; i++)
@@ -100,7 +100,7 @@ public sealed class FileDiskTests : IDisposable
             writer.TrimCache(); // nothing stays in memory
         }
 
-        var reader = new FileDisk(_folder, mostHandles: 64, cacheBytes: 0);
+        var reader = new FileDisk(_folder, maxHandles: 64, cacheBytes: 0);
         using IDiskFile read = reader.Open("a");
         for (int i = 0; i < Pieces; i++)
         {
@@ -114,7 +114,7 @@ public sealed class FileDiskTests : IDisposable
     {
         Assert.SkipUnless(Environment.OSVersion.Version >= new Version(6, 5), "Linux tells what is cached since 6.5");
         const int Length = 4 << 20;
-        var disk = new FileDisk(_folder, mostHandles: 64, cacheBytes: 0);
+        var disk = new FileDisk(_folder, maxHandles: 64, cacheBytes: 0);
         using IDiskFile file = disk.Open("a");
         file.Write(0, new byte[Length]);
         file.Flush();

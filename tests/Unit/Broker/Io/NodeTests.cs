@@ -105,7 +105,7 @@ public sealed class NodeTests : IDisposable
         }
 
         Assert.False(File.Exists(Path.Combine(_folder, ".kafka_cleanshutdown")));
-        Assert.Contains(lines, line => line.Contains("closed in order", StringComparison.Ordinal));
+        Assert.Contains(lines, line => line.Contains("not every log could be closed", StringComparison.Ordinal));
     }
 
     [Fact]

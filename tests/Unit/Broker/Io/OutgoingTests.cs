@@ -24,7 +24,7 @@ public sealed class OutgoingTests : IDisposable
     public OutgoingTests()
     {
         new Random(1).NextBytes(_records);
-        _disk = new FileDisk(_folder, mostHandles: 1);
+        _disk = new FileDisk(_folder, maxHandles: 1);
         _file = _disk.Open("a.log");
         _file.Write(0, _records);
         _file.Flush();

@@ -78,14 +78,14 @@ public sealed class CheckpointTaskTests
         _fixture.Disk.IsFull = true;
         Pass(15 * Second);
         Assert.StartsWith("The checkpoint files can't be written: ", told[0], StringComparison.Ordinal);
-        Assert.StartsWith("orders-0 can't be brought to its checkpoint: ", told[1], StringComparison.Ordinal);
+        Assert.StartsWith("orders-0 can't be checkpointed: ", told[1], StringComparison.Ordinal);
         Assert.Equal(2, told.Count);
 
         _fixture.Disk.IsFull = false;
         Pass(15 * Second);
 
         Assert.Equal(
-            ["The checkpoint files are written again.", "orders-0 is brought to its checkpoint again."], told[2..]);
+            ["The checkpoint files are written again.", "orders-0 is checkpointed again."], told[2..]);
     }
 
     private Offset NotedPoint() => Noted(LogCheckpoints.RecoveryPointPath);

@@ -64,7 +64,7 @@ public sealed class CleanerTaskTests
         _fixture.Loop.Advance(15_000);
 
         Assert.Single(good.Records());
-        Assert.StartsWith("bad-0 can't be compacted and stays as it is: ", Assert.Single(_told));
+        Assert.StartsWith("bad-0 can't be compacted and is left unchanged: ", Assert.Single(_told));
         Assert.Equal("0\n1\ngood 0 30\n", Checkpoint());
         ((SimDisk)bad.Disk).Content(path)[100] ^= 1;
         _fixture.Loop.Advance(15_000);
@@ -84,7 +84,7 @@ public sealed class CleanerTaskTests
         _disk.Refuses = path => path.StartsWith(OffsetCheckpoint.Gaps, StringComparison.Ordinal);
         _fixture.Loop.Advance(15_000);
         Assert.Equal(30, log.Records().Count);
-        Assert.StartsWith("dirty-0 can't be compacted and stays as it is: gaps-offset-checkpoint", _told[0]);
+        Assert.StartsWith("dirty-0 can't be compacted and is left unchanged: gaps-offset-checkpoint", _told[0]);
 
         _disk.Refuses = path => path.StartsWith(OffsetCheckpoint.Cleaner, StringComparison.Ordinal);
         _fixture.Loop.Advance(300_000);

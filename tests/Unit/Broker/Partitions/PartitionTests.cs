@@ -124,7 +124,7 @@ public sealed class PartitionTests
         Assert.True(_fixture.IsFlushWanted);
         _fixture.Flush();
         Assert.Equal(
-            "orders-0 is offline: The device does not answer. Mend the disk, then restart.",
+            "orders-0 is offline: The device does not answer. Repair or replace the disk, then restart the broker.",
             _fixture.Partition.TakeFailure()?.Text);
         Assert.Null(_fixture.Partition.TakeFailure());
         _fixture.Append();
@@ -136,7 +136,7 @@ public sealed class PartitionTests
     {
         _fixture.Disk.IsFull = true;
         Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Append().Error);
-        Assert.StartsWith("orders-0 takes no records: the disk is full.", _fixture.Partition.TakeFailure()?.Text);
+        Assert.StartsWith("orders-0 rejects writes: the disk is full.", _fixture.Partition.TakeFailure()?.Text);
         Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Append().Error);
         Assert.Null(_fixture.Partition.TakeFailure());
         _fixture.Disk.IsFull = false;
@@ -146,7 +146,7 @@ public sealed class PartitionTests
         _fixture.Flush();
 
         Assert.Equal(1, _fixture.Partition.HighWatermark.Value);
-        Assert.Equal("orders-0 takes records again.", _fixture.Partition.TakeFailure()?.Text);
+        Assert.Equal("orders-0 accepts writes again.", _fixture.Partition.TakeFailure()?.Text);
         Assert.Null(_fixture.Partition.TakeFailure());
     }
 

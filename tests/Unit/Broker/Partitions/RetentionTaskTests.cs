@@ -40,8 +40,8 @@ public sealed class RetentionTaskTests
         _fixture.Loop.RunPosted();
 
         Assert.Equal(
-            "Retention will delete 4 segments with 120 offsets at its first check, in 300 s, of a: "
-            + "to keep them set retention.ms, or retention.bytes, to -1.", Assert.Single(_told));
+            "Retention will delete 4 segments with 120 offsets at its first check, in 300 s, from a. "
+            + "To keep these records, set retention.ms or retention.bytes to -1.", Assert.Single(_told));
         _fixture.Loop.Advance(300_000);
         Assert.Equal("Retention deleted 4 segments with 120 offsets of a.", _told[1]);
         _fixture.Loop.Advance(300_000);
