@@ -3,7 +3,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Admin;
 
-/// <summary>By Kafka's numbers, as are the other words of access control.</summary>
+/// <summary>An ACL's resource type. This and the other ACL enums use Kafka's wire values.</summary>
 public enum AclResourceType : sbyte
 {
     Any = 1,
@@ -19,7 +19,7 @@ public enum AclPatternType : sbyte
 {
     Any = 1,
 
-    /// <summary>In filters: literal, prefixed and wildcards that name the resource.</summary>
+    /// <summary>Filters only: matches the literal, prefixed and wildcard patterns that apply to the resource.</summary>
     Match = 2,
     Literal = 3,
     Prefixed = 4,
@@ -56,7 +56,7 @@ public sealed record Acl(
     AclResourceType ResourceType, string ResourceName, AclPatternType PatternType, string Principal, string Host,
     AclOperation Operation, AclPermission Permission);
 
-/// <summary>Which entries are meant: all, but for what is said.</summary>
+/// <summary>Selects ACL entries. A property left at its default matches every entry.</summary>
 public sealed record AclFilter
 {
     public AclResourceType ResourceType { get; init; } = AclResourceType.Any;
@@ -73,7 +73,7 @@ public sealed record AclFilter
 
     public AclPermission Permission { get; init; } = AclPermission.Any;
 
-    /// <summary>This entry and no other.</summary>
+    /// <summary>Returns a filter that matches exactly one entry.</summary>
     public static AclFilter Of(Acl acl) => new()
     {
         ResourceType = acl.ResourceType,
@@ -86,7 +86,7 @@ public sealed record AclFilter
     };
 }
 
-/// <summary>Who may do what.</summary>
+/// <summary>Lists, creates and deletes a cluster's ACLs.</summary>
 public sealed class Acls
 {
     private const string Subject = "Access control";
@@ -96,7 +96,7 @@ public sealed class Acls
 
     public async Task<IReadOnlyList<Acl>> ListAsync(AclFilter filter, CancellationToken cancellation = default)
     {
-        var answer = await _router.AnyAsync(new Request<DescribeAclsResponse>(
+        var response = await _router.AnyAsync(new Request<DescribeAclsResponse>(
             ApiKey.DescribeAcls, new DescribeAclsRequest
             {
                 ResourceTypeFilter = (sbyte)filter.ResourceType,
@@ -107,15 +107,15 @@ public sealed class Acls
                 Operation = (sbyte)filter.Operation,
                 PermissionType = (sbyte)filter.Permission,
             }, 3, described => described.ErrorCode), cancellation);
-        ClusterException.Check(answer.ErrorCode, Subject, Said(answer.ErrorCode, answer.ErrorMessage));
-        return [.. answer.Resources.SelectMany(resource => resource.Acls, (resource, acl) => new Acl(
+        ClusterException.Check(response.ErrorCode, Subject, BrokerMessage(response.ErrorCode, response.ErrorMessage));
+        return [.. response.Resources.SelectMany(resource => resource.Acls, (resource, acl) => new Acl(
             (AclResourceType)resource.ResourceType, resource.ResourceName, (AclPatternType)resource.PatternType,
             acl.Principal, acl.Host, (AclOperation)acl.Operation, (AclPermission)acl.PermissionType))];
     }
 
     public async Task CreateAsync(IReadOnlyList<Acl> acls, CancellationToken cancellation = default)
     {
-        var answer = await _router.ControllerAsync(new Request<CreateAclsResponse>(
+        var response = await _router.ControllerAsync(new Request<CreateAclsResponse>(
             ApiKey.CreateAcls, new CreateAclsRequest
             {
                 Creations = [.. acls.Select(acl => new CreateAclsRequest.AclCreation
@@ -129,14 +129,14 @@ public sealed class Acls
                     PermissionType = (sbyte)acl.Permission,
                 })],
             }, 3, created => created.Results.FirstOrDefault()?.ErrorCode ?? ErrorCode.None), cancellation);
-        foreach (var result in answer.Results)
-            ClusterException.Check(result.ErrorCode, Subject, Said(result.ErrorCode, result.ErrorMessage));
+        foreach (var result in response.Results)
+            ClusterException.Check(result.ErrorCode, Subject, BrokerMessage(result.ErrorCode, result.ErrorMessage));
     }
 
-    /// <summary>Deletes what matches, and gives it back.</summary>
+    /// <summary>Deletes the matching entries and returns them.</summary>
     public async Task<IReadOnlyList<Acl>> DeleteAsync(AclFilter filter, CancellationToken cancellation = default)
     {
-        var answer = await _router.ControllerAsync(new Request<DeleteAclsResponse>(
+        var response = await _router.ControllerAsync(new Request<DeleteAclsResponse>(
             ApiKey.DeleteAcls, new DeleteAclsRequest
             {
                 Filters =
@@ -153,8 +153,8 @@ public sealed class Acls
                     },
                 ],
             }, 3, deleted => deleted.FilterResults[0].ErrorCode), cancellation);
-        var result = answer.FilterResults[0];
-        ClusterException.Check(result.ErrorCode, Subject, Said(result.ErrorCode, result.ErrorMessage));
+        var result = response.FilterResults[0];
+        ClusterException.Check(result.ErrorCode, Subject, BrokerMessage(result.ErrorCode, result.ErrorMessage));
         foreach (var acl in result.MatchingAcls)
             ClusterException.Check(acl.ErrorCode, Subject, acl.ErrorMessage);
         return [.. result.MatchingAcls.Select(acl => new Acl(
@@ -162,7 +162,7 @@ public sealed class Acls
             acl.Host, (AclOperation)acl.Operation, (AclPermission)acl.PermissionType))];
     }
 
-    /// <summary>Kafka's words for a cluster without an authorizer say nothing of what that means.</summary>
-    private static string? Said(ErrorCode code, string? message) =>
+    /// <summary>Drops the broker's text for SECURITY_DISABLED, since ours also explains the consequence.</summary>
+    private static string? BrokerMessage(ErrorCode code, string? message) =>
         code == ErrorCode.SecurityDisabled ? null : message;
 }

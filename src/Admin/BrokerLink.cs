@@ -7,63 +7,65 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Admin;
 
-/// <summary>A request, the highest version in which it is put, and where its answer has the error.</summary>
+/// <summary>
+/// A request, the highest API version to use, and a function that extracts the response's error code.
+/// </summary>
 internal sealed record Request<TResponse>(
     ApiKey Key, IMessage Message, short Highest, Func<TResponse, ErrorCode> ErrorOf)
     where TResponse : IMessage, new();
 
 /// <summary>
-/// One broker and the connection to it, opened when it is first needed and again when it was lost. Callers take turns.
+/// The connection to one broker. It opens on first use and reopens after a failure. Calls run one at a time.
 /// </summary>
 internal sealed class BrokerLink(KafkaEndpoint kafka, string host, int port) : IDisposable
 {
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(60);
-    private readonly SemaphoreSlim _turn = new(1);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(60);
+    private readonly SemaphoreSlim _mutex = new(1);
     private BrokerConnection? _connection;
 
-    /// <summary>The cluster named the address, not the user.</summary>
+    /// <summary>True if the address comes from cluster metadata; false for a bootstrap address.</summary>
     public bool IsAdvertised { get; init; }
 
     public string Address { get; } = host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
 
     public bool IsAt(string otherHost, int otherPort) => (host, port) == (otherHost, otherPort);
 
-    /// <exception cref="ClusterUnreachableException">The broker is not there, or not what is expected.</exception>
+    /// <exception cref="ClusterUnreachableException">The broker is unreachable or uses another protocol.</exception>
     public async Task<TResponse> CallAsync<TResponse>(Request<TResponse> request, CancellationToken cancellation)
         where TResponse : IMessage, new()
     {
-        await _turn.WaitAsync(cancellation);
+        await _mutex.WaitAsync(cancellation);
         try
         {
-            // Nothing is sent twice: whoever asks knows whether it may be.
+            // Requests are never resent here: only the caller knows whether a retry is safe.
             if (_connection is { IsStale: true } or { IsClosed: true })
                 Drop();
             if (_connection is null)
                 await OpenAsync(cancellation);
-            return await AskAsync(request, cancellation);
+            return await SendAsync(request, cancellation);
         }
         finally
         {
-            _turn.Release();
+            _mutex.Release();
         }
     }
 
-    /// <summary>The same broker for who must not wait for others.</summary>
+    /// <summary>Returns a separate link to the same broker, for a caller that must not wait for other calls.</summary>
     public BrokerLink Another() => new(kafka, host, port) { IsAdvertised = IsAdvertised };
 
-    /// <summary>A call under way ends, and drops its connection itself.</summary>
+    /// <summary>Aborts the connection. A call in progress fails and then disposes of the connection.</summary>
     public void Dispose() => _connection?.Abort();
 
-    private async Task<TResponse> AskAsync<TResponse>(Request<TResponse> request, CancellationToken cancellation)
+    private async Task<TResponse> SendAsync<TResponse>(Request<TResponse> request, CancellationToken cancellation)
         where TResponse : IMessage, new()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(AnswerPatience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(ResponseTimeout);
         try
         {
             return await _connection!.CallAsync<TResponse>(
-                request.Key, request.Message, request.Highest, patience.Token);
+                request.Key, request.Message, request.Highest, timeout.Token);
         }
         catch (NotSupportedException)
         {
@@ -71,21 +73,21 @@ internal sealed class BrokerLink(KafkaEndpoint kafka, string host, int port) : I
         }
         catch (Exception e)
         {
-            Drop(); // An answer that nobody awaits may still come.
+            Drop(); // The abandoned response could still arrive.
             cancellation.ThrowIfCancellationRequested();
             throw e is SocketException or IOException or ObjectDisposedException or OperationCanceledException
-                ? new ClusterUnreachableException($"The broker at {Address} does not answer: {e.Message}", e) : e;
+                ? new ClusterUnreachableException($"The broker at {Address} does not respond: {e.Message}", e) : e;
         }
     }
 
     private async Task OpenAsync(CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(ConnectPatience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(ConnectTimeout);
         try
         {
             _connection = await Task.Run(
-                () => BrokerConnection.Open(kafka, host, port, patience.Token), CancellationToken.None);
+                () => BrokerConnection.Open(kafka, host, port, timeout.Token), CancellationToken.None);
         }
         catch (ConnectorException refused)
         {
@@ -95,10 +97,10 @@ internal sealed class BrokerLink(KafkaEndpoint kafka, string host, int port) : I
             or InvalidDataException or MalformedFrameException)
         {
             cancellation.ThrowIfCancellationRequested();
-            var why = patience.IsCancellationRequested
-                ? "it takes too long; a firewall may be before it, or it is another program's port" : e.Message;
-            throw new ClusterUnreachableException($"No broker answers at {Address}: {why}" + (IsAdvertised
-                ? ". The cluster sends its clients there: see advertised.listeners of its brokers" : ""), e)
+            var why = timeout.IsCancellationRequested
+                ? "timed out; a firewall may block the port, or another program may be using it" : e.Message;
+            throw new ClusterUnreachableException($"Cannot reach a broker at {Address}: {why}" + (IsAdvertised
+                ? ". The cluster advertises this address; check the brokers' advertised.listeners" : ""), e)
             {
                 HasRemedy = e is OtherProtocolException,
             };

@@ -3,47 +3,47 @@ using Millrace.Protocol;
 
 namespace Millrace.Admin;
 
-/// <summary>What a Kafka cluster refused, by Kafka's error code, in a sentence that says what to do.</summary>
+/// <summary>An error from a Kafka cluster, with Kafka's error code and a readable message.</summary>
 public class ClusterException(ErrorCode code, string message, Exception? cause = null) : Exception(message, cause)
 {
     public ErrorCode Code { get; } = code;
 
-    /// <param name="code">Kafka's.</param>
-    /// <param name="subject">What was asked for, such as a topic's name.</param>
-    /// <param name="said">The broker's own words, if it had any.</param>
-    internal static ClusterException Of(ErrorCode code, string subject, string? said = null) =>
-        new(code, $"{subject}: {(said is { Length: > 0 } ? said : Meaning(code))}");
+    /// <param name="code">Kafka's error code.</param>
+    /// <param name="subject">The object of the request, such as a topic's name.</param>
+    /// <param name="brokerMessage">The broker's error message, if any.</param>
+    internal static ClusterException Of(ErrorCode code, string subject, string? brokerMessage = null) =>
+        new(code, $"{subject}: {(brokerMessage is { Length: > 0 } ? brokerMessage : Meaning(code))}");
 
-    /// <exception cref="ClusterException">The code is one of an error.</exception>
-    internal static void Check(ErrorCode code, string subject, string? said = null)
+    /// <exception cref="ClusterException">The code is not NONE.</exception>
+    internal static void Check(ErrorCode code, string subject, string? brokerMessage = null)
     {
         if (code != ErrorCode.None)
-            throw Of(code, subject, said);
+            throw Of(code, subject, brokerMessage);
     }
 
     private static string Meaning(ErrorCode code) => code switch
     {
         ErrorCode.UnknownTopicOrPartition => "there is no such topic or partition",
-        ErrorCode.UnknownTopicId => "there is no such topic any more",
-        ErrorCode.InvalidTopic => "is no name for a topic: letters, digits, '.', '_' and '-' make one, 249 at most",
-        ErrorCode.TopicAlreadyExists => "is there already",
+        ErrorCode.UnknownTopicId => "the topic no longer exists",
+        ErrorCode.InvalidTopic => "invalid topic name; use up to 249 letters, digits, '.', '_' and '-'",
+        ErrorCode.TopicAlreadyExists => "the topic already exists",
         ErrorCode.GroupIdNotFound => "there is no such group",
         ErrorCode.NonEmptyGroup or ErrorCode.UnknownMemberId => "the group has members; stop them first",
-        ErrorCode.GroupSubscribedToTopic => "the group's members read the topic; stop them first",
-        ErrorCode.OffsetOutOfRange => "the partition does not hold that offset",
+        ErrorCode.GroupSubscribedToTopic => "the group is subscribed to the topic; stop its members first",
+        ErrorCode.OffsetOutOfRange => "the offset is out of range",
         ErrorCode.TransactionalIdNotFound => "there is no such transactional id",
-        ErrorCode.SecurityDisabled => "the cluster has no authorizer: it allows everything to everybody",
+        ErrorCode.SecurityDisabled => "the cluster has no authorizer: all clients have full access",
         ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed
             or ErrorCode.ClusterAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed =>
-            $"this user may not do it ({Name(code)}); 'acl create' gives the right to do it",
-        ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderOrFollower => "a partition has no leader now",
+            $"this user is not authorized ({Name(code)}); grant access with 'acl create'",
+        ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderOrFollower => "a partition currently has no leader",
         ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress =>
-            $"no broker coordinates it now ({Name(code)}); try again",
-        ErrorCode.RequestTimedOut => "the cluster did not finish in time; it may still do it",
-        ErrorCode.KafkaStorageError => "a disk of the broker has failed; its log says which",
-        ErrorCode.MessageTooLarge => "the record is larger than max.message.bytes of the topic",
-        ErrorCode.NotEnoughReplicas => "fewer replicas are in sync than min.insync.replicas wants",
-        ErrorCode.UnsupportedVersion => "the brokers are too old for it",
+            $"the coordinator is not available ({Name(code)}); try again",
+        ErrorCode.RequestTimedOut => "the request timed out; the operation may still complete",
+        ErrorCode.KafkaStorageError => "a disk of the broker has failed; see the broker's log",
+        ErrorCode.MessageTooLarge => "the record is larger than the topic's max.message.bytes",
+        ErrorCode.NotEnoughReplicas => "fewer replicas are in sync than min.insync.replicas requires",
+        ErrorCode.UnsupportedVersion => "the brokers do not support this request",
         _ => Name(code),
     };
 
@@ -51,10 +51,10 @@ public class ClusterException(ErrorCode code, string message, Exception? cause =
         $"{JsonNamingPolicy.SnakeCaseUpper.ConvertName($"{code}")} ({(short)code})";
 }
 
-/// <summary>No broker could be reached, or one to which the cluster sends its clients could not.</summary>
+/// <summary>No bootstrap broker is reachable, or a broker is unreachable at its advertised address.</summary>
 public sealed class ClusterUnreachableException(string message, Exception? cause = null)
     : ClusterException(ErrorCode.NetworkException, message, cause)
 {
-    /// <summary>Something answers there, and the message says how to speak to it.</summary>
+    /// <summary>True if the port uses another protocol and the message already says how to connect.</summary>
     public bool HasRemedy { get; init; }
 }

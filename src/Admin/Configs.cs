@@ -3,7 +3,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Admin;
 
-/// <summary>What has settings, by Kafka's numbers.</summary>
+/// <summary>The kinds of resources that have settings, with Kafka's wire values.</summary>
 public enum ConfigResourceType : sbyte
 {
     Topic = 2,
@@ -13,14 +13,14 @@ public enum ConfigResourceType : sbyte
     Group = 32,
 }
 
-/// <summary>One thing that has settings. A broker's name is its id.</summary>
+/// <summary>A resource that has settings. A broker's name is its id.</summary>
 public readonly record struct ConfigResource(ConfigResourceType Type, string Name)
 {
-    /// <summary>What counts for all brokers.</summary>
+    /// <summary>The cluster-wide broker defaults.</summary>
     public static ConfigResource Cluster => new(ConfigResourceType.Broker, "");
 }
 
-/// <summary>Where a value comes from, by Kafka's numbers.</summary>
+/// <summary>The source of a setting's value, with Kafka's wire values.</summary>
 public enum ConfigSource : sbyte
 {
     Unknown = 0,
@@ -34,11 +34,11 @@ public enum ConfigSource : sbyte
     Group = 8,
 }
 
-/// <summary>A setting; the value of a sensitive one is not told.</summary>
+/// <summary>A setting. Brokers do not return the value of a sensitive one.</summary>
 public sealed record ConfigValue(
     string Name, string? Value, ConfigSource Source, bool IsSensitive, bool IsReadOnly, string? Documentation)
 {
-    /// <summary>Somebody gave it to this resource.</summary>
+    /// <summary>True if the value is an override set on this resource.</summary>
     public bool IsOwn => Source is ConfigSource.Topic or ConfigSource.DynamicBroker or ConfigSource.DynamicBrokerLogger
         or ConfigSource.ClientMetrics or ConfigSource.Group;
 }
@@ -52,36 +52,36 @@ public sealed class Configs
 
     internal Configs(RequestRouter router) => _router = router;
 
-    /// <summary>All of a resource, sorted by name.</summary>
+    /// <summary>Returns all settings of a resource, sorted by name.</summary>
     public async Task<IReadOnlyList<ConfigValue>> DescribeAsync(
         ConfigResource resource, CancellationToken cancellation = default)
     {
-        var answer = await ToAsync(resource, Describe([resource], isDocumented: true), cancellation);
-        return Values(answer.Results[0]);
+        var response = await ToAsync(resource, Describe([resource], isDocumented: true), cancellation);
+        return Values(response.Results[0]);
     }
 
-    /// <summary>All of many topics, without documentation.</summary>
+    /// <summary>Returns all settings of several topics, without documentation.</summary>
     public async Task<IReadOnlyDictionary<string, IReadOnlyList<ConfigValue>>> DescribeTopicsAsync(
         IReadOnlyList<string> names, CancellationToken cancellation = default)
     {
         var resources = names.Select(name => new ConfigResource(ConfigResourceType.Topic, name));
-        var answer = await _router.ControllerAsync(Describe(resources, isDocumented: false), cancellation);
-        return answer.Results.ToDictionary(topic => topic.ResourceName, Values);
+        var response = await _router.ControllerAsync(Describe(resources, isDocumented: false), cancellation);
+        return response.Results.ToDictionary(topic => topic.ResourceName, Values);
     }
 
-    /// <param name="resource">Whose settings.</param>
-    /// <param name="changes">New values by name; null: back to the default.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="resource">The resource to change.</param>
+    /// <param name="changes">New values by name; null resets a setting to its default.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task AlterAsync(ConfigResource resource, IReadOnlyDictionary<string, string?> changes,
         CancellationToken cancellation = default)
     {
-        // A broker deletes what is not there without a word, and a misspelt setting stays as it was.
+        // A broker silently accepts the deletion of an unknown setting, which would hide a misspelt name.
         if (resource != ConfigResource.Cluster && changes.Any(change => change.Value is null)
             && changes.Where(change => change.Value is null).Select(change => change.Key)
                 .Except((await DescribeAsync(resource, cancellation)).Select(config => config.Name))
                 .FirstOrDefault() is { } missing)
             throw ClusterException.Of(ErrorCode.InvalidConfig, missing, "there is no such setting");
-        var answer = await ToAsync(resource, new Request<IncrementalAlterConfigsResponse>(
+        var response = await ToAsync(resource, new Request<IncrementalAlterConfigsResponse>(
             ApiKey.IncrementalAlterConfigs, new IncrementalAlterConfigsRequest
             {
                 Resources =
@@ -99,18 +99,18 @@ public sealed class Configs
                     },
                 ],
             }, 1, altered => altered.Responses[0].ErrorCode), cancellation);
-        ClusterException.Check(answer.Responses[0].ErrorCode, resource.Name, answer.Responses[0].ErrorMessage);
+        ClusterException.Check(response.Responses[0].ErrorCode, resource.Name, response.Responses[0].ErrorMessage);
     }
 
-    /// <summary>The names of resources of a type that have settings of their own.</summary>
+    /// <summary>Returns the names of the resources of a type that have their own settings.</summary>
     public async Task<IReadOnlyList<string>> ListAsync(
         ConfigResourceType type, CancellationToken cancellation = default)
     {
-        var answer = await _router.AnyAsync(new Request<ListConfigResourcesResponse>(
+        var response = await _router.AnyAsync(new Request<ListConfigResourcesResponse>(
             ApiKey.ListConfigResources, new ListConfigResourcesRequest { ResourceTypes = [(sbyte)type] }, 1,
             listed => listed.ErrorCode), cancellation);
-        ClusterException.Check(answer.ErrorCode, "Settings");
-        return [.. answer.ConfigResources.Select(resource => resource.ResourceName).Order(StringComparer.Ordinal)];
+        ClusterException.Check(response.ErrorCode, "Settings");
+        return [.. response.ConfigResources.Select(resource => resource.ResourceName).Order(StringComparer.Ordinal)];
     }
 
     private static Request<DescribeConfigsResponse> Describe(
@@ -134,12 +134,12 @@ public sealed class Configs
                 config.IsSensitive, config.ReadOnly, config.Documentation))];
     }
 
-    /// <summary>What a broker has for itself only it knows.</summary>
+    /// <summary>Sends a request about one broker's settings to that broker, and any other to the controller.</summary>
     private Task<TResponse> ToAsync<TResponse>(
         ConfigResource resource, Request<TResponse> request, CancellationToken cancellation)
         where TResponse : Protocol.Wire.IMessage, new() =>
         resource.Type is not (ConfigResourceType.Broker or ConfigResourceType.BrokerLogger) || resource.Name.Length == 0
             ? _router.ControllerAsync(request, cancellation)
             : int.TryParse(resource.Name, out var id) ? _router.BrokerAsync(id, request, cancellation)
-            : throw ClusterException.Of(ErrorCode.InvalidRequest, resource.Name, "is no broker's id, a number");
+            : throw ClusterException.Of(ErrorCode.InvalidRequest, resource.Name, "a broker id must be a number");
 }

@@ -8,36 +8,37 @@ public enum GroupType
     Streams,
 }
 
-/// <summary>A group as the list has it; the state is Kafka's word.</summary>
+/// <summary>A group as ListGroups returns it. The state is Kafka's name for it.</summary>
 public sealed record GroupSummary(string Id, GroupType Type, string State, string ProtocolType);
 
 /// <summary>A group with its members.</summary>
 public sealed record GroupDescription(
     string Id, GroupType Type, string State, string ProtocolType, string Assignor, IReadOnlyList<GroupMember> Members)
 {
-    /// <summary>The id of the broker that has the group.</summary>
+    /// <summary>The id of the group's coordinator.</summary>
     public int Coordinator { get; init; }
 
-    /// <summary>Null for classic groups, whose generation is not told.</summary>
+    /// <summary>The group epoch; null for classic groups, whose generation brokers do not return.</summary>
     public int? Epoch { get; init; }
 }
 
-/// <summary>A member and what it reads.</summary>
+/// <summary>A group member and its assignment.</summary>
 public sealed record GroupMember(
     string Id, string? InstanceId, string ClientId, string Host, IReadOnlyList<TopicPartition> Assignment);
 
-/// <summary>A group's place in a partition. What is null is not known: nothing was committed, or there is no leader.
+/// <summary>
+/// A group's position in a partition. Values are null if nothing was committed or the partition has no leader.
 /// </summary>
 public sealed record GroupOffset(
     TopicPartition Partition, long? Committed, long? LogStart, long? LogEnd, long? Lag, string Metadata,
     GroupMember? Member);
 
-/// <summary>A position as it is and as it will be.</summary>
+/// <summary>A group's offset in a partition before and after a reset.</summary>
 public sealed record OffsetChange(TopicPartition Partition, long? Current, long New);
 
 /// <summary>
-/// Where a group shall go on, as kafka-consumer-groups has it. Without topics and partitions it is meant for all that
-/// the group has a position in.
+/// The target of an offset reset, as in kafka-consumer-groups. Without topics and partitions it applies to all of the
+/// group's partitions.
 /// </summary>
 public sealed record OffsetReset
 {
@@ -55,20 +56,20 @@ public sealed record OffsetReset
 
     public static OffsetReset ToLatest { get; } = new((offset, _) => offset.LogEnd!.Value);
 
-    /// <summary>Where it is; the end where it has no position yet.</summary>
+    /// <summary>Keeps the committed offset, or uses the log end if there is none.</summary>
     public static OffsetReset ToCurrent { get; } = new((offset, _) => offset.Committed ?? offset.LogEnd!.Value);
 
     public static OffsetReset ToOffset(long wanted) => new((_, _) => wanted);
 
-    /// <summary>Records forward, or back if negative, from where it is.</summary>
+    /// <summary>Moves the offset forward by a count, or back if the count is negative.</summary>
     public static OffsetReset ShiftBy(long count) =>
         new((offset, _) => long.CreateSaturating((Int128)(offset.Committed ?? offset.LogEnd!.Value) + count));
 
-    /// <summary>The first record from then on; the end if there is none.</summary>
+    /// <summary>Resets to the first record at or after a time, or to the log end if there is none.</summary>
     public static OffsetReset ToTimestamp(DateTimeOffset time) =>
         new((offset, found) => found < 0 ? offset.LogEnd!.Value : found) { Time = time };
 
-    /// <summary>So long before now.</summary>
+    /// <summary>Resets to the time that lies the given duration in the past.</summary>
     public static OffsetReset ByDuration(TimeSpan duration) => ToTimestamp(DateTimeOffset.UtcNow - duration);
 
     internal long Of(GroupOffset offset, long atTime) => _choose(offset, atTime);
@@ -76,7 +77,7 @@ public sealed record OffsetReset
 
 internal static class GroupTypes
 {
-    /// <summary>Brokers before 3.7 tell no type: there was one.</summary>
+    /// <summary>Parses a group type. Brokers before 3.7 return none, since they have only classic groups.</summary>
     public static GroupType Of(string name) =>
         Enum.TryParse<GroupType>(name, ignoreCase: true, out var type) ? type : GroupType.Classic;
 }

@@ -4,20 +4,21 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Admin;
 
-/// <summary>Describes a group if it is of one type; null if it is not.</summary>
+/// <summary>Describes a group of one specific type; returns null if the group is not of that type.</summary>
 internal delegate Task<GroupDescription?> GroupQuestion(
     RequestRouter router, string id, CancellationToken cancellation);
 
-/// <summary>What a coordinator is asked of a group: Kafka has requests of its own for each type.</summary>
+/// <summary>Requests to a group's coordinator. Kafka has separate APIs for each group type.</summary>
 internal static class GroupQuestions
 {
     public static async Task<GroupDescription?> ConsumerAsync(
         RequestRouter router, string id, CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<ConsumerGroupDescribeResponse>(
-            ApiKey.ConsumerGroupDescribe, new ConsumerGroupDescribeRequest { GroupIds = [id] }, 1,
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id,
+            new Request<ConsumerGroupDescribeResponse>(ApiKey.ConsumerGroupDescribe,
+                new ConsumerGroupDescribeRequest { GroupIds = [id] }, 1,
             described => described.Groups[0].ErrorCode), cancellation);
-        var group = answer.Groups[0];
+        var group = response.Groups[0];
         return IsOther(group.ErrorCode, id, group.ErrorMessage) ? null : new GroupDescription(
             id, GroupType.Consumer, group.GroupState, "consumer", group.AssignorName,
             [.. group.Members.Select(m => new GroupMember(m.MemberId, m.InstanceId, m.ClientId, m.ClientHost,
@@ -30,12 +31,12 @@ internal static class GroupQuestions
     public static async Task<GroupDescription?> ClassicAsync(
         RequestRouter router, string id, CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<DescribeGroupsResponse>(
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<DescribeGroupsResponse>(
             ApiKey.DescribeGroups, new DescribeGroupsRequest { Groups = [id] }, 6,
             described => described.Groups[0].ErrorCode), cancellation);
-        var group = answer.Groups[0];
+        var group = response.Groups[0];
 
-        // Before version 6 a group that is not there is a dead one.
+        // Before version 6, an unknown group is reported as Dead.
         return IsOther(group.ErrorCode, id, group.ErrorMessage) || group.GroupState == "Dead" ? null
             : new GroupDescription(id, GroupType.Classic, group.GroupState, group.ProtocolType, group.ProtocolData,
                 [.. group.Members.Select(m => new GroupMember(m.MemberId, m.GroupInstanceId, m.ClientId, m.ClientHost,
@@ -45,10 +46,10 @@ internal static class GroupQuestions
     public static async Task<GroupDescription?> ShareAsync(
         RequestRouter router, string id, CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<ShareGroupDescribeResponse>(
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<ShareGroupDescribeResponse>(
             ApiKey.ShareGroupDescribe, new ShareGroupDescribeRequest { GroupIds = [id] }, 1,
             described => described.Groups[0].ErrorCode), cancellation);
-        var group = answer.Groups[0];
+        var group = response.Groups[0];
         return IsOther(group.ErrorCode, id, group.ErrorMessage) ? null : new GroupDescription(
             id, GroupType.Share, group.GroupState, "share", group.AssignorName,
             [.. group.Members.Select(m => new GroupMember(m.MemberId, null, m.ClientId, m.ClientHost,
@@ -61,10 +62,11 @@ internal static class GroupQuestions
     public static async Task<GroupDescription?> StreamsAsync(
         RequestRouter router, string id, CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<StreamsGroupDescribeResponse>(
-            ApiKey.StreamsGroupDescribe, new StreamsGroupDescribeRequest { GroupIds = [id] }, 0,
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id,
+            new Request<StreamsGroupDescribeResponse>(ApiKey.StreamsGroupDescribe,
+                new StreamsGroupDescribeRequest { GroupIds = [id] }, 0,
             described => described.Groups[0].ErrorCode), cancellation);
-        var group = answer.Groups[0];
+        var group = response.Groups[0];
         if (IsOther(group.ErrorCode, id, group.ErrorMessage))
             return null;
         var sources = (group.Topology?.Subtopologies ?? []).ToDictionary(part => part.SubtopologyId,
@@ -78,15 +80,15 @@ internal static class GroupQuestions
         };
     }
 
-    /// <summary>What a group of any type but share has committed.</summary>
+    /// <summary>Returns the committed offsets of a group that is not a share group.</summary>
     public static async Task<Dictionary<TopicPartition, (long Offset, string? Metadata)>> OffsetsAsync(
         RequestRouter router, string id, CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<OffsetFetchResponse>(
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<OffsetFetchResponse>(
             ApiKey.OffsetFetch, new OffsetFetchRequest { GroupId = id, Topics = null }, 7,
             fetched => fetched.ErrorCode), cancellation);
-        ClusterException.Check(answer.ErrorCode, id);
-        return answer.Topics
+        ClusterException.Check(response.ErrorCode, id);
+        return response.Topics
             .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, Partition: partition))
             .Where(found => found.Partition.CommittedOffset >= 0)
             .ToDictionary(found => new TopicPartition(found.Name, found.Partition.PartitionIndex),
@@ -96,12 +98,12 @@ internal static class GroupQuestions
     public static async Task<Dictionary<TopicPartition, (long Offset, string? Metadata)>> ShareOffsetsAsync(
         RequestRouter router, string id, CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id,
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id,
             new Request<DescribeShareGroupOffsetsResponse>(ApiKey.DescribeShareGroupOffsets,
                 new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = id, Topics = null }] }, 0,
                 described => described.Groups[0].ErrorCode), cancellation);
-        ClusterException.Check(answer.Groups[0].ErrorCode, id, answer.Groups[0].ErrorMessage);
-        return answer.Groups[0].Topics
+        ClusterException.Check(response.Groups[0].ErrorCode, id, response.Groups[0].ErrorMessage);
+        return response.Groups[0].Topics
             .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicName, Partition: partition))
             .Where(found => found.Partition.StartOffset >= 0)
             .ToDictionary(found => new TopicPartition(found.TopicName, found.Partition.PartitionIndex),
@@ -111,7 +113,7 @@ internal static class GroupQuestions
     public static async Task AlterShareAsync(RequestRouter router, string id, ILookup<string, OffsetChange> topics,
         CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id,
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id,
             new Request<AlterShareGroupOffsetsResponse>(ApiKey.AlterShareGroupOffsets,
                 new AlterShareGroupOffsetsRequest
                 {
@@ -126,27 +128,27 @@ internal static class GroupQuestions
                         })],
                     })],
                 }, 0, altered => altered.ErrorCode), cancellation);
-        ClusterException.Check(answer.ErrorCode, id, answer.ErrorMessage);
-        foreach (var partition in answer.Responses.SelectMany(topic => topic.Partitions))
+        ClusterException.Check(response.ErrorCode, id, response.ErrorMessage);
+        foreach (var partition in response.Responses.SelectMany(topic => topic.Partitions))
             ClusterException.Check(partition.ErrorCode, id, partition.ErrorMessage);
     }
 
     public static async Task DeleteShareAsync(
         RequestRouter router, string id, IEnumerable<string> topics, CancellationToken cancellation)
     {
-        var answer = await router.CoordinatorAsync(CoordinatorKey.Group, id,
+        var response = await router.CoordinatorAsync(CoordinatorKey.Group, id,
             new Request<DeleteShareGroupOffsetsResponse>(ApiKey.DeleteShareGroupOffsets,
                 new DeleteShareGroupOffsetsRequest
                 {
                     GroupId = id,
                     Topics = [.. topics.Select(name => new DeleteShareGroupOffsetsRequest.Topic { TopicName = name })],
                 }, 0, deleted => deleted.ErrorCode), cancellation);
-        ClusterException.Check(answer.ErrorCode, id, answer.ErrorMessage);
-        foreach (var topic in answer.Responses)
+        ClusterException.Check(response.ErrorCode, id, response.ErrorMessage);
+        foreach (var topic in response.Responses)
             ClusterException.Check(topic.ErrorCode, $"{id}, {topic.TopicName}", topic.ErrorMessage);
     }
 
-    /// <summary>The assignment that clients of the classic protocol agree on: version, topics, partitions.</summary>
+    /// <summary>Parses a classic consumer protocol assignment: version, topics, partitions.</summary>
     internal static IReadOnlyList<TopicPartition> ConsumerAssignment(ReadOnlyMemory<byte> bytes)
     {
         try
@@ -167,7 +169,7 @@ internal static class GroupQuestions
         }
         catch (MalformedFrameException)
         {
-            return []; // Clients may put there what they like.
+            return []; // The bytes are opaque to the broker, so clients can send any format.
         }
     }
 

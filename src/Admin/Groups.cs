@@ -11,12 +11,12 @@ public sealed class Groups
 
     internal Groups(RequestRouter router, Topics topics) => (_router, _topics) = (router, topics);
 
-    /// <summary>All, sorted by id.</summary>
+    /// <summary>Returns all groups, sorted by id.</summary>
     public async Task<IReadOnlyList<GroupSummary>> ListAsync(CancellationToken cancellation = default)
     {
-        var answers = await _router.EachAsync(new Request<ListGroupsResponse>(
-            ApiKey.ListGroups, new ListGroupsRequest(), 5, answer => answer.ErrorCode), "Groups", cancellation);
-        return [.. answers.SelectMany(answer => answer.Answer.Groups)
+        var responses = await _router.EachAsync(new Request<ListGroupsResponse>(
+            ApiKey.ListGroups, new ListGroupsRequest(), 5, response => response.ErrorCode), "Groups", cancellation);
+        return [.. responses.SelectMany(response => response.Response.Groups)
             .Select(group => new GroupSummary(group.GroupId, GroupTypes.Of(group.GroupType), group.GroupState,
                 group.ProtocolType))
             .DistinctBy(group => group.Id).OrderBy(group => group.Id, StringComparer.Ordinal)];
@@ -24,7 +24,7 @@ public sealed class Groups
 
     public async Task<GroupDescription> DescribeAsync(string id, CancellationToken cancellation = default)
     {
-        foreach (var ask in new GroupQuestion[]
+        foreach (var describe in new GroupQuestion[]
         {
             GroupQuestions.ConsumerAsync, GroupQuestions.ClassicAsync, GroupQuestions.ShareAsync,
             GroupQuestions.StreamsAsync,
@@ -32,41 +32,42 @@ public sealed class Groups
         {
             try
             {
-                if (await ask(_router, id, cancellation) is { } found)
+                if (await describe(_router, id, cancellation) is { } found)
                     return found with { Coordinator = _router.CoordinatorOf(CoordinatorKey.Group, id) };
             }
             catch (ClusterException e) when (e.Code == ErrorCode.UnsupportedVersion)
             {
-                // A cluster that does not know the type has no group of it.
+                // A cluster without this API has no group of this type.
             }
         }
 
         throw ClusterException.Of(ErrorCode.GroupIdNotFound, id);
     }
 
-    /// <summary>Where the group is in each partition that it has a position in or a member for.</summary>
+    /// <summary>
+    /// Returns the group's position in each partition that has a committed offset or an assigned member.
+    /// </summary>
     public Task<IReadOnlyList<GroupOffset>> OffsetsAsync(string id, CancellationToken cancellation = default) =>
         OffsetsAsync(id, [], cancellation);
 
     /// <summary>
-    /// What a reset would come to; nothing is changed. Offsets that a partition does not hold become the nearest that
-    /// it does.
+    /// Computes the result of a reset without applying it. Offsets are clamped to each partition's range.
     /// </summary>
     public async Task<IReadOnlyList<OffsetChange>> PlanResetAsync(
         string id, OffsetReset reset, CancellationToken cancellation = default)
     {
-        var asked = reset.Partitions.ToHashSet();
+        var requested = reset.Partitions.ToHashSet();
         foreach (var topic in reset.Topics)
-            asked.UnionWith((await _topics.DescribeAsync(topic, cancellation)).TopicPartitions);
+            requested.UnionWith((await _topics.DescribeAsync(topic, cancellation)).TopicPartitions);
         foreach (var topic in reset.Partitions.ToLookup(partition => partition.Topic))
         {
             if (topic.Except((await _topics.DescribeAsync(topic.Key, cancellation)).TopicPartitions).Any())
                 throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, string.Join(", ", topic));
         }
 
-        var offsets = await OffsetsAsync(id, asked, cancellation);
-        if (asked.Count > 0)
-            offsets = [.. offsets.Where(offset => asked.Contains(offset.Partition))];
+        var offsets = await OffsetsAsync(id, requested, cancellation);
+        if (requested.Count > 0)
+            offsets = [.. offsets.Where(offset => requested.Contains(offset.Partition))];
         var wanted = reset.Time is not { } time ? []
             : await _topics.OffsetsAsync(offsets.Select(o => o.Partition), OffsetSpec.At(time), cancellation);
         return [.. offsets.Where(offset => offset is { LogStart: not null, LogEnd: not null }).Select(offset =>
@@ -75,7 +76,7 @@ public sealed class Groups
                 offset.LogStart!.Value, offset.LogEnd!.Value)))];
     }
 
-    /// <exception cref="ClusterException">Somebody is in the group, among others.</exception>
+    /// <exception cref="ClusterException">The reset failed, for example because the group has members.</exception>
     public async Task ResetAsync(string id, IReadOnlyList<OffsetChange> plan, CancellationToken cancellation = default)
     {
         var topics = plan.ToLookup(change => change.Partition.Topic);
@@ -85,7 +86,7 @@ public sealed class Groups
             return;
         }
 
-        var answer = await _router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<OffsetCommitResponse>(
+        var response = await _router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<OffsetCommitResponse>(
             ApiKey.OffsetCommit, new OffsetCommitRequest
             {
                 GroupId = id,
@@ -101,7 +102,7 @@ public sealed class Groups
                 })],
             }, 9, committed => committed.Topics.FirstOrDefault()?.Partitions[0].ErrorCode ?? ErrorCode.None),
             cancellation);
-        foreach (var topic in answer.Topics)
+        foreach (var topic in response.Topics)
         {
             foreach (var partition in topic.Partitions)
                 ClusterException.Check(partition.ErrorCode, $"{id}, {topic.Name}-{partition.PartitionIndex}");
@@ -110,13 +111,13 @@ public sealed class Groups
 
     public async Task DeleteAsync(string id, CancellationToken cancellation = default)
     {
-        var answer = await _router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<DeleteGroupsResponse>(
+        var response = await _router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<DeleteGroupsResponse>(
             ApiKey.DeleteGroups, new DeleteGroupsRequest { GroupsNames = [id] }, 3,
             deleted => deleted.Results[0].ErrorCode), cancellation);
-        ClusterException.Check(answer.Results[0].ErrorCode, id, answer.Results[0].ErrorMessage);
+        ClusterException.Check(response.Results[0].ErrorCode, id, response.Results[0].ErrorMessage);
     }
 
-    /// <summary>The group forgets where it was; a share group does so for whole topics.</summary>
+    /// <summary>Deletes committed offsets. For a share group, it deletes those of the whole topics.</summary>
     public async Task DeleteOffsetsAsync(
         string id, IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default)
     {
@@ -127,7 +128,7 @@ public sealed class Groups
             return;
         }
 
-        var answer = await _router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<OffsetDeleteResponse>(
+        var response = await _router.CoordinatorAsync(CoordinatorKey.Group, id, new Request<OffsetDeleteResponse>(
             ApiKey.OffsetDelete, new OffsetDeleteRequest
             {
                 GroupId = id,
@@ -140,22 +141,22 @@ public sealed class Groups
                     })],
                 })],
             }, 0, deleted => deleted.ErrorCode), cancellation);
-        ClusterException.Check(answer.ErrorCode, id);
-        foreach (var topic in answer.Topics)
+        ClusterException.Check(response.ErrorCode, id);
+        foreach (var topic in response.Topics)
         {
             foreach (var partition in topic.Partitions)
                 ClusterException.Check(partition.ErrorCode, $"{id}, {topic.Name}-{partition.PartitionIndex}");
         }
     }
 
-    /// <summary>The same of a group that was just described.</summary>
+    /// <summary>Returns the positions of a group that is already described.</summary>
     public Task<IReadOnlyList<GroupOffset>> OffsetsAsync(
         GroupDescription group, CancellationToken cancellation = default) =>
         OffsetsAsync(group.Id, group, [], cancellation);
 
     /// <param name="id">The group.</param>
-    /// <param name="others">Partitions that are in the answer too.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <param name="others">Additional partitions to include.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     private async Task<IReadOnlyList<GroupOffset>> OffsetsAsync(
         string id, IReadOnlyCollection<TopicPartition> others, CancellationToken cancellation)
     {
@@ -166,7 +167,7 @@ public sealed class Groups
         }
         catch (ClusterException e) when (e.Code == ErrorCode.GroupIdNotFound && others.Count > 0)
         {
-            // A group may be given its positions before its first member comes.
+            // Offsets can be set before the group's first member joins.
         }
 
         return await OffsetsAsync(id, group, others, cancellation);

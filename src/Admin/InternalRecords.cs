@@ -8,12 +8,12 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Admin;
 
-/// <summary>A record of an internal topic as the name of its type and JSON.</summary>
+/// <summary>A decoded record of an internal topic: its type name, and its key and value as JSON.</summary>
 internal sealed record DecodedRecord(string Type, string? Key, string? Value);
 
 /// <summary>
-/// The records of the internal topics and of the metadata log, decoded with the generated messages where they exist;
-/// of the other types only the name is known.
+/// Decodes the records of the internal topics and the metadata log. For types without a generated message class, only
+/// the type name is returned.
 /// </summary>
 internal static class InternalRecords
 {
@@ -40,11 +40,11 @@ internal static class InternalRecords
         "StreamsGroupCurrentMemberAssignment", "StreamsGroupTopology",
     ];
 
-    /// <summary>Its records are decoded here.</summary>
+    /// <summary>Returns whether this class decodes the topic's records.</summary>
     public static bool Has(string topic) =>
         topic is "__cluster_metadata" or "__consumer_offsets" or "__transaction_state" or "__share_group_state";
 
-    /// <summary>Null where the topic is no internal one or the record has no known type.</summary>
+    /// <summary>Decodes a record; returns null if the topic is not internal or the record's type is unknown.</summary>
     public static DecodedRecord? Decode(string topic, byte[]? key, byte[]? value) => topic switch
     {
         "__cluster_metadata" => value is null ? null : Metadata(value),

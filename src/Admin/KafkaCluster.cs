@@ -9,8 +9,7 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Admin;
 
 /// <summary>
-/// What operators ask of and do to a Kafka cluster, any one that speaks the protocol. Any thread; connections are
-/// opened when they are first needed.
+/// An admin client for any cluster that speaks the Kafka protocol. Thread-safe. Connections open on first use.
 /// </summary>
 public sealed class KafkaCluster : IDisposable
 {
@@ -19,11 +18,10 @@ public sealed class KafkaCluster : IDisposable
     private readonly KafkaEndpoint _kafka;
     private readonly RequestRouter _router;
 
-    /// <param name="bootstrapServers">Addresses of some of its brokers, host:port,host:port.</param>
-    /// <param name="properties">How to reach them, by the names of Kafka's clients: security.protocol,
-    /// sasl.jaas.config, ssl.truststore.location ...; and where the schemas of its records are, schema.registry.url
-    /// ...</param>
-    /// <exception cref="ConfigException">A property can't be used as it is.</exception>
+    /// <param name="bootstrapServers">The bootstrap addresses, as host:port,host:port.</param>
+    /// <param name="properties">Client settings under Kafka's names (security.protocol, sasl.jaas.config,
+    /// ssl.truststore.location and so on), and the schema.registry.* settings.</param>
+    /// <exception cref="ConfigException">A property is invalid.</exception>
     public KafkaCluster(string bootstrapServers, IReadOnlyDictionary<string, string>? properties = null)
     {
         var config = ConnectorConfig.OfClient(new Dictionary<string, string>(properties ?? EmptyProperties)
@@ -79,14 +77,14 @@ public sealed class KafkaCluster : IDisposable
                 b.NodeId, DescribedAddress?.Host ?? b.Host, DescribedAddress?.Port ?? b.Port, b.Rack))]);
     }
 
-    /// <summary>The data directories of every broker, and what each replica takes in them.</summary>
+    /// <summary>Returns every broker's data directories, with the size of each replica.</summary>
     public async Task<IReadOnlyList<LogDirectory>> LogDirectoriesAsync(CancellationToken cancellation = default)
     {
-        var answers = await _router.EachAsync(new Request<DescribeLogDirsResponse>(
-            ApiKey.DescribeLogDirs, new DescribeLogDirsRequest { Topics = null }, 4, answer => answer.ErrorCode),
+        var responses = await _router.EachAsync(new Request<DescribeLogDirsResponse>(
+            ApiKey.DescribeLogDirs, new DescribeLogDirsRequest { Topics = null }, 4, response => response.ErrorCode),
             "Log directories", cancellation);
-        return [.. answers.SelectMany(answer => answer.Answer.Results, (answer, directory) => new LogDirectory(
-            answer.Broker.NodeId, directory.LogDir, directory.ErrorCode,
+        return [.. responses.SelectMany(reply => reply.Response.Results, (reply, directory) => new LogDirectory(
+            reply.Broker.NodeId, directory.LogDir, directory.ErrorCode,
             directory.TotalBytes < 0 ? null : directory.TotalBytes,
             directory.UsableBytes < 0 ? null : directory.UsableBytes,
             [.. directory.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => new ReplicaSize(
@@ -94,12 +92,15 @@ public sealed class KafkaCluster : IDisposable
                 partition.OffsetLag))]))];
     }
 
-    /// <summary>Looks for what is wrong: topics, groups, brokers, disks, limits. Each finding has a name and a cure.
+    /// <summary>
+    /// Checks topics, groups, brokers, disks and quotas. Each finding has a code and a suggested fix.
     /// </summary>
     public Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation = default) =>
         CheckAsync(looksBack: false, cancellation);
 
-    /// <summary>The same; with what groups have committed in the last minutes, if it looks back.</summary>
+    /// <summary>
+    /// Runs the checks. With <paramref name="looksBack"/>, it also reads recent commits to find stuck group members.
+    /// </summary>
     public async Task<IReadOnlyList<Finding>> CheckAsync(bool looksBack, CancellationToken cancellation) =>
         ClusterChecks.Run(await new FactsReader(this, cancellation) { LooksBack = looksBack }.ReadAsync());
 
@@ -109,7 +110,7 @@ public sealed class KafkaCluster : IDisposable
         Schemas.Dispose();
     }
 
-    /// <summary>For who needs a whole client, such as a member of a group.</summary>
+    /// <summary>Returns the settings for a full librdkafka client, such as a group member.</summary>
     internal Confluent.Kafka.ClientConfig ClientConfig()
     {
         var client = _kafka.Client();
@@ -118,15 +119,15 @@ public sealed class KafkaCluster : IDisposable
     }
 }
 
-/// <summary>A cluster and its brokers; the controller is -1 while there is none.</summary>
+/// <summary>A cluster and its brokers. The controller is -1 while there is none.</summary>
 public sealed record ClusterDescription(string ClusterId, int Controller, IReadOnlyList<Broker> Brokers);
 
-/// <summary>A broker and the address to which clients are sent.</summary>
+/// <summary>A broker and its advertised address.</summary>
 public sealed record Broker(int Id, string Host, int Port, string? Rack);
 
-/// <summary>A data directory. Its sizes are null where the broker is too old to tell.</summary>
+/// <summary>A data directory. Its sizes are null if the broker is too old to report them.</summary>
 public sealed record LogDirectory(
     int Broker, string Path, ErrorCode Error, long? TotalBytes, long? UsableBytes, IReadOnlyList<ReplicaSize> Replicas);
 
-/// <summary>What a replica takes, and how many offsets it is behind its leader.</summary>
+/// <summary>A replica's size on disk and its offset lag.</summary>
 public sealed record ReplicaSize(TopicPartition Partition, long Bytes, long OffsetLag);

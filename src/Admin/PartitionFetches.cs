@@ -4,7 +4,9 @@ using Millrace.Protocol.Records;
 
 namespace Millrace.Admin;
 
-/// <summary>What one fetch brought of a partition: batches, of which the range counts, or an error.</summary>
+/// <summary>
+/// One partition's part of a fetch response: batches or an error. Only records within the range are used.
+/// </summary>
 internal sealed record FetchedData(
     int Partition, OffsetRange Range, ErrorCode Error, ReadOnlyMemory<byte> Batches,
     List<FetchResponse.AbortedTransaction> Aborted)
@@ -13,16 +15,16 @@ internal sealed record FetchedData(
 }
 
 /// <summary>
-/// The fetches of one reader: each leader is asked for all of its partitions at once, and leaders do not wait for each
-/// other. The connections are its own, since a fetch may wait for records. Owned by one reader.
+/// Runs one reader's fetches: one request per leader for all of its partitions, with leaders fetched independently. It
+/// has its own connections, since a fetch can wait for records. Not thread-safe.
 /// </summary>
 internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isolation) : IDisposable
 {
     private const int WaitMs = 500;
-    private const int MostBytes = 32 << 20;
-    private const int MostBytesOfPartition = 4 << 20;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private const int MaxFetchBytes = 32 << 20;
+    private const int MaxPartitionBytes = 4 << 20;
+    private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(60);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Dictionary<string, BrokerLink> _links = [];
@@ -30,7 +32,7 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
     private readonly Dictionary<TopicPartition, BrokerLink> _leaders = [];
     private readonly Dictionary<TopicPartition, int> _turns = [];
     private readonly Dictionary<BrokerLink, Task<FetchResponse>> _running = [];
-    private long _troubleSince = long.MaxValue;
+    private long _failingSince = long.MaxValue;
     private int _turn;
 
     public void Add(string topic, Dictionary<int, OffsetRange> ranges)
@@ -49,7 +51,9 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
         }
     }
 
-    /// <summary>What comes next, in the order of partitions; empty if nothing came in a while, null at the end of all.
+    /// <summary>
+    /// Returns the next fetched data in partition order: empty if none arrived in time, and null once every range is
+    /// read.
     /// </summary>
     /// <exception cref="ClusterException">A partition can't be read, or had no leader for a minute.</exception>
     public async Task<IReadOnlyList<FetchedData>?> NextAsync(CancellationToken cancellation)
@@ -64,7 +68,7 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
         }
         catch (ClusterUnreachableException away)
         {
-            return await TroubleAsync(away, cancellation);
+            return await BackOffAsync(away, cancellation);
         }
 
         foreach (var leader in open.Where(_leaders.ContainsKey).GroupBy(partition => _leaders[partition]))
@@ -74,21 +78,21 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
         }
 
         if (_running.Count == 0)
-            return await TroubleAsync(ClusterException.Of(ErrorCode.LeaderNotAvailable, open[0].Topic), cancellation);
+            return await BackOffAsync(ClusterException.Of(ErrorCode.LeaderNotAvailable, open[0].Topic), cancellation);
         var done = await Task.WhenAny(_running.Values).WaitAsync(cancellation);
         var link = _running.First(pair => pair.Value == done).Key;
         _running.Remove(link);
         try
         {
-            var answer = await done;
-            ClusterException.Check(answer.ErrorCode, open[0].Topic);
-            return await TakeAsync(answer, cancellation);
+            var response = await done;
+            ClusterException.Check(response.ErrorCode, open[0].Topic);
+            return await TakeAsync(response, cancellation);
         }
         catch (ClusterUnreachableException gone)
         {
             foreach (var partition in open.Where(p => _leaders.GetValueOrDefault(p) == link))
                 _leaders.Remove(partition);
-            return await TroubleAsync(gone, cancellation);
+            return await BackOffAsync(gone, cancellation);
         }
     }
 
@@ -100,7 +104,9 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
         _stop.Dispose();
     }
 
-    /// <summary>Those that got something last stand behind the others: only the first is sure to get a large batch.
+    /// <summary>
+    /// Builds a fetch request with the most recently served partitions last, because only the first partition is
+    /// guaranteed an oversized batch.
     /// </summary>
     private Request<FetchResponse> RequestFor(IEnumerable<TopicPartition> open) => new(ApiKey.Fetch, new FetchRequest
     {
@@ -108,7 +114,7 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
         ReplicaId = -1,
         MaxWaitMs = WaitMs,
         MinBytes = 1,
-        MaxBytes = MostBytes,
+        MaxBytes = MaxFetchBytes,
         IsolationLevel = (sbyte)isolation,
         SessionEpoch = -1,
         Topics =
@@ -121,29 +127,29 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
                     {
                         Partition = partition.Partition,
                         FetchOffset = _ranges[partition].Next,
-                        PartitionMaxBytes = MostBytesOfPartition,
+                        PartitionMaxBytes = MaxPartitionBytes,
                     })],
                 }),
         ],
     }, 12, _ => ErrorCode.None);
 
-    private async Task<IReadOnlyList<FetchedData>> TakeAsync(FetchResponse answer, CancellationToken cancellation)
+    private async Task<IReadOnlyList<FetchedData>> TakeAsync(FetchResponse response, CancellationToken cancellation)
     {
         var fetched = new List<FetchedData>();
-        ClusterException? trouble = null;
-        var partitions = answer.Responses.SelectMany(topic => topic.Partitions, (topic, data) =>
+        ClusterException? error = null;
+        var partitions = response.Responses.SelectMany(topic => topic.Partitions, (topic, data) =>
             (Id: new TopicPartition(topic.Topic, data.PartitionIndex), Data: data));
 
-        // What can fail goes first: nothing else is taken then, and so nothing lost.
+        // Handle out-of-range partitions first: they can throw, and no other position must have advanced by then.
         foreach (var (id, data) in partitions.OrderBy(it => it.Data.ErrorCode != ErrorCode.OffsetOutOfRange)
             .ThenBy(it => it.Id))
         {
             if (!_ranges.TryGetValue(id, out var range))
                 continue; // removed while the fetch was under way
-            if (RequestRouter.IsPassing(data.ErrorCode))
+            if (RequestRouter.IsRetriable(data.ErrorCode))
             {
                 _leaders.Remove(id);
-                trouble = ClusterException.Of(data.ErrorCode, $"{id}");
+                error = ClusterException.Of(data.ErrorCode, $"{id}");
             }
             else if (data.ErrorCode == ErrorCode.OffsetOutOfRange)
             {
@@ -156,19 +162,19 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
                 {
                     Topic = id.Topic,
                 });
-                _ranges[id] = range with { Next = Behind(data, range) };
+                _ranges[id] = range with { Next = NextOffset(data, range) };
                 _turns[id] = ++_turn;
             }
         }
 
-        if (trouble is not null && fetched.Count == 0)
-            return await TroubleAsync(trouble, cancellation);
-        _troubleSince = long.MaxValue;
+        if (error is not null && fetched.Count == 0)
+            return await BackOffAsync(error, cancellation);
+        _failingSince = long.MaxValue;
         return fetched;
     }
 
-    /// <summary>The offset behind what was fetched; the end of all where nothing can follow.</summary>
-    private static long Behind(FetchResponse.PartitionData data, OffsetRange range)
+    /// <summary>Returns the offset after the fetched batches, or long.MaxValue if reading cannot continue.</summary>
+    private static long NextOffset(FetchResponse.PartitionData data, OffsetRange range)
     {
         var next = range.Next;
         var batches = data.ErrorCode == ErrorCode.None ? RecordBatch.Enumerate(data.Records.Bytes.Span) : default;
@@ -178,7 +184,7 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
         return isStuck ? long.MaxValue : next;
     }
 
-    /// <summary>Records were deleted before they were read: it goes on with those that are left.</summary>
+    /// <summary>Returns the log start offset at which to resume after unread records were deleted.</summary>
     private async Task<long> StartAsync(TopicPartition id, CancellationToken cancellation)
     {
         var start = await new Topics(router).OffsetsAsync([id], OffsetSpec.Earliest, cancellation);
@@ -198,14 +204,14 @@ internal sealed class PartitionFetches(RequestRouter router, IsolationLevel isol
         }
     }
 
-    /// <summary>Tries again a little later, but not for ever.</summary>
-    private async Task<IReadOnlyList<FetchedData>> TroubleAsync(
-        ClusterException trouble, CancellationToken cancellation)
+    /// <summary>Backs off before a retry; throws the error once failures have lasted for the retry timeout.</summary>
+    private async Task<IReadOnlyList<FetchedData>> BackOffAsync(
+        ClusterException error, CancellationToken cancellation)
     {
-        _troubleSince = Math.Min(_troubleSince, Environment.TickCount64);
-        if (Environment.TickCount64 - _troubleSince > Patience.TotalMilliseconds)
-            throw trouble;
-        await Task.Delay(Pause, cancellation);
+        _failingSince = Math.Min(_failingSince, Environment.TickCount64);
+        if (Environment.TickCount64 - _failingSince > RetryTimeout.TotalMilliseconds)
+            throw error;
+        await Task.Delay(Backoff, cancellation);
         return [];
     }
 }

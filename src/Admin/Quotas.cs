@@ -2,23 +2,22 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Admin;
 
-/// <summary>Whom a quota limits: a user, a client id, both, or an address. The empty name is whoever has none of its
-/// own.
+/// <summary>
+/// The subject of a quota: a user, a client id, both, or an IP address. An empty name means the default entity.
 /// </summary>
 public sealed record QuotaEntity(string? User = null, string? ClientId = null, string? Ip = null)
 {
-    /// <summary>Its parts by Kafka's names; a null name is the default.</summary>
+    /// <summary>The entity's parts under Kafka's type names. A null name means the default entity.</summary>
     internal IEnumerable<(string Type, string? Name)> Parts => new[]
     {
         ("user", User), ("client-id", ClientId), ("ip", Ip),
     }.Where(part => part.Item2 is not null).Select(part => (part.Item1, part.Item2!.Length == 0 ? null : part.Item2));
 }
 
-/// <summary>What an entity may do, by Kafka's names: producer_byte_rate, consumer_byte_rate, request_percentage ...
-/// </summary>
+/// <summary>An entity's limits under Kafka's names, such as producer_byte_rate and request_percentage.</summary>
 public sealed record Quota(QuotaEntity Entity, IReadOnlyDictionary<string, double> Values);
 
-/// <summary>The limits of clients.</summary>
+/// <summary>Lists and changes client quotas.</summary>
 public sealed class Quotas
 {
     private readonly RequestRouter _router;
@@ -27,22 +26,22 @@ public sealed class Quotas
 
     public async Task<IReadOnlyList<Quota>> ListAsync(CancellationToken cancellation = default)
     {
-        var answer = await _router.AnyAsync(new Request<DescribeClientQuotasResponse>(
+        var response = await _router.AnyAsync(new Request<DescribeClientQuotasResponse>(
             ApiKey.DescribeClientQuotas, new DescribeClientQuotasRequest(), 1, described => described.ErrorCode),
             cancellation);
-        ClusterException.Check(answer.ErrorCode, "Quotas", answer.ErrorMessage);
-        return [.. (answer.Entries ?? []).Select(entry => new Quota(
+        ClusterException.Check(response.ErrorCode, "Quotas", response.ErrorMessage);
+        return [.. (response.Entries ?? []).Select(entry => new Quota(
             new QuotaEntity(Part(entry, "user"), Part(entry, "client-id"), Part(entry, "ip")),
             entry.Values.ToDictionary(value => value.Key, value => value.Value)))];
     }
 
-    /// <param name="entity">Whose.</param>
-    /// <param name="changes">New limits by name; null: none any more.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="entity">The entity to change.</param>
+    /// <param name="changes">New limits by name; null removes a limit.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task AlterAsync(QuotaEntity entity, IReadOnlyDictionary<string, double?> changes,
         CancellationToken cancellation = default)
     {
-        var answer = await _router.ControllerAsync(new Request<AlterClientQuotasResponse>(
+        var response = await _router.ControllerAsync(new Request<AlterClientQuotasResponse>(
             ApiKey.AlterClientQuotas, new AlterClientQuotasRequest
             {
                 Entries =
@@ -63,7 +62,7 @@ public sealed class Quotas
                     },
                 ],
             }, 1, altered => altered.Entries[0].ErrorCode), cancellation);
-        ClusterException.Check(answer.Entries[0].ErrorCode, "Quota", answer.Entries[0].ErrorMessage);
+        ClusterException.Check(response.Entries[0].ErrorCode, "Quota", response.Entries[0].ErrorMessage);
     }
 
     private static string? Part(DescribeClientQuotasResponse.EntryData entry, string type) =>

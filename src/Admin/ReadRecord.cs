@@ -1,6 +1,6 @@
 namespace Millrace.Admin;
 
-/// <summary>A record as it stands in its partition.</summary>
+/// <summary>A record read from a partition.</summary>
 public sealed record ReadRecord(
     int Partition, long Offset, DateTimeOffset Timestamp, byte[]? Key, byte[]? Value,
     IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
@@ -14,37 +14,37 @@ public sealed record ReadRecord(
     /// <summary>The format and id of the schema that made <see cref="KeyJson"/>, such as "Avro, schema 4".</summary>
     public string? KeySchema { get; init; }
 
-    /// <summary>The same for <see cref="ValueJson"/>.</summary>
+    /// <summary>The format and id of the schema that made <see cref="ValueJson"/>.</summary>
     public string? ValueSchema { get; init; }
 
-    /// <summary>Why one of them is only there as bytes, although it was.</summary>
+    /// <summary>Why a key or value that was written with a registry schema could not be decoded.</summary>
     public string? Unopened { get; init; }
 }
 
-/// <summary>Where a produced record stands.</summary>
+/// <summary>The partition and offset of a produced record.</summary>
 public sealed record ProducedAt(int Partition, long Offset);
 
-/// <summary>Which records are read.</summary>
+/// <summary>Selects the records to read from a topic.</summary>
 public sealed record RecordQuery(string Topic)
 {
-    /// <summary>Null: all.</summary>
+    /// <summary>The partitions to read; null for all.</summary>
     public IReadOnlyCollection<int>? Partitions { get; init; }
 
     public Position From { get; init; } = Position.Earliest;
 
-    /// <summary>The first that is not read any more; by default the end as it is when the reading begins.</summary>
+    /// <summary>The exclusive end position; by default the log end when the read starts.</summary>
     public Position Until { get; init; } = Position.Latest;
 
-    /// <summary>Goes on behind the end, whatever <see cref="Until"/> says, until it is cancelled.</summary>
+    /// <summary>Keeps reading new records until cancelled, and ignores <see cref="Until"/>.</summary>
     public bool Follow { get; init; }
 
-    /// <summary>Where the partitions ended when somebody looked; null: when the reading begins.</summary>
+    /// <summary>End offsets fetched earlier; null to fetch them when the read starts.</summary>
     public IReadOnlyDictionary<TopicPartition, long>? Ends { get; init; }
 
     public IsolationLevel IsolationLevel { get; init; } = IsolationLevel.ReadCommitted;
 }
 
-/// <summary>A place in each of several partitions.</summary>
+/// <summary>A position that resolves to an offset in each partition.</summary>
 public readonly record struct Position
 {
     internal PositionKind Kind { get; private init; }
@@ -57,13 +57,13 @@ public readonly record struct Position
 
     public static Position Offset(long offset) => new() { Kind = PositionKind.Offset, Value = offset };
 
-    /// <summary>The first record from then on.</summary>
+    /// <summary>The first record at or after a time.</summary>
     public static Position Timestamp(DateTimeOffset time) =>
         new() { Kind = PositionKind.Timestamp, Value = time.ToUnixTimeMilliseconds() };
 
     /// <summary>
-    /// So many offsets before the end, in each partition. Where offsets have gone or are markers of transactions it is
-    /// fewer records.
+    /// A number of offsets before the end of each partition. Compaction and transaction markers can leave fewer records
+    /// than that.
     /// </summary>
     public static Position Last(long count) => new() { Kind = PositionKind.Last, Value = count };
 }

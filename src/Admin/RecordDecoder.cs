@@ -7,20 +7,22 @@ using Millrace.Protocol.Records.Compression;
 
 namespace Millrace.Admin;
 
-/// <summary>A batch as a reader gets it. Markers of transactions are no records; the problem is null where all is well.
+/// <summary>
+/// The result of checking one batch. Transaction markers do not count as records; the problem is null for a valid
+/// batch.
 /// </summary>
 public sealed record CheckedBatch(TopicPartition Partition, long Offset, int Records, int Bytes, string? Problem)
 {
-    /// <summary>The offset at which a log without gaps goes on.</summary>
+    /// <summary>The offset after the batch's last offset.</summary>
     public long NextOffset { get; init; }
 }
 
 /// <summary>Turns fetched batches into records.</summary>
 internal static class RecordDecoder
 {
-    private const int MostDecompressed = 256 << 20;
+    private const int MaxDecompressed = 256 << 20;
 
-    /// <summary>The records of each batch.</summary>
+    /// <summary>Returns the records of each batch.</summary>
     /// <exception cref="ClusterException">The broker can't read a batch, or it is damaged.</exception>
     public static IEnumerable<List<ReadRecord>> Decode(string topic, FetchedData data)
     {
@@ -40,13 +42,13 @@ internal static class RecordDecoder
         }
     }
 
-    /// <summary>Each batch, up to the first whose end can't be found.</summary>
+    /// <summary>Checks each batch, and stops at the first whose length cannot be read.</summary>
     public static IEnumerable<CheckedBatch> Check(string topic, FetchedData data)
     {
         var next = data.Range.Next;
         if (data.Error != ErrorCode.None)
             yield return new CheckedBatch(new TopicPartition(topic, data.Partition), next, 0, 0,
-                $"the broker answers {data.Error}; what lies behind is not read");
+                $"the broker returned {data.Error}; later offsets are not read");
         for (var rest = data.Batches; rest.Length > 0 && Read(topic, data, rest.Span, null, null) is { } batch;)
         {
             yield return batch;
@@ -54,7 +56,7 @@ internal static class RecordDecoder
         }
     }
 
-    /// <summary>Null where the rest is only the beginning of a batch.</summary>
+    /// <summary>Reads one batch; returns null if the remaining bytes are an incomplete batch.</summary>
     private static CheckedBatch? Read(
         string topic, FetchedData data, ReadOnlySpan<byte> bytes, AbortedProducers? aborted, List<ReadRecord>? records)
     {
@@ -64,7 +66,7 @@ internal static class RecordDecoder
             return null;
         if (error != RecordBatchError.None)
             return new CheckedBatch(id, data.Range.Next, 0, 0, error == RecordBatchError.OldMagic
-                ? "is in a format from before Kafka 0.11" : $"is no record batch ({error})");
+                ? "is in a format from before Kafka 0.11" : $"is not a record batch ({error})");
         var problem = !batch.IsCrcValid ? "its CRC is wrong"
             : aborted?.Has(batch) == true || batch.IsControl ? null
             : ReadRecords(batch, data, records);
@@ -80,14 +82,14 @@ internal static class RecordDecoder
     {
         if (batch.Compression == CompressionType.None)
             return ReadRecords(batch, batch.RecordBytes, data, into);
-        var result = Codec.TryDecompress(batch.Compression, batch.RecordBytes, MostDecompressed, out var content);
+        var result = Codec.TryDecompress(batch.Compression, batch.RecordBytes, MaxDecompressed, out var content);
         using (content)
         {
             return result switch
             {
                 DecompressResult.Ok => ReadRecords(batch, content!.Span, data, into),
-                DecompressResult.TooLarge => $"decompresses to more than {MostDecompressed >> 20} MiB",
-                _ => $"can't be decompressed by {batch.Compression}",
+                DecompressResult.TooLarge => $"decompresses to more than {MaxDecompressed >> 20} MiB",
+                _ => $"can't be decompressed with {batch.Compression}",
             };
         }
     }
@@ -118,8 +120,8 @@ internal static class RecordDecoder
 }
 
 /// <summary>
-/// Whose records are left out while a fetched range is read, by the transactions that the broker names with it: from
-/// the first offset of each on to the marker that ends it.
+/// Tracks the producers whose records a read_committed fetch skips. Each aborted transaction in the response applies
+/// from its first offset to its abort marker.
 /// </summary>
 internal sealed class AbortedProducers(IEnumerable<FetchResponse.AbortedTransaction> transactions)
 {

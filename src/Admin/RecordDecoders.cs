@@ -9,7 +9,7 @@ namespace Millrace.Admin;
 /// </summary>
 public enum DecoderChoice
 {
-    /// <summary>Whatever <see cref="RecordText"/> takes the bytes for.</summary>
+    /// <summary>The format that <see cref="RecordText"/> detects.</summary>
     Auto,
     Text,
     Json,
@@ -27,8 +27,8 @@ public enum DecoderChoice
 }
 
 /// <summary>A key or value as one decoder reads it.</summary>
-/// <param name="Value">What the decoder made of the bytes.</param>
-/// <param name="Decoder">The decoder's name, for people.</param>
+/// <param name="Value">The decoded value.</param>
+/// <param name="Decoder">The decoder's display name.</param>
 /// <param name="Problem">Why the chosen decoder could not read the bytes, which are then in hexadecimal.</param>
 public sealed record LabelledValue(DecodedValue Value, string Decoder, string? Problem = null);
 

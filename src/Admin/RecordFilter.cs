@@ -10,13 +10,13 @@ using Millrace.Connect.Transforms.Expressions;
 namespace Millrace.Admin;
 
 /// <summary>
-/// Chooses records: by a text that stands in key, value or a header, or by a condition in the language of connectors,
-/// such as <c>value.after.status == 'paid'</c>, over value, key, header, topic, partition, offset and
-/// timestamp. One thread.
+/// Matches records by text in the key, value or headers, or by a condition in the connectors' expression language, such
+/// as <c>value.after.status == 'paid'</c>. A condition can use value, key, header, topic, partition, offset and
+/// timestamp. Not thread-safe.
 /// </summary>
 public sealed class RecordFilter
 {
-    /// <summary>A text with one of these is meant as a condition; between quotation marks it is searched.</summary>
+    /// <summary>A filter that contains one of these is parsed as a condition, unless it is quoted.</summary>
     private static readonly string[] Signs =
         ["==", "!=", "=~", "<", ">", "&&", "||", "value.", "key.", "header.", "headers.", "value[", "key[", "header["];
 
@@ -30,13 +30,13 @@ public sealed class RecordFilter
     /// <summary>Names a field of the condition that no record so far has had; null if there is none.</summary>
     public string? Hint => _fields?.Hint;
 
-    /// <summary>Records that the condition could not be applied to; they do not match.</summary>
+    /// <summary>The number of records on which the condition failed to evaluate. They do not match.</summary>
     public long Unsuited { get; private set; }
 
-    /// <summary>Why it could not be, the first time.</summary>
+    /// <summary>The first evaluation error.</summary>
     public string? WhyUnsuited { get; private set; }
 
-    /// <exception cref="FormatException">It is a condition with a mistake; the message says where.</exception>
+    /// <exception cref="FormatException">The condition is invalid; the message gives the position.</exception>
     public static RecordFilter Parse(string text)
     {
         if (text is ['"' or '\'', .., _] && text[0] == text[^1])
@@ -82,7 +82,7 @@ public sealed class RecordFilter
 
     private bool Has(byte[]? bytes) => bytes.AsSpan().IndexOf(_text) >= 0;
 
-    /// <summary>JSON as it is, but for the schema that some converters put around it; anything else is text.</summary>
+    /// <summary>Parses JSON and unwraps a schema envelope. Anything else becomes text.</summary>
     private static Value Open(byte[]? bytes)
     {
         if (bytes is null)

@@ -7,10 +7,10 @@ using Millrace.Admin.Schemas;
 
 namespace Millrace.Admin;
 
-/// <summary>What a key or value seems to be.</summary>
+/// <summary>The detected format of a key or value.</summary>
 public enum DecodedKind
 {
-    /// <summary>There is none: of a value, a tombstone.</summary>
+    /// <summary>Null. A null value is a tombstone.</summary>
     Null,
     Text,
     Json,
@@ -18,7 +18,7 @@ public enum DecodedKind
     /// <summary>A row change in Debezium's form.</summary>
     Debezium,
 
-    /// <summary>Written with a schema of a registry: Avro, Protobuf or JSON behind Confluent's header.</summary>
+    /// <summary>Avro, Protobuf or JSON with Confluent's schema registry header.</summary>
     Registry,
 
     /// <summary>A whole number of 4 or 8 bytes, as Java's serializers write it.</summary>
@@ -31,28 +31,28 @@ public enum DecodedKind
     Binary,
 }
 
-/// <summary>Bytes as people read them.</summary>
+/// <summary>A key or value formatted for display.</summary>
 public sealed record DecodedValue(DecodedKind Kind, string Text)
 {
     public DebeziumChange? Debezium { get; init; }
 
-    /// <summary>Of <see cref="DecodedKind.Registry"/>.</summary>
+    /// <summary>The schema id, if the kind is <see cref="DecodedKind.Registry"/>.</summary>
     public int? SchemaId { get; init; }
 }
 
-/// <summary>A row change: c, u, d, r, t or m, and the JSON text of its parts; null where there is none.</summary>
+/// <summary>A row change: its operation (c, u, d, r, t or m) and the JSON of its parts, each null if absent.</summary>
 public sealed record DebeziumChange(string Operation, string? Before, string? After, string? Source);
 
 /// <summary>
-/// Finds out what the bytes of records are. JSON stays the text that it was, so that no number is rounded.
+/// Detects the format of keys and values. JSON keeps its original text, so that no number is rounded.
 /// </summary>
 public static class RecordText
 {
     private const int RegistryHeader = 5;
 
     /// <param name="bytes">A key or value.</param>
-    /// <param name="topic">Whose; the values of Kafka's own topics can only be read with their keys.</param>
-    /// <param name="isKey">It is a key.</param>
+    /// <param name="topic">The record's topic. Values of internal topics cannot be decoded without their keys.</param>
+    /// <param name="isKey">True for a key, false for a value.</param>
     public static DecodedValue Decode(byte[]? bytes, string topic, bool isKey)
     {
         if (bytes is null)
@@ -76,7 +76,7 @@ public static class RecordText
         return new DecodedValue(DecodedKind.Binary, Convert.ToHexStringLower(span));
     }
 
-    /// <summary>Key and value of a record, also of Kafka's own topics.</summary>
+    /// <summary>Decodes a record's key and value, including those of internal topics.</summary>
     public static (DecodedValue Key, DecodedValue Value) Decode(ReadRecord record, string topic)
     {
         if (InternalRecords.Decode(topic, record.Key, record.Value) is not { } known)
@@ -87,12 +87,12 @@ public static class RecordText
                 : new DecodedValue(DecodedKind.Internal, known.Value ?? Convert.ToHexStringLower(record.Value)));
     }
 
-    /// <summary>What a schema made JSON of. A string stands there as it is, like any other text.</summary>
+    /// <summary>Wraps JSON that was decoded with a schema. A JSON string is shown as plain text.</summary>
     private static DecodedValue? Opened(byte[]? json) => json is [(byte)'"', ..]
         ? new DecodedValue(DecodedKind.Text, JsonSerializer.Deserialize<string>(json)!)
         : json is null ? null : Json(json);
 
-    /// <summary>Null where it is no JSON after all.</summary>
+    /// <summary>Decodes JSON; returns null if the bytes are not valid JSON.</summary>
     internal static DecodedValue? Json(byte[] bytes)
     {
         try
@@ -110,8 +110,10 @@ public static class RecordText
         }
     }
 
-    /// <summary>The parser takes halves of surrogate pairs, "\ud800", which nobody can read.</summary>
-    /// <exception cref="InvalidOperationException">There is one.</exception>
+    /// <summary>
+    /// Rejects unpaired surrogates such as "\ud800", which the parser accepts but cannot convert to a string.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A string has an unpaired surrogate.</exception>
     private static void CheckStrings(JsonElement value)
     {
         if (value.ValueKind == JsonValueKind.String)
@@ -135,7 +137,7 @@ public static class RecordText
             ? part.GetRawText() : null;
     }
 
-    /// <summary>Tabs and line ends are text.</summary>
+    /// <summary>Returns whether the bytes contain control characters other than tabs and line breaks.</summary>
     private static bool HasControls(ReadOnlySpan<byte> bytes)
     {
         foreach (var one in bytes)

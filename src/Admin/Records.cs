@@ -21,8 +21,8 @@ public sealed class Records
         (_router, _topics, _schemas) = (router, topics, schemas);
 
     /// <summary>
-    /// Reads partitions side by side, each in its own order. Markers of transactions are left out, and under
-    /// read_committed the records of aborted ones too.
+    /// Reads partitions concurrently, each in offset order. It skips transaction markers, and under read_committed also
+    /// aborted records.
     /// </summary>
     /// <exception cref="ClusterException">There is no such topic, partition or offset; a batch is damaged.</exception>
     public async IAsyncEnumerable<ReadRecord> ReadAsync(
@@ -45,10 +45,10 @@ public sealed class Records
     /// Reads several topics over one connection to each broker. A query that follows also reads the topics that appear
     /// later, from their first record, and drops those that a pattern matched and that are deleted.
     /// </summary>
-    /// <param name="topics">Which topics are read.</param>
-    /// <param name="present">Those of them that exist at the start.</param>
-    /// <param name="query">What is read of each; its own topic is ignored.</param>
-    /// <param name="cancellation">Ends the reading.</param>
+    /// <param name="topics">The topics to read.</param>
+    /// <param name="present">The selected topics that exist at the start.</param>
+    /// <param name="query">The range to read of each topic. Its topic is ignored.</param>
+    /// <param name="cancellation">Stops the read.</param>
     public async IAsyncEnumerable<(string Topic, ReadRecord Record)> ReadAsync(TopicSelection topics,
         IReadOnlyList<Topic> present, RecordQuery query,
         [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -79,8 +79,8 @@ public sealed class Records
     }
 
     /// <summary>
-    /// Reads every batch of a range and checks it: length, CRC, decompression, records, order of offsets. Tells the
-    /// records of each good batch, or what is wrong with one.
+    /// Checks every batch in a range: length, CRC, decompression, records and offset order. Returns each batch's record
+    /// count or its problem.
     /// </summary>
     public async IAsyncEnumerable<CheckedBatch> VerifyAsync(
         RecordQuery query, [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -95,8 +95,10 @@ public sealed class Records
         }
     }
 
-    /// <summary>Appends one record with acks=all. Without a partition the key chooses it as Java's client does, or
-    /// where there is none, chance.</summary>
+    /// <summary>
+    /// Appends one record with acks=all. Without a partition, the key is hashed as in the Java client; without a key,
+    /// the partition is random.
+    /// </summary>
     public async Task<ProducedAt> ProduceAsync(string topic, int? partition, byte[]? key, byte[]? value,
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation = default)
     {
@@ -108,7 +110,7 @@ public sealed class Records
         var bytes = batch.BuildMemory();
         var appended = await _router.LeadersAsync<long>([chosen], async (leader, _) =>
         {
-            var answer = await leader.CallAsync(new Request<ProduceResponse>(ApiKey.Produce, new ProduceRequest
+            var response = await leader.CallAsync(new Request<ProduceResponse>(ApiKey.Produce, new ProduceRequest
             {
                 Acks = -1,
                 TimeoutMs = TimeoutMs,
@@ -121,16 +123,16 @@ public sealed class Records
                     },
                 ],
             }, 12, _ => ErrorCode.None), cancellation);
-            var result = answer.Responses[0].PartitionResponses[0];
-            return result.ErrorMessage is { Length: > 0 } said
-                ? throw ClusterException.Of(result.ErrorCode, $"{chosen}", said)
+            var result = response.Responses[0].PartitionResponses[0];
+            return result.ErrorMessage is { Length: > 0 } message
+                ? throw ClusterException.Of(result.ErrorCode, $"{chosen}", message)
                 : [(chosen, result.ErrorCode, result.BaseOffset)];
         }, cancellation);
         return appended.TryGetValue(chosen, out var offset) ? new ProducedAt(chosen.Partition, offset)
             : throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, $"{chosen}");
     }
 
-    /// <summary>Where the reading of each partition begins and ends.</summary>
+    /// <summary>Resolves the offset range to read in each partition.</summary>
     internal async Task<Dictionary<int, OffsetRange>> RangesAsync(RecordQuery query, CancellationToken cancellation)
     {
         var topic = await _topics.DescribeAsync(query.Topic, cancellation);
@@ -148,15 +150,15 @@ public sealed class Records
         foreach (var (partition, offset) in from)
         {
             if (offset < starts[partition] || offset > ends[partition])
-                throw ClusterException.Of(ErrorCode.OffsetOutOfRange, $"{partition}", $"holds offsets from "
-                    + $"{starts[partition]} on and ends at {ends[partition]}; {offset} is none of them");
+                throw ClusterException.Of(ErrorCode.OffsetOutOfRange, $"{partition}", $"offset {offset} is out of "
+                    + $"range; the log starts at {starts[partition]} and ends at {ends[partition]}");
         }
 
         return partitions.ToDictionary(partition => partition.Partition, partition => new OffsetRange(
             from[partition], until is null ? null : Math.Min(until[partition], ends[partition])));
     }
 
-    /// <summary>The topics that are read from now on. One that was created again has another id, and is new.</summary>
+    /// <summary>Returns the topics to read from now on. A recreated topic has a new id and counts as new.</summary>
     private async Task<IReadOnlyList<Topic>> RefreshAsync(PartitionFetches fetches, TopicSelection topics,
         IReadOnlyList<Topic> before, RecordQuery query, CancellationToken cancellation)
     {
@@ -177,7 +179,7 @@ public sealed class Records
                 or ErrorCode.NetworkException or ErrorCode.OffsetOutOfRange
                 || (early.Code == ErrorCode.UnknownTopicOrPartition && query.Partitions is null))
             {
-                // The topic has no leader or not that offset yet, or is gone again: the next refresh finds out.
+                // The topic has no leader or lacks the offset so far, or was deleted again. The next refresh retries.
             }
         }
 
@@ -209,7 +211,7 @@ public sealed class Records
     }
 }
 
-/// <summary>From an offset on to another, which is none of them; to no end if that is null.</summary>
+/// <summary>An offset range with an exclusive end. A null end means unbounded.</summary>
 internal readonly record struct OffsetRange(long Next, long? End)
 {
     public bool IsDone => Next >= End;

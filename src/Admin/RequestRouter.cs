@@ -7,7 +7,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Admin;
 
-/// <summary>What a coordinator's key is, by Kafka's numbers.</summary>
+/// <summary>The key type of a FindCoordinator request, with Kafka's wire values.</summary>
 internal enum CoordinatorKey : sbyte
 {
     Group = 0,
@@ -15,15 +15,15 @@ internal enum CoordinatorKey : sbyte
 }
 
 /// <summary>
-/// Sends each request to the broker that can answer it: any, the controller, the leader of a partition, the coordinator
-/// of a group or transaction. Where that has moved it is looked up again. Any thread.
+/// Routes each request to the right broker: any broker, the controller, a partition leader, or a group or transaction
+/// coordinator. It repeats the lookup when that role has moved. Thread-safe.
 /// </summary>
 internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
 {
     private const short MetadataVersion = 12;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<(string Host, int Port), BrokerLink> _links = new();
     private readonly ConcurrentDictionary<(CoordinatorKey, string), (int Id, BrokerLink Link)> _coordinators = new();
@@ -36,7 +36,7 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
 
     public KafkaEndpoint Kafka { get; } = kafka;
 
-    /// <summary>Asks a broker that answers, the last one that did before others.</summary>
+    /// <summary>Sends a request to any reachable broker, trying the last successful one first.</summary>
     public async Task<TResponse> AnyAsync<TResponse>(Request<TResponse> request, CancellationToken cancellation)
         where TResponse : IMessage, new()
     {
@@ -45,9 +45,9 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
         {
             try
             {
-                var answer = await link.CallAsync(request, cancellation);
+                var response = await link.CallAsync(request, cancellation);
                 _any = link;
-                return answer;
+                return response;
             }
             catch (ClusterUnreachableException e)
             {
@@ -62,7 +62,9 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
         };
     }
 
-    /// <summary>Brokers, controller and topics: all if <paramref name="topics"/> is null, none if empty.</summary>
+    /// <summary>
+    /// Fetches metadata, with all topics if <paramref name="topics"/> is null and none if it is empty.
+    /// </summary>
     public Task<MetadataResponse> MetadataAsync(IEnumerable<string>? topics, CancellationToken cancellation) =>
         AnyAsync(new Request<MetadataResponse>(ApiKey.Metadata, new MetadataRequest
         {
@@ -70,27 +72,27 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
             AllowAutoTopicCreation = false,
         }, MetadataVersion, _ => ErrorCode.None), cancellation);
 
-    /// <summary>Each broker's own answer to the same question, which is about <paramref name="subject"/>.</summary>
-    public async Task<IReadOnlyList<(MetadataResponse.Broker Broker, TResponse Answer)>> EachAsync<TResponse>(
+    /// <summary>Sends a request to every broker. Error messages name <paramref name="subject"/>.</summary>
+    public async Task<IReadOnlyList<(MetadataResponse.Broker Broker, TResponse Response)>> EachAsync<TResponse>(
         Request<TResponse> request, string subject, CancellationToken cancellation)
         where TResponse : IMessage, new()
     {
         var brokers = (await MetadataAsync([], cancellation)).Brokers.OrderBy(broker => broker.NodeId);
         return await Task.WhenAll(brokers.Select(async broker =>
         {
-            var answer = await PatientlyAsync(_ => To(broker).CallAsync(request, cancellation), request, cancellation);
-            ClusterException.Check(request.ErrorOf(answer), $"{subject} of broker {broker.NodeId}");
-            return (broker, answer);
+            var response = await RetryAsync(_ => To(broker).CallAsync(request, cancellation), request, cancellation);
+            ClusterException.Check(request.ErrorOf(response), $"{subject} of broker {broker.NodeId}");
+            return (broker, response);
         }));
     }
 
     public Task<TResponse> ControllerAsync<TResponse>(Request<TResponse> request, CancellationToken cancellation)
-        where TResponse : IMessage, new() => PatientlyAsync(async _ =>
+        where TResponse : IMessage, new() => RetryAsync(async _ =>
         {
             var metadata = await MetadataAsync([], cancellation);
             return metadata.Brokers.Find(broker => broker.NodeId == metadata.ControllerId) is { } controller
                 ? await To(controller).CallAsync(request, cancellation)
-                : throw new ClusterException(ErrorCode.NotController, "The cluster has no controller now");
+                : throw new ClusterException(ErrorCode.NotController, "The cluster currently has no controller");
         }, request, cancellation);
 
     public async Task<TResponse> BrokerAsync<TResponse>(
@@ -102,41 +104,41 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
 
     public Task<TResponse> CoordinatorAsync<TResponse>(
         CoordinatorKey kind, string key, Request<TResponse> request, CancellationToken cancellation)
-        where TResponse : IMessage, new() => PatientlyAsync(async isAgain =>
+        where TResponse : IMessage, new() => RetryAsync(async isRetry =>
         {
-            if (isAgain || !_coordinators.TryGetValue((kind, key), out var coordinator))
+            if (isRetry || !_coordinators.TryGetValue((kind, key), out var coordinator))
                 _coordinators[(kind, key)] = coordinator = await CoordinatorOfAsync(kind, key, cancellation);
             return await coordinator.Link.CallAsync(request, cancellation);
         }, request, cancellation);
 
-    /// <summary>The id of the broker that answered for the key last; -1 if none did.</summary>
+    /// <summary>Returns the id of the key's last known coordinator, or -1.</summary>
     public int CoordinatorOf(CoordinatorKey kind, string key) =>
         _coordinators.TryGetValue((kind, key), out var coordinator) ? coordinator.Id : -1;
 
     /// <summary>
-    /// Asks the leaders of partitions, with one request for each broker, and again where a leader has moved. Partitions
-    /// that are not there or have no leader are left out.
+    /// Sends one request to each partition leader, and retries where a leader has moved. Partitions that do not exist
+    /// or have no leader are omitted.
     /// </summary>
-    /// <param name="partitions">Of any topics.</param>
-    /// <param name="ask">Puts the question for partitions of one broker by their topics.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <param name="partitions">The partitions, of any topics.</param>
+    /// <param name="send">Sends the request for one broker's partitions, grouped by topic.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task<Dictionary<TopicPartition, TResult>> LeadersAsync<TResult>(
         IEnumerable<TopicPartition> partitions,
-        Func<BrokerLink, ILookup<string, int>, Task<IEnumerable<(TopicPartition, ErrorCode, TResult)>>> ask,
+        Func<BrokerLink, ILookup<string, int>, Task<IEnumerable<(TopicPartition, ErrorCode, TResult)>>> send,
         CancellationToken cancellation)
     {
         var results = new Dictionary<TopicPartition, TResult>();
         var open = partitions.ToHashSet();
-        var end = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
-        for (var pause = ShortestPause; open.Count > 0; pause = Longer(pause))
+        var end = Environment.TickCount64 + (long)RetryTimeout.TotalMilliseconds;
+        for (var backoff = MinBackoff; open.Count > 0; backoff = Longer(backoff))
         {
             var leaders = await LeadersOfAsync(open, cancellation);
             open.IntersectWith(leaders.Keys);
-            var answers = await Task.WhenAll(leaders.GroupBy(pair => pair.Value, pair => pair.Key)
-                .Select(group => ask(group.Key, group.ToLookup(p => p.Topic, p => p.Partition))));
-            foreach (var (partition, error, result) in answers.SelectMany(answer => answer))
+            var responses = await Task.WhenAll(leaders.GroupBy(pair => pair.Value, pair => pair.Key)
+                .Select(group => send(group.Key, group.ToLookup(p => p.Topic, p => p.Partition))));
+            foreach (var (partition, error, result) in responses.SelectMany(response => response))
             {
-                if (IsPassing(error) && Environment.TickCount64 < end)
+                if (IsRetriable(error) && Environment.TickCount64 < end)
                     continue;
                 ClusterException.Check(error, $"{partition}");
                 results[partition] = result;
@@ -144,7 +146,7 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
             }
 
             if (open.Count > 0)
-                await Task.Delay(pause, cancellation);
+                await Task.Delay(backoff, cancellation);
         }
 
         return results;
@@ -164,8 +166,8 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
             .ToDictionary(found => found.Id, found => To(found.Leader!));
     }
 
-    /// <summary>Whether the same question may be answered a moment later, perhaps by another broker.</summary>
-    public static bool IsPassing(ErrorCode error) => error is ErrorCode.LeaderNotAvailable
+    /// <summary>Returns whether a partition request may succeed on a retry, perhaps at another broker.</summary>
+    public static bool IsRetriable(ErrorCode error) => error is ErrorCode.LeaderNotAvailable
         or ErrorCode.NotLeaderOrFollower or ErrorCode.ReplicaNotAvailable or ErrorCode.UnknownTopicOrPartition
         or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch or ErrorCode.OffsetNotAvailable;
 
@@ -175,36 +177,35 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
             link.Dispose();
     }
 
-    private static TimeSpan Longer(TimeSpan pause) => pause * 2 < LongestPause ? pause * 2 : LongestPause;
+    private static TimeSpan Longer(TimeSpan backoff) => backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
 
     /// <summary>
-    /// Asks again while it was the wrong broker or one that is not ready; <paramref name="ask"/> is told that it is not
-    /// the first time.
+    /// Retries while the broker is the wrong one or not ready. <paramref name="send"/> receives true on a retry.
     /// </summary>
-    private static async Task<TResponse> PatientlyAsync<TResponse>(
-        Func<bool, Task<TResponse>> ask, Request<TResponse> request, CancellationToken cancellation)
+    private static async Task<TResponse> RetryAsync<TResponse>(
+        Func<bool, Task<TResponse>> send, Request<TResponse> request, CancellationToken cancellation)
         where TResponse : IMessage, new()
     {
-        var end = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
+        var end = Environment.TickCount64 + (long)RetryTimeout.TotalMilliseconds;
         var wasGone = false;
-        var isAgain = false;
-        for (var pause = ShortestPause; ; pause = Longer(pause))
+        var isRetry = false;
+        for (var backoff = MinBackoff; ; backoff = Longer(backoff))
         {
             try
             {
-                var answer = await ask(isAgain);
-                if (request.ErrorOf(answer) is not (ErrorCode.NotController or ErrorCode.NotCoordinator
+                var response = await send(isRetry);
+                if (request.ErrorOf(response) is not (ErrorCode.NotController or ErrorCode.NotCoordinator
                     or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress)
                     || Environment.TickCount64 > end)
-                    return answer;
+                    return response;
             }
             catch (ClusterUnreachableException) when (!wasGone)
             {
-                wasGone = true; // Somebody else may have its work by now.
+                wasGone = true; // Another broker may have taken over.
             }
 
-            isAgain = true;
-            await Task.Delay(pause, cancellation);
+            isRetry = true;
+            await Task.Delay(backoff, cancellation);
         }
     }
 
@@ -212,8 +213,8 @@ internal sealed class RequestRouter(KafkaEndpoint kafka) : IDisposable
         CoordinatorKey kind, string key, CancellationToken cancellation)
     {
         var request = new Request<FindCoordinatorResponse>(ApiKey.FindCoordinator,
-            new FindCoordinatorRequest { Key = key, KeyType = (sbyte)kind }, 3, answer => answer.ErrorCode);
-        var found = await PatientlyAsync(_ => AnyAsync(request, cancellation), request, cancellation);
+            new FindCoordinatorRequest { Key = key, KeyType = (sbyte)kind }, 3, response => response.ErrorCode);
+        var found = await RetryAsync(_ => AnyAsync(request, cancellation), request, cancellation);
         ClusterException.Check(found.ErrorCode, key, found.ErrorMessage);
         return (found.NodeId, To(found.Host, found.Port));
     }

@@ -1,6 +1,6 @@
 namespace Millrace.Admin;
 
-/// <summary>Kafka's milliseconds since 1970. Producers may send any number.</summary>
+/// <summary>Converts Kafka timestamps, clamping them because producers can send any number.</summary>
 internal static class Timestamps
 {
     private static readonly long First = DateTimeOffset.MinValue.ToUnixTimeMilliseconds();

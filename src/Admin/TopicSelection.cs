@@ -52,7 +52,9 @@ public sealed class TopicSelection
         return [.. found.DistinctBy(topic => topic.Name)];
     }
 
-    /// <summary>The same again; while no broker can be reached, what was found before.</summary>
+    /// <summary>
+    /// Finds the selected topics again. While no broker is reachable, it returns the previous result.
+    /// </summary>
     public async Task<IReadOnlyList<Topic>> RefreshAsync(
         Topics topics, IReadOnlyList<Topic> before, CancellationToken cancellation)
     {
@@ -70,8 +72,7 @@ public sealed class TopicSelection
     public bool Matches(string topic) => !topic.StartsWith("__", StringComparison.Ordinal)
         && !OnlyByName.Contains(topic) && _patterns.Exists(pattern => pattern.Regex.IsMatch(topic));
 
-    /// <summary>Why what was found is incomplete: a named topic is absent, or nothing matches. Otherwise null.
-    /// </summary>
+    /// <summary>Returns an error if a named topic is absent or nothing matches; otherwise null.</summary>
     public ClusterException? Missing(IReadOnlyList<Topic> found) =>
         _names.Except(found.Select(topic => topic.Name)).ToList() is { Count: > 0 } absent
             ? ClusterException.Of(ErrorCode.UnknownTopicOrPartition, string.Join(", ", absent))

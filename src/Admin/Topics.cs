@@ -12,7 +12,7 @@ public sealed class Topics
 
     internal Topics(RequestRouter router) => _router = router;
 
-    /// <summary>All, internal ones too, sorted by name.</summary>
+    /// <summary>Returns all topics, including internal ones, sorted by name.</summary>
     public async Task<IReadOnlyList<Topic>> ListAsync(CancellationToken cancellation = default) =>
         [.. (await _router.MetadataAsync(null, cancellation)).Topics
             .Where(topic => topic.ErrorCode is ErrorCode.None or ErrorCode.LeaderNotAvailable)
@@ -26,12 +26,12 @@ public sealed class Topics
         return Of(topic);
     }
 
-    /// <param name="topic">The new one.</param>
-    /// <param name="validateOnly">Whether it could be made; nothing is.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="topic">The topic to create.</param>
+    /// <param name="validateOnly">Validates the request without creating the topic.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task CreateAsync(NewTopic topic, bool validateOnly = false, CancellationToken cancellation = default)
     {
-        var answer = await _router.ControllerAsync(new Request<CreateTopicsResponse>(
+        var response = await _router.ControllerAsync(new Request<CreateTopicsResponse>(
             ApiKey.CreateTopics, new CreateTopicsRequest
             {
                 Topics =
@@ -51,39 +51,39 @@ public sealed class Topics
                 TimeoutMs = TimeoutMs,
                 ValidateOnly = validateOnly,
             }, 7, created => created.Topics[0].ErrorCode), cancellation);
-        ClusterException.Check(answer.Topics[0].ErrorCode, topic.Name, answer.Topics[0].ErrorMessage);
+        ClusterException.Check(response.Topics[0].ErrorCode, topic.Name, response.Topics[0].ErrorMessage);
     }
 
-    /// <exception cref="ClusterException">One could not be deleted; the others are.</exception>
+    /// <exception cref="ClusterException">A topic could not be deleted. The others are still deleted.</exception>
     public async Task DeleteAsync(IReadOnlyList<string> names, CancellationToken cancellation = default)
     {
-        var answer = await _router.ControllerAsync(new Request<DeleteTopicsResponse>(
+        var response = await _router.ControllerAsync(new Request<DeleteTopicsResponse>(
             ApiKey.DeleteTopics, new DeleteTopicsRequest { TopicNames = [.. names], TimeoutMs = TimeoutMs }, 5,
             deleted => deleted.Responses.FirstOrDefault()?.ErrorCode ?? ErrorCode.None), cancellation);
-        foreach (var topic in answer.Responses)
+        foreach (var topic in response.Responses)
             ClusterException.Check(topic.ErrorCode, topic.Name!, topic.ErrorMessage);
     }
 
     /// <param name="name">The topic.</param>
-    /// <param name="total">How many partitions it has then, not how many come.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="total">The new total number of partitions.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task AddPartitionsAsync(string name, int total, CancellationToken cancellation = default)
     {
-        var answer = await _router.ControllerAsync(new Request<CreatePartitionsResponse>(
+        var response = await _router.ControllerAsync(new Request<CreatePartitionsResponse>(
             ApiKey.CreatePartitions, new CreatePartitionsRequest
             {
                 Topics = [new() { Name = name, Count = total, Assignments = null }],
                 TimeoutMs = TimeoutMs,
             }, 3, created => created.Results[0].ErrorCode), cancellation);
-        ClusterException.Check(answer.Results[0].ErrorCode, name, answer.Results[0].ErrorMessage);
+        ClusterException.Check(response.Results[0].ErrorCode, name, response.Results[0].ErrorMessage);
     }
 
-    /// <summary>An offset of each partition; those that are not there or have no leader are left out.</summary>
+    /// <summary>Returns an offset for each partition, omitting those that do not exist or have no leader.</summary>
     public Task<Dictionary<TopicPartition, long>> OffsetsAsync(
         IEnumerable<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation = default) =>
         _router.LeadersAsync(partitions, async (leader, topics) =>
         {
-            var answer = await leader.CallAsync(new Request<ListOffsetsResponse>(
+            var response = await leader.CallAsync(new Request<ListOffsetsResponse>(
                 ApiKey.ListOffsets, new ListOffsetsRequest
                 {
                     ReplicaId = -1,
@@ -99,17 +99,17 @@ public sealed class Topics
                         })],
                     })],
                 }, 10, _ => ErrorCode.None), cancellation);
-            return answer.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => (
+            return response.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => (
                 new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.Offset));
         }, cancellation);
 
-    /// <summary>Deletes records: what lies before the offset; -1 is the end.</summary>
+    /// <summary>Deletes the records before each given offset; -1 means the log end.</summary>
     public async Task DeleteRecordsAsync(
         IReadOnlyDictionary<TopicPartition, long> before, CancellationToken cancellation = default)
     {
         var done = await _router.LeadersAsync(before.Keys, async (leader, topics) =>
         {
-            var answer = await leader.CallAsync(new Request<DeleteRecordsResponse>(
+            var response = await leader.CallAsync(new Request<DeleteRecordsResponse>(
                 ApiKey.DeleteRecords, new DeleteRecordsRequest
                 {
                     Topics = [.. topics.Select(topic => new DeleteRecordsRequest.DeleteRecordsTopic
@@ -123,7 +123,7 @@ public sealed class Topics
                     })],
                     TimeoutMs = TimeoutMs,
                 }, 2, _ => ErrorCode.None), cancellation);
-            return answer.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => (
+            return response.Topics.SelectMany(topic => topic.Partitions, (topic, partition) => (
                 new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode, partition.LowWatermark));
         }, cancellation);
         foreach (var missing in before.Keys.Except(done.Keys))
@@ -141,28 +141,28 @@ public sealed record Topic(string Name, Uuid Id, bool IsInternal, IReadOnlyList<
     public IEnumerable<TopicPartition> TopicPartitions => Partitions.Select(p => new TopicPartition(Name, p.Id));
 }
 
-/// <summary>A partition by the ids of its brokers; the leader is -1 while there is none.</summary>
+/// <summary>A partition with the broker ids of its replicas. The leader is -1 while there is none.</summary>
 public sealed record Partition(
     int Id, int Leader, int LeaderEpoch, IReadOnlyList<int> Replicas, IReadOnlyList<int> InSync,
     IReadOnlyList<int> Offline);
 
-/// <summary>A topic to be; -1 is the broker's default.</summary>
+/// <summary>A topic to create; -1 selects the broker's default.</summary>
 public sealed record NewTopic(string Name, int Partitions = -1, short ReplicationFactor = -1)
 {
     public IReadOnlyDictionary<string, string> Configs { get; init; } = new Dictionary<string, string>();
 }
 
-/// <summary>Whether records of transactions that are open or aborted count.</summary>
+/// <summary>Whether a read includes the records of open and aborted transactions.</summary>
 public enum IsolationLevel : sbyte
 {
     ReadUncommitted = 0,
     ReadCommitted = 1,
 }
 
-/// <summary>Which offset of a partition is asked for.</summary>
+/// <summary>Selects the offset that ListOffsets returns.</summary>
 public readonly record struct OffsetSpec
 {
-    /// <summary>Kafka's: milliseconds since 1970, or below 0 one with a meaning.</summary>
+    /// <summary>Milliseconds since the Unix epoch, or one of Kafka's negative sentinel values.</summary>
     internal long Timestamp { get; private init; }
 
     internal IsolationLevel IsolationLevel { get; private init; }
@@ -172,10 +172,10 @@ public readonly record struct OffsetSpec
     /// <summary>The end: the offset that the next record gets.</summary>
     public static OffsetSpec Latest => new() { Timestamp = -1 };
 
-    /// <summary>The end for who reads what is committed: open transactions begin there.</summary>
+    /// <summary>The last stable offset, where read_committed consumers stop.</summary>
     public static OffsetSpec LastStable => new() { Timestamp = -1, IsolationLevel = IsolationLevel.ReadCommitted };
 
-    /// <summary>The first record from a time on; -1 where there is none.</summary>
+    /// <summary>The first record at or after a time. The result is -1 if there is none.</summary>
     public static OffsetSpec At(DateTimeOffset time) =>
         new() { Timestamp = Math.Max(0, time.ToUnixTimeMilliseconds()) };
 }

@@ -3,7 +3,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Admin;
 
-/// <summary>A transactional id as the list has it; the state is Kafka's word.</summary>
+/// <summary>A transactional id as ListTransactions returns it. The state is Kafka's name for it.</summary>
 public sealed record TransactionSummary(string Id, long ProducerId, string State, int Coordinator);
 
 /// <summary>The latest transaction of a transactional id, with the partitions that it has written to so far.</summary>
@@ -11,12 +11,13 @@ public sealed record TransactionDescription(
     string Id, long ProducerId, short ProducerEpoch, string State, TimeSpan Timeout, DateTimeOffset? Started,
     IReadOnlyList<TopicPartition> Partitions)
 {
-    /// <summary>The id of the broker that has the transaction.</summary>
+    /// <summary>The id of the transaction's coordinator.</summary>
     public int Coordinator { get; init; }
 }
 
-/// <summary>An idempotent producer as a partition remembers it. With an open transaction it has the offset at which
-/// that begins.</summary>
+/// <summary>
+/// An idempotent producer's state in a partition, with the start offset of its open transaction, if any.
+/// </summary>
 public sealed record PartitionProducer(
     TopicPartition Partition, long ProducerId, short ProducerEpoch, int LastSequence, DateTimeOffset LastWrite,
     long? TransactionStart)
@@ -32,25 +33,25 @@ public sealed class Transactions
 
     internal Transactions(RequestRouter router, Topics topics) => (_router, _topics) = (router, topics);
 
-    /// <summary>All that coordinators know, sorted by id.</summary>
+    /// <summary>Returns the transactions of all coordinators, sorted by id.</summary>
     public async Task<IReadOnlyList<TransactionSummary>> ListAsync(CancellationToken cancellation = default)
     {
-        var answers = await _router.EachAsync(new Request<ListTransactionsResponse>(
+        var responses = await _router.EachAsync(new Request<ListTransactionsResponse>(
             ApiKey.ListTransactions, new ListTransactionsRequest(), 0, listed => listed.ErrorCode),
             "Transactions", cancellation);
-        return [.. answers.SelectMany(answer => answer.Answer.TransactionStates, (answer, state) =>
+        return [.. responses.SelectMany(response => response.Response.TransactionStates, (response, state) =>
                 new TransactionSummary(state.TransactionalId, state.ProducerId, state.TransactionState,
-                    answer.Broker.NodeId))
+                    response.Broker.NodeId))
             .OrderBy(transaction => transaction.Id, StringComparer.Ordinal)];
     }
 
     public async Task<TransactionDescription> DescribeAsync(string id, CancellationToken cancellation = default)
     {
-        var answer = await _router.CoordinatorAsync(CoordinatorKey.Transaction, id,
+        var response = await _router.CoordinatorAsync(CoordinatorKey.Transaction, id,
             new Request<DescribeTransactionsResponse>(ApiKey.DescribeTransactions,
                 new DescribeTransactionsRequest { TransactionalIds = [id] }, 0,
                 described => described.TransactionStates[0].ErrorCode), cancellation);
-        var state = answer.TransactionStates[0];
+        var state = response.TransactionStates[0];
         ClusterException.Check(state.ErrorCode, id);
         return new TransactionDescription(id, state.ProducerId, state.ProducerEpoch, state.TransactionState,
             TimeSpan.FromMilliseconds(state.TransactionTimeoutMs),
@@ -61,19 +62,20 @@ public sealed class Transactions
         };
     }
 
-    /// <summary>Who has written to a partition lately.</summary>
+    /// <summary>Returns a partition's active producers.</summary>
     public async Task<IReadOnlyList<PartitionProducer>> ProducersAsync(
         TopicPartition partition, CancellationToken cancellation = default) =>
         (await ProducersAsync([partition], cancellation)).TryGetValue(partition, out var found) ? found
             : throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, $"{partition}");
 
     /// <summary>
-    /// Open transactions that no coordinator will end: it does not know the producer any more, or has another
-    /// transaction for it. Nobody who reads what is committed gets beyond them.
+    /// Finds open transactions that no coordinator will end, because it no longer knows the producer or has another
+    /// transaction for it. They block read_committed consumers.
     /// </summary>
-    /// <param name="topics">Where is looked; null: in all.</param>
-    /// <param name="openFor">How long nothing was written, at least: what is younger may still end by itself.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <param name="topics">The topics to search; null for all.</param>
+    /// <param name="openFor">The minimum time since the last write. Younger transactions may still end
+    /// normally.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task<IReadOnlyList<PartitionProducer>> HangingAsync(
         IReadOnlyList<string>? topics, TimeSpan openFor, CancellationToken cancellation = default)
     {
@@ -103,12 +105,12 @@ public sealed class Transactions
         return hanging;
     }
 
-    /// <summary>Ends an open transaction in one partition by a marker, behind its coordinator's back.</summary>
+    /// <summary>Aborts an open transaction in one partition by writing a marker, bypassing the coordinator.</summary>
     public async Task AbortAsync(PartitionProducer producer, CancellationToken cancellation = default)
     {
         var written = await _router.LeadersAsync<bool>([producer.Partition], async (leader, _) =>
         {
-            var answer = await leader.CallAsync(new Request<WriteTxnMarkersResponse>(
+            var response = await leader.CallAsync(new Request<WriteTxnMarkersResponse>(
                 ApiKey.WriteTxnMarkers, new WriteTxnMarkersRequest
                 {
                     Markers =
@@ -130,7 +132,7 @@ public sealed class Transactions
                         },
                     ],
                 }, 1, _ => ErrorCode.None), cancellation);
-            return [(producer.Partition, answer.Markers[0].Topics[0].Partitions[0].ErrorCode, true)];
+            return [(producer.Partition, response.Markers[0].Topics[0].Partitions[0].ErrorCode, true)];
         }, cancellation);
         if (written.Count == 0)
             throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, $"{producer.Partition}");
@@ -140,7 +142,7 @@ public sealed class Transactions
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
         _router.LeadersAsync(partitions, async (leader, topics) =>
         {
-            var answer = await leader.CallAsync(new Request<DescribeProducersResponse>(
+            var response = await leader.CallAsync(new Request<DescribeProducersResponse>(
                 ApiKey.DescribeProducers, new DescribeProducersRequest
                 {
                     Topics = [.. topics.Select(topic => new DescribeProducersRequest.TopicRequest
@@ -149,7 +151,7 @@ public sealed class Transactions
                         PartitionIndexes = [.. topic],
                     })],
                 }, 0, _ => ErrorCode.None), cancellation);
-            return answer.Topics.SelectMany(topic => topic.Partitions, (topic, partition) =>
+            return response.Topics.SelectMany(topic => topic.Partitions, (topic, partition) =>
             {
                 var id = new TopicPartition(topic.Name, partition.PartitionIndex);
                 return (id, partition.ErrorCode, partition.ActiveProducers.ConvertAll(p => new PartitionProducer(

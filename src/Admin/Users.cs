@@ -4,17 +4,17 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Admin;
 
-/// <summary>By Kafka's numbers.</summary>
+/// <summary>A SCRAM mechanism, with Kafka's wire values.</summary>
 public enum ScramMechanism : sbyte
 {
     ScramSha256 = 1,
     ScramSha512 = 2,
 }
 
-/// <summary>That a user can log in by a mechanism; the password is never told.</summary>
+/// <summary>A user's credential for one mechanism. Brokers never return the password.</summary>
 public sealed record ScramCredential(string User, ScramMechanism Mechanism, int Iterations);
 
-/// <summary>Users that log in by SCRAM.</summary>
+/// <summary>Manages users' SCRAM credentials.</summary>
 public sealed class Users
 {
     private const int SaltBytes = 24;
@@ -24,21 +24,21 @@ public sealed class Users
 
     public async Task<IReadOnlyList<ScramCredential>> ListAsync(CancellationToken cancellation = default)
     {
-        var answer = await _router.AnyAsync(new Request<DescribeUserScramCredentialsResponse>(
+        var response = await _router.AnyAsync(new Request<DescribeUserScramCredentialsResponse>(
             ApiKey.DescribeUserScramCredentials, new DescribeUserScramCredentialsRequest { Users = null }, 0,
             described => described.ErrorCode), cancellation);
-        ClusterException.Check(answer.ErrorCode, "Users", answer.ErrorMessage);
-        return [.. answer.Results.OrderBy(result => result.User, StringComparer.Ordinal)
+        ClusterException.Check(response.ErrorCode, "Users", response.ErrorMessage);
+        return [.. response.Results.OrderBy(result => result.User, StringComparer.Ordinal)
             .SelectMany(result => result.CredentialInfos, (result, info) => new ScramCredential(
                 result.User, (ScramMechanism)info.Mechanism, info.Iterations))];
     }
 
-    /// <summary>Makes the user, or gives it another password; the cluster gets a salted hash of it.</summary>
-    /// <param name="user">The name.</param>
-    /// <param name="password">In clear.</param>
-    /// <param name="mechanism">By which it counts.</param>
-    /// <param name="iterations">Of the hash, 4096 to 16384.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <summary>Creates a user or changes its password. Only a salted hash is sent to the cluster.</summary>
+    /// <param name="user">The user name.</param>
+    /// <param name="password">The plain-text password.</param>
+    /// <param name="mechanism">The mechanism that the credential is for.</param>
+    /// <param name="iterations">The hash iterations, 4096 to 16384.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public Task SetPasswordAsync(string user, string password, ScramMechanism mechanism, int iterations = 4096,
         CancellationToken cancellation = default)
     {
@@ -71,8 +71,8 @@ public sealed class Users
     private async Task AlterAsync(
         string user, AlterUserScramCredentialsRequest request, CancellationToken cancellation)
     {
-        var answer = await _router.ControllerAsync(new Request<AlterUserScramCredentialsResponse>(
+        var response = await _router.ControllerAsync(new Request<AlterUserScramCredentialsResponse>(
             ApiKey.AlterUserScramCredentials, request, 0, altered => altered.Results[0].ErrorCode), cancellation);
-        ClusterException.Check(answer.Results[0].ErrorCode, user, answer.Results[0].ErrorMessage);
+        ClusterException.Check(response.Results[0].ErrorCode, user, response.Results[0].ErrorMessage);
     }
 }

@@ -12,9 +12,9 @@ internal static class ConfigValidation
         {
             _ = connectors.Resolve(properties);
         }
-        catch (ConfigException wrong)
+        catch (ConfigException invalid)
         {
-            problems = wrong.Problems;
+            problems = invalid.Problems;
         }
 
         var known = ConnectorConfig.Properties.ToList();

@@ -7,7 +7,7 @@ using static Millrace.Web.RestBodies;
 namespace Millrace.Web;
 
 /// <summary>
-/// Kafka Connect's REST API over the connectors of this server. /connectors/NAME/signals is our own.
+/// Kafka Connect's REST API for this server's connectors. /connectors/NAME/signals is a Millrace extension.
 /// </summary>
 internal static class ConnectRest
 {
@@ -19,7 +19,7 @@ internal static class ConnectRest
         MapReads(routes, connectors);
         MapChanges(routes, connectors);
         routes.MapPost("/connectors/{name}/signals", (string name, HttpRequest request) => WithTextAsync(request,
-            async signal => Answer(await connectors.SendAsync(name, signal), StatusCodes.Status202Accepted)));
+            async signal => Respond(await connectors.SendAsync(name, signal), StatusCodes.Status202Accepted)));
         routes.MapGet("/connector-plugins", () => new[]
         {
             new { @class = Plugin, type = "source", version = $"{typeof(ConnectRest).Assembly.GetName().Version}" },
@@ -61,29 +61,29 @@ internal static class ConnectRest
                 : await connectors.PatchAsync(name, json.Properties, json.Warnings) is { } problem ? Refused(problem)
                 : Results.Json(Info(connectors, name))));
         routes.MapDelete("/connectors/{name}", async (string name) =>
-            Answer(await connectors.DeleteAsync(name, dropSlot: false), StatusCodes.Status204NoContent));
+            Respond(await connectors.DeleteAsync(name, dropSlot: false), StatusCodes.Status204NoContent));
         foreach (var (verb, target, code) in new[]
         {
             ("pause", TargetState.Paused, 202), ("resume", TargetState.Started, 202),
             ("stop", TargetState.Stopped, 204),
         })
             routes.MapPut($"/connectors/{{name}}/{verb}", async (string name) =>
-                Answer(await connectors.TargetAsync(name, target), code));
+                Respond(await connectors.TargetAsync(name, target), code));
         foreach (var path in new[] { "restart", "tasks/0/restart" })
             routes.MapPost($"/connectors/{{name}}/{path}", async (string name) =>
-                Answer(await connectors.RestartAsync(name), StatusCodes.Status204NoContent));
+                Respond(await connectors.RestartAsync(name), StatusCodes.Status204NoContent));
     }
 
     private static async Task<IResult> CreateAsync(IConnectors connectors, ConnectorJson json)
     {
         if (json.Name is not { Length: > 0 } name || (!json.IsWrapped && json.Properties.Count == 1))
-            return Refused((400, "A connector looks like {\"name\":\"shop\",\"config\":{...}}"));
+            return Refused((400, "The body must have the form {\"name\":\"shop\",\"config\":{...}}"));
         if (connectors.Properties(name) is not null)
             return Refused((409, $"Connector {name} already exists"));
         var target = TargetState.Started;
         if (json.InitialState is { } word && word != "RUNNING"
             && !(Enum.TryParse(word, ignoreCase: true, out target) && Enum.IsDefined(target)))
-            return Refused((400, $"initial_state: is {word}; there are RUNNING, PAUSED and STOPPED"));
+            return Refused((400, $"initial_state: is {word}; expected RUNNING, PAUSED or STOPPED"));
         return await PutAsync(connectors, name, json, target);
     }
 
@@ -96,15 +96,15 @@ internal static class ConnectRest
             : Results.Json(Info(connectors, name));
     }
 
-    /// <summary>A property that is null is not set.</summary>
+    /// <summary>Returns the request's properties without the null ones, which count as unset.</summary>
     private static Dictionary<string, string> Given(ConnectorJson json) =>
         json.Properties.Where(p => p.Value is not null).ToDictionary(p => p.Key, p => p.Value!);
 
-    private static IResult Of(IConnectors connectors, string name, Func<ConnectorState, object> answer) =>
+    private static IResult Of(IConnectors connectors, string name, Func<ConnectorState, object> response) =>
         connectors.States.FirstOrDefault(connector => connector.Name == name) is { } found
-            ? Results.Json(answer(found), WebServer.SnakeCase) : NotFound(name);
+            ? Results.Json(response(found), WebServer.SnakeCase) : NotFound(name);
 
-    private static IResult Answer((int Code, string Message)? problem, int code) =>
+    private static IResult Respond((int Code, string Message)? problem, int code) =>
         problem is { } refused ? Refused(refused) : Results.StatusCode(code);
 
     internal static IResult NotFound(string name) => Refused((404, $"No status found for connector {name}"));

@@ -3,7 +3,7 @@ using static Millrace.Broker.Metrics.MetricType;
 
 namespace Millrace.Web;
 
-/// <summary>The part of the catalogue that is about change data capture.</summary>
+/// <summary>The change data capture metrics of the catalogue.</summary>
 internal static class ConnectorMetrics
 {
     private static readonly MetricTable<ConnectorState> Connectors = new(
@@ -15,36 +15,37 @@ internal static class ConnectorMetrics
             it => it.Transactions
         },
         {
-            Gauge, "millrace_connector_snapshot_tables", "Tables that a snapshot has yet to read, with the one that it "
-            + "reads; 0 if there is none.", it => it.SnapshotTables
+            Gauge, "millrace_connector_snapshot_tables", "Tables that the snapshot has yet to read, including the "
+                + "current one; 0 if no snapshot is running.", it => it.SnapshotTables
         },
-        { Gauge, "millrace_connector_snapshot_rows", "Rows read of that table.", it => it.SnapshotRows },
+        { Gauge, "millrace_connector_snapshot_rows", "Rows read from the current table.", it => it.SnapshotRows },
         {
-            Gauge, "millrace_connector_lag_bytes", "What the source's log has beyond the connector's position.",
+            Gauge, "millrace_connector_lag_bytes", "Bytes of source WAL after the connector's position.",
             it => it.Source?.LagBytes
         },
         {
-            Gauge, "millrace_connector_lag_seconds", "How long ago the source's log ended where the connector is.",
+            Gauge, "millrace_connector_lag_seconds", "Time since the connector's position was the end of the WAL.",
             it => it.Source?.LagSeconds
         },
         {
-            Gauge, "millrace_connector_retained_wal_bytes", "Log that the source keeps for the connector.",
+            Gauge, "millrace_connector_retained_wal_bytes", "WAL that the source retains for the connector's slot.",
             it => it.Source?.RetainedWalBytes
         },
         {
             Gauge, "millrace_connector_safe_wal_bytes",
-            "Log that the source may still write before it gives up the slot.", it => it.Source?.SafeWalBytes
+            "WAL that the source can still write before it invalidates the slot.", it => it.Source?.SafeWalBytes
         },
         {
-            Gauge, "millrace_connector_pinned_seconds", "Age of the oldest transaction for which the source keeps its "
-            + "log, however far the connector is; 0 if none is older than a minute.", it => it.Source?.PinnedSeconds
+            Gauge, "millrace_connector_pinned_seconds", "Age of the oldest transaction that makes the source retain "
+                + "WAL regardless of the connector's position; 0 if none is older than a minute.",
+                it => it.Source?.PinnedSeconds
         },
     };
 
     private static readonly MetricTable<ConnectorState> States = new(
         "Connectors, by state", ["connector", "state"], it => [it.Name, it.State])
     {
-        { Gauge, "millrace_connector_state", "1 for the state in which the connector is.", _ => 1 },
+        { Gauge, "millrace_connector_state", "1 for the connector's current state.", _ => 1 },
     };
 
     private static readonly MetricTable<ConnectorState> Slots = new(
@@ -60,7 +61,7 @@ internal static class ConnectorMetrics
         "Missing changes", ["connector", "gap"], it => [it.Connector, it.Gap.Key])
     {
         {
-            Counter, "millrace_connector_gaps_total", "Times that changes were found missing, by their cause.",
+            Counter, "millrace_connector_gaps_total", "Detected gaps in the change stream, by cause.",
             it => it.Gap.Value
         },
     };
@@ -72,9 +73,9 @@ internal static class ConnectorMetrics
             Gauge, "millrace_connector_topic_lag_rows", "Records received from the source and not committed yet.",
             it => it.Topic.LagRows
         },
-        { Gauge, "millrace_connector_topic_lag_bytes", "Their size.", it => it.Topic.LagBytes },
+        { Gauge, "millrace_connector_topic_lag_bytes", "Size of the uncommitted records.", it => it.Topic.LagBytes },
         {
-            Gauge, "millrace_connector_topic_lag_seconds", "How long the oldest of them has been waiting, at most.",
+            Gauge, "millrace_connector_topic_lag_seconds", "Upper bound on the age of the oldest uncommitted record.",
             it => it.Topic.LagSeconds
         },
     };

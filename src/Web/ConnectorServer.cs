@@ -17,13 +17,13 @@ public sealed class ConnectorServer : IAsyncDisposable
 
     private ConnectorServer(WebApplication application) => _application = application;
 
-    /// <summary>Where it listens, with the port that was given for 0.</summary>
+    /// <summary>The listen address. If port 0 was requested, it has the assigned port.</summary>
     public string Address => new Uri(_application.Urls.First()).Authority;
 
     /// <param name="address">Where to listen.</param>
-    /// <param name="hostNames">Names by which a browser may open it.</param>
+    /// <param name="hostNames">The host names under which a browser may open the server.</param>
     /// <param name="name">The connector's name.</param>
-    /// <param name="status">What the connector does now.</param>
+    /// <param name="status">Returns the connector's current status.</param>
     /// <exception cref="IOException">The address is in use.</exception>
     public static async Task<ConnectorServer> StartAsync(
         IPEndPoint address, IReadOnlyCollection<string> hostNames, string name, Func<ConnectorStatus> status)

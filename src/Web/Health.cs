@@ -4,16 +4,21 @@ using Millrace.Broker;
 namespace Millrace.Web;
 
 /// <summary>
-/// What those ask who start processes and send clients to them: 200 and <c>ok</c>, or 503 and why not.
+/// Health probes for orchestrators and load balancers. Each responds with 200 and <c>ok</c>, or with 503 and the
+/// reason.
 /// </summary>
 internal static class Health
 {
-    /// <summary>Longer than a slow disk takes to read records that are not in memory.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    /// <summary>
+    /// The event loop stall timeout. It exceeds the time that a slow disk needs for an uncached read.
+    /// </summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// <c>/livez</c>: whether to start it again would help. <c>/readyz</c>: whether clients should come.
-    /// <c>/healthz</c>: both.
+    /// Returns the probes by path.
+    /// <c>/livez</c> fails if a restart would help.
+    /// <c>/readyz</c> fails if clients should not be routed here.
+    /// <c>/healthz</c> fails if either does.
     /// </summary>
     public static Dictionary<string, RequestDelegate> Probes(Node node) => new(StringComparer.OrdinalIgnoreCase)
     {
@@ -30,12 +35,12 @@ internal static class Health
     {
         try
         {
-            await node.PassLoops().WaitAsync(Patience);
+            await node.PassLoops().WaitAsync(StallTimeout);
             return null;
         }
         catch (TimeoutException)
         {
-            return $"A thread that serves clients has been busy with one thing for {Patience.TotalSeconds} s.";
+            return $"An event loop thread has been blocked for {StallTimeout.TotalSeconds} s.";
         }
     }
 }

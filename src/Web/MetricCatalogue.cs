@@ -3,13 +3,13 @@ using Millrace.Broker.Metrics;
 
 namespace Millrace.Web;
 
-/// <summary>Every metric of a server: what <c>GET /metrics</c> tells, and docs/metrics.md explains.</summary>
+/// <summary>Every metric that <c>GET /metrics</c> returns and docs/metrics.md describes.</summary>
 public static class MetricCatalogue
 {
     public static IReadOnlyList<MetricTable> Tables =>
         [.. BrokerMetrics.Tables, .. ConnectorMetrics.Tables, .. ProcessMetrics.Tables];
 
-    /// <summary>All of them as they are now. From any thread.</summary>
+    /// <summary>Reads the current value of every metric. Thread-safe.</summary>
     public static IEnumerable<MetricFamily> Read(Node node, IConnectors connectors) =>
         [.. node.ReadMetrics(), .. ConnectorMetrics.Read(connectors.States), .. ProcessMetrics.Read()];
 }

@@ -11,8 +11,8 @@ using MetricType = Millrace.Broker.Metrics.MetricType;
 namespace Millrace.Web;
 
 /// <summary>
-/// Pushes metrics and spans to a collector of OpenTelemetry. It follows the variables that every program with
-/// OpenTelemetry follows, and is loaded only if the first of them is set.
+/// Pushes metrics and spans to an OpenTelemetry collector. It follows the standard OTEL_* environment variables, and is
+/// loaded only if <see cref="Endpoint"/> is set.
 /// </summary>
 public sealed class OtlpExport : IDisposable
 {
@@ -23,11 +23,13 @@ public sealed class OtlpExport : IDisposable
     private const string Sampler = "OTEL_TRACES_SAMPLER";
     private const string Name = "Millrace";
 
-    /// <summary>Of the requests, unless <see cref="Sampler"/> says otherwise: a busy broker has many.</summary>
+    /// <summary>
+    /// The share of requests traced unless <see cref="Sampler"/> is set; low, because a busy broker handles many.
+    /// </summary>
     private const double SampledShare = 0.01;
 
-    /// <summary>All metrics of one export are of the same moment.</summary>
-    private const int MomentMs = 1000;
+    /// <summary>How long a reading is cached, so that all metrics of one export come from the same reading.</summary>
+    private const int CacheMs = 1000;
 
     private readonly Func<IEnumerable<MetricFamily>> _read;
     private readonly Lock _lock = new();
@@ -59,7 +61,7 @@ public sealed class OtlpExport : IDisposable
 
     public static OtlpExport Start(Func<IEnumerable<MetricFamily>> read) => new(read);
 
-    /// <summary>Sends what has not been sent yet.</summary>
+    /// <summary>Flushes pending metrics and spans.</summary>
     public void Dispose()
     {
         _metrics.Dispose();
@@ -67,7 +69,9 @@ public sealed class OtlpExport : IDisposable
         _meter.Dispose();
     }
 
-    /// <summary>OpenTelemetry takes no histogram that somebody else has filled: count and sum stand for it.</summary>
+    /// <summary>
+    /// Registers a metric. OpenTelemetry has no observable histogram, so a histogram is exported as its count and sum.
+    /// </summary>
     private void Observe(Metric metric)
     {
         var (type, name, help) = metric;
@@ -91,7 +95,7 @@ public sealed class OtlpExport : IDisposable
         lock (_lock)
         {
             var now = Environment.TickCount64;
-            if (now - MomentMs >= _readAt)
+            if (now - CacheMs >= _readAt)
                 (_families, _readAt) = (_read().ToDictionary(family => family.Metric.Name), now);
             return _families.GetValueOrDefault(name)?.Samples
                 .Select(sample => new Measurement<double>(value(sample), sample.Labels.Pairs)) ?? [];

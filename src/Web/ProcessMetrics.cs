@@ -6,19 +6,18 @@ using static Millrace.Broker.Metrics.MetricType;
 
 namespace Millrace.Web;
 
-/// <summary>The part of the catalogue that is about the process and its runtime, by Prometheus' and OpenTelemetry's
-/// names.</summary>
+/// <summary>The process and runtime metrics, named as in Prometheus and OpenTelemetry.</summary>
 internal static class ProcessMetrics
 {
     private static readonly MetricTable<string> Build = new("Version", ["version"], version => [version])
     {
-        { Gauge, "millrace_build_info", "1 for the version that runs.", _ => 1 },
+        { Gauge, "millrace_build_info", "1 for the running version.", _ => 1 },
     };
 
     private static readonly MetricTable<Process> Process = new("Process")
     {
         {
-            Gauge, "process_start_time_seconds", "When it began, in seconds since 1970.",
+            Gauge, "process_start_time_seconds", "Process start time, in seconds since the Unix epoch.",
             it => new DateTimeOffset(it.StartTime).ToUnixTimeMilliseconds() / 1000.0
         },
         {
@@ -32,13 +31,14 @@ internal static class ProcessMetrics
         },
         { Gauge, "process_num_threads", "Threads.", it => it.Threads.Count },
 
-        // Precise, which halts the threads for a moment: a steady loop allocates less than a thread takes at once.
+        // The precise count pauses the threads briefly. It is needed because a steady-state loop allocates less than
+        // one thread's allocation buffer.
         {
             Counter, "dotnet_gc_heap_total_allocated_bytes_total", "Bytes allocated on the managed heap.",
             _ => GC.GetTotalAllocatedBytes(precise: true)
         },
         {
-            Counter, "dotnet_gc_pause_time_seconds_total", "Time for which collections halted the threads.",
+            Counter, "dotnet_gc_pause_time_seconds_total", "Total garbage collection pause time.",
             _ => GC.GetTotalPauseDuration().TotalSeconds
         },
         {

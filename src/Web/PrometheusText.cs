@@ -11,7 +11,7 @@ internal static class PrometheusText
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// <summary>Holds no more than one family in memory, however many partitions there are.</summary>
+    /// <summary>Writes and flushes one family at a time, to bound memory use with many partitions.</summary>
     public static async Task WriteAsync(PipeWriter output, IEnumerable<MetricFamily> families)
     {
         foreach (var family in families)

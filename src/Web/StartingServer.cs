@@ -5,22 +5,26 @@ using Microsoft.AspNetCore.Builder;
 namespace Millrace.Web;
 
 /// <summary>
-/// Holds the HTTP port while the broker recovers its logs, if that takes long: the process is alive, and not ready.
-/// Disposed before <see cref="WebServer"/> takes the port.
+/// Serves the HTTP port during a long log recovery, and reports the process as live but not ready. It is disposed
+/// before <see cref="WebServer"/> binds the port.
 /// </summary>
 public sealed class StartingServer : IDisposable
 {
-    /// <summary>A start in order is over by then, and has not paid for a second server.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// The delay before serving. A start after a clean shutdown finishes sooner, and so avoids the cost of a second
+    /// server.
+    /// </summary>
+    private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _isStarted = new();
-    private readonly Thread _thread; // not the pool: a start in order is not to wait for that to begin
+    // A dedicated thread, so that a fast start does not wait for the thread pool to start.
+    private readonly Thread _thread;
 
     public StartingServer(IPEndPoint address)
     {
         _thread = new Thread(() =>
         {
-            if (!_isStarted.Token.WaitHandle.WaitOne(Patience))
+            if (!_isStarted.Token.WaitHandle.WaitOne(StartDelay))
                 ServeAsync(address).GetAwaiter().GetResult();
         });
         _thread.Start();
@@ -39,17 +43,17 @@ public sealed class StartingServer : IDisposable
         {
             await using var application = WebServer.Build(address);
             application.MapGet("/livez", () => Health.Answer(null));
-            application.MapFallback(() => Health.Answer("The broker is starting: it recovers its logs."));
+            application.MapFallback(() => Health.Answer("The broker is starting: log recovery is in progress."));
             await application.StartAsync(_isStarted.Token);
             await Task.Delay(Timeout.Infinite, _isStarted.Token);
         }
         catch (OperationCanceledException)
         {
-            // It is started.
+            // The broker has started.
         }
         catch (Exception taken) when (taken is IOException or SocketException)
         {
-            // The address can't be had, which the server that comes next tells.
+            // The address cannot be bound. WebServer binds it next and reports the error.
         }
     }
 }

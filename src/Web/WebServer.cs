@@ -13,13 +13,10 @@ using Millrace.Web.Ui.Groups;
 
 namespace Millrace.Web;
 
-/// <summary>
-/// The HTTP port: health for those who watch the process, what it uses, its connectors, the metrics of its clients, and
-/// the console.
-/// </summary>
+/// <summary>The HTTP port: health probes, metrics, the connector REST API, client metrics and the console.</summary>
 public sealed class WebServer : IAsyncDisposable
 {
-    /// <summary>Averages of nothing are NaN, which JSON has no number for.</summary>
+    /// <summary>JSON options that allow NaN, which is the average of zero samples.</summary>
     internal static readonly JsonSerializerOptions SnakeCase = new(JsonSerializerDefaults.Web)
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -38,10 +35,10 @@ public sealed class WebServer : IAsyncDisposable
         Address = IPEndPoint.Parse(new Uri(application.Urls.First()).Authority);
     }
 
-    /// <summary>Where it listens, with the port that was given for 0.</summary>
+    /// <summary>The listen address. If port 0 was requested, it has the assigned port.</summary>
     public IPEndPoint Address { get; }
 
-    /// <exception cref="IOException">The address can't be had.</exception>
+    /// <exception cref="IOException">The address cannot be bound.</exception>
     public static async Task<WebServer> StartAsync(
         IPEndPoint address, IConnectors connectors, Node node, ConsoleSource console)
     {
@@ -67,7 +64,8 @@ public sealed class WebServer : IAsyncDisposable
             return context.Request.Path.StartsWithSegments(ConsolePipeline.Path) ? pipeline.HandleAsync(context)
                 : next(context);
         });
-        application.UseRouting(); // behind the probes: its first request compiles every route, which takes memory
+        // Routing comes after the probes: its first request compiles every route, which costs memory.
+        application.UseRouting();
         application.MapGet("/", () => Results.Redirect(ConsolePipeline.Path));
         ConnectRest.Map(application, connectors);
         application.MapGet("/clients", () => Results.Json(node.Clients, SnakeCase));
@@ -76,11 +74,11 @@ public sealed class WebServer : IAsyncDisposable
         return new WebServer(application, pipeline, groups);
     }
 
-    /// <summary>An application without endpoints.</summary>
+    /// <summary>Builds an application without endpoints.</summary>
     internal static WebApplication Build(IPEndPoint address)
     {
-        // Not the usual builder: it reads settings meant for other programs, and watches every folder below the working
-        // directory for them, which may be that of ten thousand partitions.
+        // The default builder reads settings meant for other programs, and watches every directory under the working
+        // directory for them, which may include ten thousand partition directories.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(address));
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new BoundedTransport(

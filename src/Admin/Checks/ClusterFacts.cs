@@ -1,31 +1,31 @@
 namespace Millrace.Admin.Checks;
 
-/// <summary>One reading of a cluster, for checks that need no more than it.</summary>
+/// <summary>A snapshot of a cluster's state, which is the only input of the checks.</summary>
 internal sealed record ClusterFacts(ClusterDescription Cluster)
 {
-    /// <summary>Brokers that can't be reached where the cluster says that they are, and why not.</summary>
+    /// <summary>The brokers that are unreachable at their advertised address, with the error for each.</summary>
     public IReadOnlyDictionary<int, string> Unreachable { get; init; } = new Dictionary<int, string>();
 
-    /// <summary>What could not be read, and why not.</summary>
+    /// <summary>The kinds of facts that could not be read, with the error for each.</summary>
     public IReadOnlyDictionary<string, string> Unread { get; init; } = new Dictionary<string, string>();
 
     public bool HasAuthorizer { get; init; } = true;
 
-    /// <summary>By the ids of brokers.</summary>
+    /// <summary>Broker settings by broker id.</summary>
     public IReadOnlyDictionary<int, Settings> BrokerSettings { get; init; } = new Dictionary<int, Settings>();
 
     public IReadOnlyList<Topic> Topics { get; init; } = [];
 
-    /// <summary>By the names of topics.</summary>
+    /// <summary>Topic settings by topic name.</summary>
     public IReadOnlyDictionary<string, Settings> TopicSettings { get; init; } = new Dictionary<string, Settings>();
 
-    /// <summary>Where the first record stands whose time is yet to come, by more than a day.</summary>
+    /// <summary>Per partition, the offset of the first record whose timestamp is over a day in the future.</summary>
     public IReadOnlyDictionary<TopicPartition, long> FromTheFuture { get; init; } =
         new Dictionary<TopicPartition, long>();
 
     public IReadOnlyList<(GroupDescription Group, IReadOnlyList<GroupOffset> Offsets)> Groups { get; init; } = [];
 
-    /// <summary>By the ids of groups: where members have something to read, if somebody looked back.</summary>
+    /// <summary>The progress of assigned partitions, by group id; empty unless recent commits were read.</summary>
     public ILookup<string, Standstill> Standstills { get; init; } =
         Array.Empty<Standstill>().ToLookup(_ => "");
 
@@ -48,6 +48,6 @@ internal sealed class Settings(IEnumerable<ConfigValue> values)
 
     public string? this[string name] => _values.GetValueOrDefault(name);
 
-    /// <summary>Null where there is no such setting, or it is no number.</summary>
+    /// <summary>Returns a setting as a number; null if it is absent or not numeric.</summary>
     public long? Number(string name) => long.TryParse(this[name], out var number) ? number : null;
 }

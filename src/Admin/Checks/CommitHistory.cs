@@ -5,7 +5,7 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Admin.Checks;
 
 /// <summary>
-/// How long groups have been where they are, as far back as the records of <c>__consumer_offsets</c> were read. Pure.
+/// Tracks when each committed offset last changed, from records of <c>__consumer_offsets</c>. Does no I/O.
 /// </summary>
 internal sealed class CommitHistory(DateTimeOffset from)
 {
@@ -13,10 +13,10 @@ internal sealed class CommitHistory(DateTimeOffset from)
 
     private const short LastTypeOfCommits = 1;
 
-    private readonly Dictionary<(string Group, TopicPartition Partition), (long Offset, DateTimeOffset Since)> _places =
+    private readonly Dictionary<(string Group, TopicPartition Partition), (long Offset, DateTimeOffset Since)> _latest =
         [];
 
-    /// <summary>Takes the next record of a partition. Who commits the same again has not moved.</summary>
+    /// <summary>Applies the next record. Committing the same offset again does not count as progress.</summary>
     /// <exception cref="MalformedFrameException">The record is damaged.</exception>
     public void Add(ReadRecord record)
     {
@@ -29,11 +29,13 @@ internal sealed class CommitHistory(DateTimeOffset from)
         reader = new WireReader(record.Value.AsMemory(sizeof(short)));
         value.Read(ref reader, BinaryPrimitives.ReadInt16BigEndian(record.Value));
         var place = (key.Group, new TopicPartition(key.Topic, key.Partition));
-        if (!_places.TryGetValue(place, out var last) || last.Offset != value.Offset)
-            _places[place] = (value.Offset, record.Timestamp);
+        if (!_latest.TryGetValue(place, out var last) || last.Offset != value.Offset)
+            _latest[place] = (value.Offset, record.Timestamp);
     }
 
-    /// <summary>Since when, at the latest, the group has stood where it stands.</summary>
+    /// <summary>
+    /// Returns when the committed offset last changed, or the start of the history if it has no commit.
+    /// </summary>
     public DateTimeOffset Since(string group, TopicPartition partition) =>
-        _places.TryGetValue((group, partition), out var last) ? last.Since : from;
+        _latest.TryGetValue((group, partition), out var last) ? last.Since : from;
 }

@@ -2,21 +2,24 @@ using Millrace.Protocol;
 
 namespace Millrace.Admin.Checks;
 
-/// <summary>Reads the <see cref="ClusterFacts"/>. What the cluster does not tell is left out and noted.</summary>
+/// <summary>
+/// Reads the <see cref="ClusterFacts"/>. Facts that the cluster refuses to return are listed as unread.
+/// </summary>
 internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancellation)
 {
-    private const int MostMarkers = 100; // a longer lag is not of markers alone
-    private static readonly TimeSpan LongestTransaction = TimeSpan.FromMinutes(15); // brokers allow no more by default
+    private const int MaxMarkers = 100; // a larger lag cannot consist of transaction markers alone
+    // the default transaction.max.timeout.ms
+    private static readonly TimeSpan MaxTransactionTime = TimeSpan.FromMinutes(15);
     private readonly Dictionary<string, string> _unread = [];
 
-    /// <summary>Whether the commits of the last minutes are read too, by which it shows who stands still.</summary>
+    /// <summary>Whether to also read the commits of the last few minutes, to detect stuck members.</summary>
     public bool LooksBack { get; init; }
 
     public async Task<ClusterFacts> ReadAsync()
     {
         var facts = await BrokersAsync(new ClusterFacts(await cluster.DescribeAsync(cancellation)));
         if (facts.Unreachable.Count > 0)
-            return facts; // what they lead can't be read
+            return facts; // their partitions cannot be read
         var topics = await cluster.Topics.ListAsync(cancellation);
         var future = OffsetSpec.At(DateTimeOffset.UtcNow + TimeSpan.FromDays(1));
         var groups = await TryAsync("groups", GroupsAsync()) ?? [];
@@ -34,12 +37,12 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
             Directories = await TryAsync("data directories", cluster.LogDirectoriesAsync(cancellation)) ?? [],
             Quotas = await TryAsync("quotas", cluster.Quotas.ListAsync(cancellation)) ?? [],
             HangingTransactions = await TryAsync(
-                "open transactions", cluster.Transactions.HangingAsync(null, LongestTransaction, cancellation)) ?? [],
+                "open transactions", cluster.Transactions.HangingAsync(null, MaxTransactionTime, cancellation)) ?? [],
             Unread = _unread,
         };
     }
 
-    /// <summary>Asks each for its settings, at the address that the cluster gives its clients.</summary>
+    /// <summary>Requests each broker's settings at its advertised address.</summary>
     private async Task<ClusterFacts> BrokersAsync(ClusterFacts facts)
     {
         var settings = new Dictionary<int, Settings>();
@@ -73,7 +76,10 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
             return (group, await cluster.Groups.OffsetsAsync(group, cancellation));
         }));
 
-    /// <summary>Twice as far back as it takes to be stuck: who commits the same place again must be seen to.</summary>
+    /// <summary>
+    /// Reads the commits of twice the stuck threshold, so that repeated commits of one offset are seen to span the
+    /// threshold.
+    /// </summary>
     private async Task<ILookup<string, Standstill>> StandstillsAsync(
         IReadOnlyList<(GroupDescription Group, IReadOnlyList<GroupOffset> Offsets)> groups)
     {
@@ -85,8 +91,8 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
         if (behind.Count == 0)
             return Array.Empty<Standstill>().ToLookup(_ => "");
         var newer = await cluster.Topics.OffsetsAsync(
-            behind, OffsetSpec.At(now - StuckMembers.Patience), cancellation);
-        var from = now - (2 * StuckMembers.Patience);
+            behind, OffsetSpec.At(now - StuckMembers.Threshold), cancellation);
+        var from = now - (2 * StuckMembers.Threshold);
         var history = new CommitHistory(from);
         var commits = new RecordQuery(CommitHistory.Topic)
         {
@@ -99,8 +105,8 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
         foreach (var (group, offset) in places)
         {
             var still = now - history.Since(group, offset.Partition);
-            var isBehind = still >= StuckMembers.Patience && await IsNextOlderAsync(
-                offset, now - StuckMembers.Patience, newer.GetValueOrDefault(offset.Partition, -1));
+            var isBehind = still >= StuckMembers.Threshold && await IsNextOlderAsync(
+                offset, now - StuckMembers.Threshold, newer.GetValueOrDefault(offset.Partition, -1));
             standstills.Add((group, new Standstill(offset.Partition, offset.Committed!.Value, offset.Lag!.Value,
                 still.TotalSeconds, isBehind ? still.TotalSeconds : 0)));
         }
@@ -109,13 +115,13 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
     }
 
     /// <summary>
-    /// Whether the record that the group reads next is older than a time, from which on the first is
-    /// <paramref name="newer"/>, or -1. There may be none to read though the group lags: behind the last record of a
-    /// transaction stands its marker.
+    /// Returns whether the group's next record is older than <paramref name="time"/>. <paramref name="newer"/> is the
+    /// first offset at or after that time, or -1. A lagging group may have no record to read, because a transaction's
+    /// marker follows its last record.
     /// </summary>
     private async Task<bool> IsNextOlderAsync(GroupOffset offset, DateTimeOffset time, long newer)
     {
-        if (offset.Lag is 0 or > MostMarkers)
+        if (offset.Lag is 0 or > MaxMarkers)
             return offset.Lag > 0 && (newer < 0 || newer > offset.Committed);
         var rest = new RecordQuery(offset.Partition.Topic)
         {
@@ -140,7 +146,7 @@ internal sealed class FactsReader(KafkaCluster cluster, CancellationToken cancel
         }
     }
 
-    /// <summary>Null where the cluster does not answer it, or not this user.</summary>
+    /// <summary>Returns null, and records the error, if the cluster rejects the request.</summary>
     private async Task<T?> TryAsync<T>(string what, Task<T> reading)
         where T : class
     {

@@ -1,9 +1,11 @@
 namespace Millrace.Admin.Checks;
 
-/// <summary>Names in commands that somebody may copy into a shell: clients choose them.</summary>
+/// <summary>
+/// Quotes names in suggested commands. Clients choose these names, and users paste the commands into a shell.
+/// </summary>
 internal static class ShellWord
 {
-    /// <summary>One word to a POSIX shell, whatever is in it.</summary>
+    /// <summary>Returns the name as a single POSIX shell word.</summary>
     public static string Of(string name) =>
         name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-')
             ? name : $"'{name.Replace("'", "'\\''", StringComparison.Ordinal)}'";

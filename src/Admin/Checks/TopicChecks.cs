@@ -2,10 +2,10 @@ using Millrace.Connect.Checks;
 
 namespace Millrace.Admin.Checks;
 
-/// <summary>What is wrong with topics.</summary>
+/// <summary>Finds problems with topics and their settings.</summary>
 internal static class TopicChecks
 {
-    private const int ShortestSegmentMs = 60_000;
+    private const int MinSegmentMs = 60_000;
 
     public static IEnumerable<Finding> Run(ClusterFacts facts) => facts.Topics.SelectMany(topic =>
     {
@@ -21,12 +21,12 @@ internal static class TopicChecks
             is { Count: > 0 } offline)
             yield return new Finding("partition_offline",
                 $"{topic.Name} has no leader for partition {string.Join(", ", offline)}: it can't be read or written.",
-                "Start the brokers that have its replicas; 'millrace topic describe " + topic.Name + "' names them.");
+                "Start the brokers that have its replicas; 'millrace topic describe " + topic.Name + "' lists them.");
         else if (topic.Partitions.Where(partition => partition.InSync.Count < partition.Replicas.Count)
             .Select(partition => partition.Id).ToList() is { Count: > 0 } behind)
             yield return new Finding("partition_under_replicated",
-                $"{topic.Name} has replicas that are not in sync, of partition {string.Join(", ", behind)}.",
-                "Start the brokers that are missing, or give them faster disks and networks.");
+                $"{topic.Name} has out-of-sync replicas for partition {string.Join(", ", behind)}.",
+                "Start the missing brokers, or give them faster disks and networks.");
     }
 
     private static IEnumerable<Finding> Replicas(ClusterFacts facts, Topic topic, Settings settings)
@@ -40,25 +40,27 @@ internal static class TopicChecks
                 $"millrace config set topic/{topic.Name} min.insync.replicas={replicas}");
         else if (wanted == replicas && replicas > 1)
             yield return Hint("min_insync_without_slack",
-                $"{topic.Name} wants all {replicas} replicas in sync: writes stop whenever a broker is started anew.",
+                $"{topic.Name} requires all {replicas} replicas in sync: writes fail whenever a broker restarts.",
                 $"millrace config set topic/{topic.Name} min.insync.replicas={replicas - 1}");
         if (replicas == 1 && facts.Cluster.Brokers.Count > 1)
             yield return Hint("single_replica",
-                $"{topic.Name} has one replica: what is in it goes with its broker.",
+                $"{topic.Name} has one replica: its data is lost if that broker is lost.",
                 "Reassign its partitions to more brokers, with Kafka's kafka-reassign-partitions.sh.");
         if (replicas > 1 && settings["unclean.leader.election.enable"] == "true")
             yield return Hint("unclean_leader_election",
-                $"{topic.Name} may be led by a replica that lacks records: those that were acknowledged are lost then.",
+                $"{topic.Name} can elect an out-of-sync replica as leader, which loses acknowledged records.",
                 $"millrace config set topic/{topic.Name} unclean.leader.election.enable=false");
     }
 
-    /// <summary>Positions of groups and states of transactions are the latest record of each key.</summary>
+    /// <summary>
+    /// Internal topics must be compacted: group offsets and transaction states are the latest record of each key.
+    /// </summary>
     private static IEnumerable<Finding> Internal(Topic topic, Settings settings) =>
         settings["cleanup.policy"] is { } policy && !policy.Contains("compact", StringComparison.Ordinal)
             ?
             [
                 new Finding("internal_topic_not_compacted",
-                    $"{topic.Name} has cleanup.policy={policy}: what clients rely on is deleted by its age.",
+                    $"{topic.Name} has cleanup.policy={policy}: retention deletes state that clients rely on.",
                     $"millrace config set topic/{topic.Name} cleanup.policy=compact"),
             ]
             : [];
@@ -69,25 +71,25 @@ internal static class TopicChecks
         var (time, size) = (settings.Number("retention.ms"), settings.Number("retention.bytes"));
         if (isDeleted && time == -1 && size == -1)
             yield return Hint("retention_unlimited",
-                $"{topic.Name} keeps everything for ever: some day the disk is full.",
+                $"{topic.Name} has unlimited retention and will eventually fill the disk.",
                 $"millrace config set topic/{topic.Name} retention.bytes=... (for each partition) or retention.ms=...");
         if (isDeleted && time > 0 && settings.Number("segment.ms") is { } rolled && rolled > time)
             yield return Hint("segment_outlives_retention",
-                $"{topic.Name} shall keep records for {Duration(time.Value)}, but deletes whole segments, which take "
-                    + $"them for {Duration(rolled)}.",
+                $"{topic.Name} has a retention of {Duration(time.Value)}, but only whole segments are deleted, and "
+                    + $"each spans up to {Duration(rolled)}.",
                 $"millrace config set topic/{topic.Name} segment.ms={Math.Max(1, time.Value / 4)}");
-        if (settings.Number("segment.ms") < ShortestSegmentMs)
+        if (settings.Number("segment.ms") < MinSegmentMs)
             yield return Hint("segments_tiny",
-                $"{topic.Name} begins new files every {Duration(settings.Number("segment.ms")!.Value)}: too many.",
+                $"{topic.Name} rolls a segment every {Duration(settings.Number("segment.ms")!.Value)}: too many files.",
                 $"millrace config delete topic/{topic.Name} segment.ms");
     }
 
     private static IEnumerable<Finding> Future(ClusterFacts facts, Topic topic) =>
         topic.TopicPartitions.Where(facts.FromTheFuture.ContainsKey).Select(partition => Hint("timestamp_in_future",
-            $"{partition} has a record at offset {facts.FromTheFuture[partition]} whose time is yet to come: it is not "
-            + "deleted by its age until then, nor is what shares its segment.",
-            $"Mend the producer's clock, and 'millrace config delete topic/{topic.Name} "
-                + $"message.timestamp.after.max.ms', so that such records are refused."));
+            $"{partition} has a record with a future timestamp at offset {facts.FromTheFuture[partition]}: time-based "
+            + "retention does not delete its segment until then.",
+            $"Fix the producer's clock, and run 'millrace config delete topic/{topic.Name} "
+            + "message.timestamp.after.max.ms' so that such records are rejected."));
 
     private static string Duration(long ms) => TimeSpan.FromMilliseconds(Math.Min(ms, 1L << 46)) switch
     {
@@ -97,6 +99,6 @@ internal static class TopicChecks
         var seconds => $"{seconds.TotalSeconds:0.#} seconds",
     };
 
-    private static Finding Hint(string name, string problem, string cure) =>
-        new(name, problem, cure) { Severity = Severity.Hint };
+    private static Finding Hint(string name, string problem, string fix) =>
+        new(name, problem, fix) { Severity = Severity.Hint };
 }

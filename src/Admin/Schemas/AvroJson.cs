@@ -7,12 +7,12 @@ using Kind = Avro.Schema.Type;
 namespace Millrace.Admin.Schemas;
 
 /// <summary>
-/// Avro's binary form as JSON: unions without the name of their branch, bytes in base64, logical types as people write
-/// them. The library reads the schema; its reader of data would allocate whatever a payload announces.
+/// Converts Avro binary to JSON: unions without their branch name, bytes in base64, and logical types in readable form.
+/// The Avro library only parses the schema, because its data reader allocates any length that a payload declares.
 /// </summary>
 internal sealed class AvroJson
 {
-    private const int MostDecimalBytes = 256;
+    private const int MaxDecimalBytes = 256;
     private const int SecondsOfDay = 86400;
 
     private static readonly Dictionary<string, (string Format, long PerSecond, string Zone)> Times = new()
@@ -30,8 +30,8 @@ internal sealed class AvroJson
     private readonly Schema _schema;
 
     /// <param name="schema">The text of the schema.</param>
-    /// <param name="references">Those that it names, each behind what it needs itself.</param>
-    /// <exception cref="AvroException">One of them is no schema.</exception>
+    /// <param name="references">The referenced schemas, each after its dependencies.</param>
+    /// <exception cref="AvroException">A schema is invalid.</exception>
     public AvroJson(string schema, IReadOnlyCollection<string> references)
     {
         try
@@ -40,7 +40,7 @@ internal sealed class AvroJson
         }
         catch (AvroTypeException)
         {
-            // A logical type that the library does not take is to be ignored, says Avro.
+            // The Avro specification says to ignore an unsupported logical type.
             _schema = Parse(Plain(schema), references.Select(Plain));
         }
     }
@@ -49,14 +49,14 @@ internal sealed class AvroJson
     {
         if (_schema.Tag == Kind.Bytes)
         {
-            json.WriteBase64StringValue(payload.Span); // Java's serializer leaves out the length where they are all.
+            json.WriteBase64StringValue(payload.Span); // Java's serializer omits the length of top-level bytes.
             return;
         }
 
         var reader = new PayloadReader(payload);
         Write(json, _schema, reader);
         if (!reader.IsAtEnd)
-            throw new FormatException("it goes on behind its end");
+            throw new FormatException("the payload has trailing bytes");
     }
 
     private static Schema Parse(string schema, IEnumerable<string> references)
@@ -120,7 +120,7 @@ internal sealed class AvroJson
         }
     }
 
-    /// <summary>An array or a map: blocks of items behind their number, and a 0.</summary>
+    /// <summary>Writes an array or map, which is encoded as count-prefixed blocks that end with a count of 0.</summary>
     private static void WriteMany(Utf8JsonWriter json, Schema? item, Schema? value, PayloadReader reader)
     {
         if (value is null)
@@ -158,7 +158,7 @@ internal sealed class AvroJson
         else if (schema.LogicalTypeName == "decimal")
         {
             var digits = Bytes(schema.BaseSchema, reader);
-            if (digits.Length > MostDecimalBytes)
+            if (digits.Length > MaxDecimalBytes)
                 throw new FormatException($"a decimal has {digits.Length} bytes");
             var scale = int.Parse(schema.GetProperty("scale") ?? "0", CultureInfo.InvariantCulture);
             json.WriteStringValue(new AvroDecimal(new BigInteger(digits, isBigEndian: true), scale).ToString());
@@ -172,7 +172,9 @@ internal sealed class AvroJson
     private static ReadOnlySpan<byte> Bytes(Schema schema, PayloadReader reader) =>
         reader.Take((ulong)(schema is FixedSchema some ? some.Size : reader.Zigzag())).Span;
 
-    /// <summary>How many items follow, 0 at the end. A negative number has their length in bytes behind it.</summary>
+    /// <summary>
+    /// Reads a block's item count, which is 0 at the end. A negative count is followed by the block's size in bytes.
+    /// </summary>
     private static long Block(PayloadReader reader)
     {
         var count = reader.Zigzag();

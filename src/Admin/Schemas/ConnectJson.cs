@@ -6,15 +6,17 @@ using System.Text.Json;
 
 namespace Millrace.Admin.Schemas;
 
-/// <summary>JSON beside its schema, {"schema": ..., "payload": ...}, as Kafka Connect's converter writes it.</summary>
+/// <summary>Reads the {"schema": ..., "payload": ...} envelope of Kafka Connect's JSON converter.</summary>
 public static class ConnectJson
 {
     private const string Decimal = "org.apache.kafka.connect.data.Decimal";
     private const string VariableScaleDecimal = "io.debezium.data.VariableScaleDecimal";
-    private const int MostScale = 16383; // PostgreSQL's
-    private const int MostDecimalBytes = 1 << 16;
+    private const int MaxScale = 16383; // PostgreSQL's limit
+    private const int MaxDecimalBytes = 1 << 16;
 
-    /// <summary>The payload, with decimals as numbers and not as bytes; the value itself if it has no schema.</summary>
+    /// <summary>
+    /// Returns the payload with decimals as numbers instead of bytes, or the value itself if it has no envelope.
+    /// </summary>
     public static JsonElement Payload(JsonElement value)
     {
         if (Part(value, "payload") is not { ValueKind: not JsonValueKind.Undefined } payload
@@ -58,7 +60,7 @@ public static class ConnectJson
         }
     }
 
-    /// <summary>Null where it is none.</summary>
+    /// <summary>Returns a decimal's digits; null if the value is not a decimal.</summary>
     private static string? Number(JsonElement value, JsonElement schema) => Text(schema, "name") switch
     {
         Decimal when int.TryParse(Text(Part(schema, "parameters"), "scale"), out var scale) => Number(value, scale),
@@ -70,7 +72,7 @@ public static class ConnectJson
     private static string? Number(JsonElement unscaled, int scale)
     {
         if (unscaled.ValueKind != JsonValueKind.String || !unscaled.TryGetBytesFromBase64(out var bytes)
-            || bytes.Length > MostDecimalBytes || scale is < 0 or > MostScale)
+            || bytes.Length > MaxDecimalBytes || scale is < 0 or > MaxScale)
             return null;
         var digits = new BigInteger(bytes, isBigEndian: true).ToString($"D{scale + 1}", CultureInfo.InvariantCulture);
         return scale == 0 ? digits : digits.Insert(digits.Length - scale, ".");

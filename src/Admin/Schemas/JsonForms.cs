@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Millrace.Admin.Schemas;
 
-/// <summary>Values for which JSON has no form of its own, as Protobuf's JSON mapping writes them.</summary>
+/// <summary>Formats values that JSON has no type for, as Protobuf's JSON mapping does.</summary>
 internal static class JsonForms
 {
     public const string Moment = "yyyy-MM-ddTHH:mm:ss";
@@ -18,7 +18,7 @@ internal static class JsonForms
             json.WriteStringValue(value.ToString(CultureInfo.InvariantCulture));
     }
 
-    /// <summary>So many digits as a float has.</summary>
+    /// <summary>Writes a float with single-precision digits.</summary>
     public static void WriteNumber(this Utf8JsonWriter json, float value)
     {
         if (float.IsFinite(value))
@@ -27,17 +27,19 @@ internal static class JsonForms
             WriteNumber(json, (double)value);
     }
 
-    /// <summary>A moment with as much of a second as it has; plain seconds where no calendar has it.</summary>
-    /// <param name="format">Of its whole seconds.</param>
-    /// <param name="seconds">Since 1970.</param>
-    /// <param name="nanos">Behind them.</param>
-    /// <param name="zone">What stands at the end.</param>
+    /// <summary>
+    /// Formats a time with its fractional seconds. A time outside DateTimeOffset's range is written as plain seconds.
+    /// </summary>
+    /// <param name="format">The format of the whole seconds.</param>
+    /// <param name="seconds">Seconds since the Unix epoch.</param>
+    /// <param name="nanos">Nanoseconds within the second.</param>
+    /// <param name="zone">The time zone suffix.</param>
     public static string Time(string format, long seconds, long nanos, string zone = "") =>
         (seconds < First || seconds > Last ? seconds.ToString(CultureInfo.InvariantCulture)
             : DateTimeOffset.FromUnixTimeSeconds(seconds).ToString(format, CultureInfo.InvariantCulture))
         + Fraction(nanos) + zone;
 
-    /// <summary>Nanoseconds as no, 3, 6 or 9 digits.</summary>
+    /// <summary>Formats nanoseconds as a fraction of 0, 3, 6 or 9 digits.</summary>
     public static string Fraction(long nanos) => nanos == 0 ? ""
         : nanos % 1_000_000 == 0 ? $".{nanos / 1_000_000:000}"
         : nanos % 1_000 == 0 ? $".{nanos / 1_000:000000}" : $".{nanos:000000000}";

@@ -4,15 +4,18 @@ using System.Text.Json;
 namespace Millrace.Admin.Schemas;
 
 /// <summary>
-/// What Avro and Protobuf have in common. It takes only what is there, whatever lengths a payload announces.
+/// Reads the primitives that Avro and Protobuf share. Every declared length is checked against the remaining bytes.
 /// </summary>
 /// <exception cref="FormatException">Any read beyond the end.</exception>
 internal sealed class PayloadReader(ReadOnlyMemory<byte> bytes)
 {
-    private const int LongestVarint = 10;
+    private const int MaxVarintBytes = 10;
 
-    /// <summary>Optional fields that are not there take a byte each, and their names many.</summary>
-    private readonly long _mostJson = (1 << 20) + 64L * bytes.Length;
+    /// <summary>
+    /// The limit on JSON output. It is generous because an absent optional field takes one byte, but its name takes
+    /// many.
+    /// </summary>
+    private readonly long _maxJsonBytes = (1 << 20) + 64L * bytes.Length;
 
     private int _position;
 
@@ -21,7 +24,7 @@ internal sealed class PayloadReader(ReadOnlyMemory<byte> bytes)
     public ReadOnlyMemory<byte> Take(ulong length)
     {
         if (length > (ulong)(bytes.Length - _position))
-            throw new FormatException("it ends too early");
+            throw new FormatException("the payload is truncated");
         _position += (int)length;
         return bytes.Slice(_position - (int)length, (int)length);
     }
@@ -34,7 +37,7 @@ internal sealed class PayloadReader(ReadOnlyMemory<byte> bytes)
     {
         var value = 0UL;
         var span = bytes.Span[_position..];
-        for (var i = 0; i < LongestVarint && i < span.Length; i++)
+        for (var i = 0; i < MaxVarintBytes && i < span.Length; i++)
         {
             value |= (ulong)(span[i] & 0x7f) << (7 * i);
             if (span[i] >= 0x80)
@@ -43,17 +46,19 @@ internal sealed class PayloadReader(ReadOnlyMemory<byte> bytes)
             return value;
         }
 
-        throw new FormatException("a number has no end");
+        throw new FormatException("a varint is not terminated");
     }
 
     public long Zigzag() => Unzigzag(Varint());
 
     public static long Unzigzag(ulong value) => (long)(value >> 1) ^ -(long)(value & 1);
 
-    /// <summary>Items without a byte of their own could go on for ever.</summary>
+    /// <summary>
+    /// Throws once the output exceeds its limit, since a payload can declare any number of zero-byte items.
+    /// </summary>
     public void Limit(Utf8JsonWriter json)
     {
-        if (json.BytesCommitted + json.BytesPending > _mostJson)
-            throw new FormatException("it announces far more than it has");
+        if (json.BytesCommitted + json.BytesPending > _maxJsonBytes)
+            throw new FormatException("the payload declares too many items for its size");
     }
 }

@@ -7,15 +7,15 @@ using Kind = Google.Protobuf.Reflection.FieldDescriptorProto.Type;
 namespace Millrace.Admin.Schemas;
 
 /// <summary>
-/// Protobuf's wire format as JSON, by the mapping of proto3: names in lowerCamelCase, 64-bit numbers as strings, what
-/// has its default left out. Fields that the schema does not have are skipped.
+/// Converts Protobuf's wire format to JSON with the proto3 mapping: lowerCamelCase names, 64-bit numbers as strings,
+/// and defaults omitted. Unknown fields are skipped.
 /// </summary>
 internal sealed class ProtobufJson
 {
     private const string Main = "main.proto";
     private const string WellKnown = ".google.protobuf.";
 
-    /// <summary>Messages whose JSON is that of the one field that they have.</summary>
+    /// <summary>The well-known types that are written as the value of their only field.</summary>
     private static readonly HashSet<string> Transparent =
     [
         .. new[]
@@ -30,7 +30,7 @@ internal sealed class ProtobufJson
     private readonly FileDescriptorProto _file;
 
     /// <param name="schema">The text of the .proto file.</param>
-    /// <param name="imports">Those that it imports, by the names that it uses.</param>
+    /// <param name="imports">The imported files, by import name.</param>
     public ProtobufJson(string schema, IReadOnlyDictionary<string, string> imports)
     {
         var files = new FileDescriptorSet();
@@ -43,9 +43,9 @@ internal sealed class ProtobufJson
         _file = files.Files.Single(file => file.Name == Main);
     }
 
-    /// <param name="json">Where it is written.</param>
+    /// <param name="json">The output.</param>
     /// <param name="payload">The message.</param>
-    /// <param name="path">Which of the file it is: the index of a message, then of one in it, and so on.</param>
+    /// <param name="path">The message type's index path: a top-level message, then a nested one, and so on.</param>
     public void Write(Utf8JsonWriter json, ReadOnlyMemory<byte> payload, IReadOnlyList<int> path)
     {
         var name = string.IsNullOrEmpty(_file.Package) ? "" : $".{_file.Package}";
@@ -125,11 +125,11 @@ internal sealed class ProtobufJson
     private void WriteOne(Utf8JsonWriter json, FieldDescriptorProto field, Found found)
     {
         if (found.Bytes is null == HasLength(field))
-            throw new FormatException($"{field.Name} is not as its schema says");
+            throw new FormatException($"{field.Name} has a wire type that does not match its schema");
         var (number, bytes) = (found.Number, found.Bytes ?? default);
         switch (field.type)
         {
-            case Kind.TypeMessage when _messages.ContainsKey(field.TypeName): // some are only known to registries
+            case Kind.TypeMessage when _messages.ContainsKey(field.TypeName): // some types are known only to registries
                 Write(json, field.TypeName, bytes);
                 break;
             case Kind.TypeString:
@@ -159,7 +159,7 @@ internal sealed class ProtobufJson
         }
     }
 
-    /// <summary>The fields of a message as they stand there, by their numbers.</summary>
+    /// <summary>Reads a message's raw fields, grouped by field number.</summary>
     private static ILookup<int, Found> Read(ReadOnlyMemory<byte> payload)
     {
         var (reader, found) = (new PayloadReader(payload), new List<Found>());
@@ -172,14 +172,14 @@ internal sealed class ProtobufJson
                 1 => new Found((int)(tag >> 3), reader.Fixed64(), null),
                 2 => new Found((int)(tag >> 3), 0, reader.Take(reader.Varint())),
                 5 => new Found((int)(tag >> 3), reader.Fixed32(), null),
-                _ => throw new FormatException("it has a group, or is no Protobuf"),
+                _ => throw new FormatException("the payload uses groups or is not Protobuf"),
             });
         }
 
         return found.ToLookup(field => field.Field);
     }
 
-    /// <summary>Numbers of a repeated field may stand together.</summary>
+    /// <summary>Expands a packed repeated field into its values.</summary>
     private static IEnumerable<Found> Unpack(FieldDescriptorProto field, Found found)
     {
         if (found.Bytes is not { } packed)
@@ -199,13 +199,16 @@ internal sealed class ProtobufJson
         }
     }
 
-    /// <summary>By its name: registries that print a schema anew leave out the option that says so.</summary>
+    /// <summary>
+    /// Detects a map field by its entry type's name, because registries that reformat a schema drop the map_entry
+    /// option.
+    /// </summary>
     private bool IsMap(FieldDescriptorProto field, [NotNullWhen(true)] out DescriptorProto? entry) =>
         _messages.TryGetValue(field.TypeName, out entry)
         && entry.Fields is [{ Name: "key", Number: 1 }, { Name: "value", Number: 2 }] && entry.Name.Equals(
             field.Name.Replace("_", "", StringComparison.Ordinal) + "Entry", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>What a field without a byte stands for.</summary>
+    /// <summary>Returns the default value of an absent field.</summary>
     private static Found Absent(FieldDescriptorProto field) =>
         new(field.Number, 0, HasLength(field) ? ReadOnlyMemory<byte>.Empty : default(ReadOnlyMemory<byte>?));
 

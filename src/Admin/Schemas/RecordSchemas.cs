@@ -1,8 +1,8 @@
 namespace Millrace.Admin.Schemas;
 
 /// <summary>
-/// Opens keys and values that Confluent's serializers wrote, with the schemas of a registry. Until one of them comes
-/// nothing of that is loaded. Any thread.
+/// Decodes keys and values written by Confluent's serializers, using a schema registry. The registry client is loaded
+/// on the first such record. Thread-safe.
 /// </summary>
 public sealed class RecordSchemas : IDisposable
 {
@@ -10,7 +10,7 @@ public sealed class RecordSchemas : IDisposable
     private const string NoRegistry = "seems to need a schema registry: --schema-registry URL shows it as JSON";
     private readonly Lazy<SchemaRegistry>? _registry;
 
-    /// <param name="properties">schema.registry.url and others as Confluent names them, among any.</param>
+    /// <param name="properties">Client settings. Only the schema.registry.* entries are used.</param>
     internal RecordSchemas(IReadOnlyDictionary<string, string> properties)
     {
         if (properties.GetValueOrDefault(Prefix + "url") is { Length: > 0 })
@@ -18,7 +18,7 @@ public sealed class RecordSchemas : IDisposable
                 && property.Key.StartsWith(Prefix, StringComparison.Ordinal)).ToDictionary()));
     }
 
-    /// <summary>The record with its key and value as JSON, or with the reason why they are not.</summary>
+    /// <summary>Returns the record with its key and value as JSON, or with the decoding error.</summary>
     public async ValueTask<ReadRecord> OpenAsync(
         string topic, ReadRecord record, CancellationToken cancellation = default)
     {
@@ -56,7 +56,7 @@ public sealed class RecordSchemas : IDisposable
         return (json, schema, bytes!.Length == sizeof(long) && id is null ? null : problem); // it may be a number
     }
 
-    /// <summary>A 0 and the schema's id stand before the payload, or the id is in a header.</summary>
+    /// <summary>Returns whether the bytes start with a zero and a schema id, or a header carries the id.</summary>
     private static bool IsWritten(byte[]? bytes, byte[]? id) =>
         bytes is not null && (id is not null || bytes is [0, _, _, _, _, _, ..]);
 

@@ -8,24 +8,24 @@ using Confluent.SchemaRegistry;
 namespace Millrace.Admin.Schemas;
 
 /// <summary>
-/// The schemas of a registry, each asked for once, for they never change. What it did not give is not asked for again
-/// for a while; if it does not answer, nothing is, so that reading goes on. Any thread.
+/// Fetches and caches a registry's schemas, which are immutable. A failed lookup is cached for a minute. If the
+/// registry is unavailable, all lookups are suspended for that time so that reading continues. Thread-safe.
 /// </summary>
-/// <param name="properties">Those of Confluent's clients that begin with schema.registry.</param>
+/// <param name="properties">The schema.registry.* settings of Confluent's client.</param>
 internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> properties) : IDisposable
 {
-    private const int MostUnknown = 100;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(1);
+    private const int MaxUnknown = 100;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Backoff = TimeSpan.FromMinutes(1);
 
-    /// <summary>For what the properties don't say: one attempt, and no longer than anybody waits for it.</summary>
-    private static readonly Dictionary<string, string> Hasty = new()
+    /// <summary>Default client settings that fail fast: minimal retries and a short timeout.</summary>
+    private static readonly Dictionary<string, string> FailFast = new()
     {
-        ["schema.registry.request.timeout.ms"] = $"{Patience.TotalMilliseconds}",
+        ["schema.registry.request.timeout.ms"] = $"{RequestTimeout.TotalMilliseconds}",
         ["schema.registry.max.retries"] = "1",
     };
 
-    /// <summary>As deep as System.Text.Json reads it again.</summary>
+    /// <summary>Writer options. The depth limit matches what System.Text.Json parses by default.</summary>
     internal static readonly JsonWriterOptions Form = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -33,17 +33,17 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
     };
 
     private readonly ConcurrentDictionary<string, Known> _known = new();
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _mutex = new(1);
     private CachedSchemaRegistryClient? _client;
-    private Known? _silence;
+    private Known? _outage;
     private int _unknown;
 
     private delegate void PayloadWriter(Utf8JsonWriter json, ReadOnlyMemory<byte> payload, IReadOnlyList<int> path);
 
-    /// <summary>JSON with the name of its schema, or why there is none.</summary>
+    /// <summary>Returns the JSON and the schema's name, or the decoding error.</summary>
     /// <param name="bytes">A key or value.</param>
-    /// <param name="header">The schema's id, where it does not stand before the payload.</param>
-    /// <param name="cancellation">Ends the waiting for a schema.</param>
+    /// <param name="header">The schema id, if a header carries it instead of the payload.</param>
+    /// <param name="cancellation">Cancels the wait for a schema.</param>
     public async ValueTask<(byte[]? Json, string? Schema, string? Problem)> OpenAsync(
         byte[] bytes, byte[]? header, CancellationToken cancellation)
     {
@@ -53,7 +53,7 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
             var id = new SchemaId(SchemaType.Avro);
             id.FromBytes(header ?? bytes);
             schema = id.Guid?.ToString() ?? $"{id.Id}";
-            var known = Find(schema) ?? await AskAsync(schema, cancellation);
+            var known = Find(schema) ?? await FetchAsync(schema, cancellation);
             return known.Write is null ? (null, null, known.Problem) : (Write(known, bytes, header),
                 $"{(known.Type == SchemaType.Json ? "JSON Schema" : known.Type)}, schema {schema}", null);
         }
@@ -67,45 +67,45 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
 
     private static byte[] Write(Known schema, byte[] bytes, byte[]? header)
     {
-        var id = new SchemaId(schema.Type); // Protobuf's says too which message of the schema it is
-        var behind = id.FromBytes(header ?? bytes);
+        var id = new SchemaId(schema.Type); // a Protobuf id also selects the message type
+        var payload = id.FromBytes(header ?? bytes);
         var output = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(output, Form))
-            schema.Write!(json, header is null ? behind : bytes, id.MessageIndexes);
+            schema.Write!(json, header is null ? payload : bytes, id.MessageIndexes);
         return output.WrittenSpan.ToArray();
     }
 
     private Known? Find(string id) =>
-        _known.TryGetValue(id, out var known) && known.IsInForce ? known
-            : _silence is { IsInForce: true } ? _silence : null;
+        _known.TryGetValue(id, out var known) && known.IsValid ? known
+            : _outage is { IsValid: true } ? _outage : null;
 
-    private async Task<Known> AskAsync(string id, CancellationToken cancellation)
+    private async Task<Known> FetchAsync(string id, CancellationToken cancellation)
     {
-        await _turn.WaitAsync(cancellation);
+        await _mutex.WaitAsync(cancellation);
         try
         {
-            return Find(id) ?? (_known[id] = await LoadAsync(id).WaitAsync(Patience, cancellation));
+            return Find(id) ?? (_known[id] = await LoadAsync(id).WaitAsync(RequestTimeout, cancellation));
         }
         catch (Exception refused) when (!cancellation.IsCancellationRequested)
         {
-            var isSilent = refused is SchemaRegistryException answer ? answer.Status != HttpStatusCode.NotFound
+            var isDown = refused is SchemaRegistryException response ? response.Status != HttpStatusCode.NotFound
                 : refused is HttpRequestException or TimeoutException or OperationCanceledException;
             var problem = new Known(default, null,
-                $"needs {(isSilent ? "the schema registry" : $"schema {id} of the registry")}: {refused.Message}",
-                Environment.TickCount64 + (long)Pause.TotalMilliseconds);
-            if (isSilent || ++_unknown % MostUnknown == 0)
-                _silence = problem;
+                $"needs {(isDown ? "the schema registry" : $"schema {id} of the registry")}: {refused.Message}",
+                Environment.TickCount64 + (long)Backoff.TotalMilliseconds);
+            if (isDown || ++_unknown % MaxUnknown == 0)
+                _outage = problem;
             return _known[id] = problem;
         }
         finally
         {
-            _turn.Release();
+            _mutex.Release();
         }
     }
 
     private async Task<Known> LoadAsync(string id)
     {
-        _client ??= new CachedSchemaRegistryClient([.. properties, .. Hasty]);
+        _client ??= new CachedSchemaRegistryClient([.. properties, .. FailFast]);
         var schema = int.TryParse(id, out var number)
             ? await _client.GetSchemaAsync(number) : await _client.GetSchemaByGuidAsync(id);
         var references = new OrderedDictionary<string, string>();
@@ -125,7 +125,7 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
         document.WriteTo(json);
     }
 
-    /// <summary>Each comes behind what it needs itself.</summary>
+    /// <summary>Collects referenced schemas, each after its dependencies.</summary>
     private async Task AddAsync(List<SchemaReference>? references, OrderedDictionary<string, string> found)
     {
         foreach (var reference in references ?? [])
@@ -138,9 +138,9 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
         }
     }
 
-    /// <summary>A schema, or why there is none for now.</summary>
+    /// <summary>A cache entry: a schema, or a lookup error that expires.</summary>
     private sealed record Known(SchemaType Type, PayloadWriter? Write, string? Problem, long Until)
     {
-        public bool IsInForce => Environment.TickCount64 < Until;
+        public bool IsValid => Environment.TickCount64 < Until;
     }
 }

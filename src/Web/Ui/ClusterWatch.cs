@@ -3,51 +3,51 @@ using Millrace.Admin;
 namespace Millrace.Web.Ui;
 
 /// <summary>
-/// The whole cluster at a glance, for all pages together: it is looked at when somebody asks and the last look is older
-/// than a second. So nothing is asked of the brokers while nobody looks, and no more when many do.
+/// A cached view of the cluster, shared by all pages. It is refreshed on request, at most once a second, so the brokers
+/// get no requests while no page is open and no extra requests when many are.
 /// </summary>
 internal sealed class ClusterWatch(KafkaCluster cluster) : IDisposable
 {
-    private const int MostRates = 300;
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
+    private const int MaxRates = 300;
+    private static readonly TimeSpan CacheTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Rates are of the time since a look so old, or of less if there is none.</summary>
+    /// <summary>The window over which rates are computed; they use less if no sample is that old.</summary>
     private static readonly TimeSpan RateWindow = TimeSpan.FromSeconds(5);
 
-    /// <summary>Nobody has looked since: what was then says nothing of what is now.</summary>
-    private static readonly TimeSpan Forgotten = TimeSpan.FromSeconds(30);
+    /// <summary>Samples older than this are discarded, because they do not reflect current rates.</summary>
+    private static readonly TimeSpan MaxSampleAge = TimeSpan.FromSeconds(30);
 
-    private readonly SemaphoreSlim _turn = new(1);
-    private readonly List<ClusterView> _looks = [];
+    private readonly SemaphoreSlim _mutex = new(1);
+    private readonly List<ClusterView> _samples = [];
 
-    /// <summary>Records written per second in all topics, at each look since somebody began to look.</summary>
+    /// <summary>Records written per second to all topics, one entry for each recent sample.</summary>
     public IReadOnlyList<(long Taken, long PerSecond)> Rates { get; private set; } = [];
 
     public async Task<ClusterView> LookAsync(CancellationToken cancellation)
     {
-        await _turn.WaitAsync(cancellation);
+        await _mutex.WaitAsync(cancellation);
         try
         {
-            if (_looks.LastOrDefault() is { } last && last.Age < Fresh)
+            if (_samples.LastOrDefault() is { } last && last.Age < CacheTime)
                 return last;
-            if (_looks.RemoveAll(look => look.Age > Forgotten) > 0 && _looks.Count == 0)
+            if (_samples.RemoveAll(sample => sample.Age > MaxSampleAge) > 0 && _samples.Count == 0)
                 Rates = [];
-            while (_looks.Count > 1 && _looks[1].Age >= RateWindow)
-                _looks.RemoveAt(0);
-            var view = await TakeAsync(_looks.FirstOrDefault(), cancellation);
-            _looks.Add(view);
-            if (_looks.Count > 1)
-                Rates = [.. Rates.TakeLast(MostRates - 1),
+            while (_samples.Count > 1 && _samples[1].Age >= RateWindow)
+                _samples.RemoveAt(0);
+            var view = await TakeAsync(_samples.FirstOrDefault(), cancellation);
+            _samples.Add(view);
+            if (_samples.Count > 1)
+                Rates = [.. Rates.TakeLast(MaxRates - 1),
                     (view.Taken, (long)view.Topics.Values.Sum(topic => topic.RecordsPerSecond))];
             return view;
         }
         finally
         {
-            _turn.Release();
+            _mutex.Release();
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _mutex.Dispose();
 
     private async Task<ClusterView> TakeAsync(ClusterView? before, CancellationToken cancellation)
     {
@@ -69,7 +69,7 @@ internal sealed class ClusterWatch(KafkaCluster cluster) : IDisposable
         }));
     }
 
-    /// <summary>None where the user of the console may not see them.</summary>
+    /// <summary>Returns the log directories, or none if the console's user may not describe them.</summary>
     private async Task<IReadOnlyList<LogDirectory>> DirectoriesAsync(CancellationToken cancellation)
     {
         try
@@ -83,24 +83,26 @@ internal sealed class ClusterWatch(KafkaCluster cluster) : IDisposable
     }
 }
 
-/// <summary>A look at the cluster, never changed.</summary>
-/// <param name="Taken">The system's monotonic time stamp.</param>
-/// <param name="Cluster">Its brokers.</param>
-/// <param name="Directories">Their disks.</param>
-/// <param name="Topics">By name.</param>
+/// <summary>An immutable sample of the cluster's state.</summary>
+/// <param name="Taken">The monotonic timestamp of the sample.</param>
+/// <param name="Cluster">The cluster's brokers.</param>
+/// <param name="Directories">The brokers' log directories.</param>
+/// <param name="Topics">The topics by name.</param>
 internal sealed record ClusterView(long Taken, ClusterDescription Cluster, IReadOnlyList<LogDirectory> Directories,
     IReadOnlyDictionary<string, TopicView> Topics)
 {
     public TimeSpan Age => TimeProvider.System.GetElapsedTime(Taken);
 }
 
-/// <summary>A topic with its figures.</summary>
+/// <summary>A topic with its offsets, size and write rate.</summary>
 public sealed record TopicView(Topic Topic, IReadOnlyList<PartitionView> Partitions)
 {
-    /// <summary>Offsets that it holds; compaction and the markers of transactions leave fewer records.</summary>
+    /// <summary>
+    /// The number of offsets in the topic. With compaction or transaction markers there are fewer records.
+    /// </summary>
     public long Records => Partitions.Sum(partition => partition.End - partition.Start);
 
-    /// <summary>On the disks of all replicas; null if nobody says.</summary>
+    /// <summary>The size on disk of all replicas; null if no broker reports it.</summary>
     public long? Bytes => Partitions.All(p => p.Bytes is null) ? null : Partitions.Sum(p => p.Bytes);
 
     public double RecordsPerSecond { get; init; }
@@ -109,5 +111,5 @@ public sealed record TopicView(Topic Topic, IReadOnlyList<PartitionView> Partiti
         - old.Partitions.Sum(p => p.End)) / TimeProvider.System.GetElapsedTime(0, ticks).TotalSeconds;
 }
 
-/// <summary>From its first offset on to its end; the bytes are those of all replicas.</summary>
+/// <summary>A partition's start and end offsets, and the size on disk of all its replicas.</summary>
 public sealed record PartitionView(Partition Partition, long Start, long End, long? Bytes);

@@ -4,10 +4,13 @@ using Millrace.Protocol;
 
 namespace Millrace.Web.Ui;
 
-/// <summary>What the pipeline has to say goes to the program's log, a line each.</summary>
+/// <summary>Forwards the console pipeline's warnings and errors to the server log.</summary>
 internal sealed class ConsoleLog(Action<Notice> log) : ILoggerProvider, ILogger
 {
-    /// <summary>Keys live as long as the process, and so need no protection on disk.</summary>
+    /// <summary>
+    /// Returns this logger, except for data protection: its keys are ephemeral, so its warnings about storing them do
+    /// not apply.
+    /// </summary>
     public ILogger CreateLogger(string categoryName) =>
         categoryName.StartsWith("Microsoft.AspNetCore.DataProtection", StringComparison.Ordinal)
             ? NullLogger.Instance : this;

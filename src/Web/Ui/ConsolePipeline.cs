@@ -12,26 +12,26 @@ using Millrace.Web.Ui.Groups;
 namespace Millrace.Web.Ui;
 
 /// <summary>
-/// The console below <see cref="Path"/>. Its pipeline (Blazor, SignalR, the component library) is built at the first
-/// request for it: a server that nobody looks at neither loads nor starts any of that. Owned by the HTTP port.
+/// Serves the console under <see cref="Path"/>. The pipeline (Blazor, SignalR, the component library) is built on the
+/// first request, so a server whose console is never opened does not load it. Owned by the HTTP port.
 /// </summary>
 internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups) : IAsyncDisposable
 {
     public const string Path = "/ui";
 
-    /// <summary>Bytes that somebody may type or paste: a record is mostly smaller.</summary>
-    private const int LargestInput = 4 << 20;
+    /// <summary>The maximum size of typed or pasted input. Most records are smaller.</summary>
+    private const int MaxInputBytes = 4 << 20;
 
-    /// <summary>So long a page goes on reading for a browser that has gone.</summary>
-    private static readonly TimeSpan Absence = TimeSpan.FromSeconds(30);
+    /// <summary>How long a page keeps polling after its browser disconnects.</summary>
+    private static readonly TimeSpan Retention = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
-    private Task<(WebApplication Application, HandedRequests Requests)>? _started;
+    private Task<(WebApplication Application, ForwardingServer Requests)>? _started;
 
-    /// <summary>Answers a request of the HTTP port's own pipeline.</summary>
+    /// <summary>Handles a request forwarded from the HTTP port's pipeline.</summary>
     public async Task HandleAsync(HttpContext context)
     {
-        Task<(WebApplication Application, HandedRequests Requests)> started;
+        Task<(WebApplication Application, ForwardingServer Requests)> started;
         lock (_lock)
             started = _started ??= Task.Run(StartAsync);
         await (await started).Requests.HandleAsync(context);
@@ -45,19 +45,19 @@ internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups)
         await started.Result.Application.DisposeAsync();
     }
 
-    private async Task<(WebApplication Application, HandedRequests Requests)> StartAsync()
+    private async Task<(WebApplication Application, ForwardingServer Requests)> StartAsync()
     {
-        var requests = new HandedRequests();
+        var requests = new ForwardingServer();
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions
         {
             ApplicationName = typeof(ConsolePipeline).Assembly.GetName().Name,
         });
         builder.Logging.AddProvider(new ConsoleLog(source.Log)).SetMinimumLevel(LogLevel.Warning);
         builder.Services.AddSingleton<IServer>(requests).AddRouting();
-        builder.Services.AddDataProtection().UseEphemeralDataProtectionProvider(); // leaves no files
+        builder.Services.AddDataProtection().UseEphemeralDataProtectionProvider(); // writes no key files
         builder.Services.AddRazorComponents()
-            .AddInteractiveServerComponents(options => options.DisconnectedCircuitRetentionPeriod = Absence)
-            .AddHubOptions(options => options.MaximumReceiveMessageSize = LargestInput);
+            .AddInteractiveServerComponents(options => options.DisconnectedCircuitRetentionPeriod = Retention)
+            .AddHubOptions(options => options.MaximumReceiveMessageSize = MaxInputBytes);
         builder.Services.AddMudServices(options =>
         {
             options.SnackbarConfiguration.PositionClass = Defaults.Classes.Position.BottomRight;
@@ -76,8 +76,8 @@ internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups)
         return (application, requests);
     }
 
-    /// <summary>A server without a socket: its requests come from another's.</summary>
-    private sealed class HandedRequests : IServer
+    /// <summary>A server without a socket, which handles requests forwarded by another server.</summary>
+    private sealed class ForwardingServer : IServer
     {
         private Func<IFeatureCollection, Task>? _handle;
 
@@ -107,8 +107,10 @@ internal sealed class ConsolePipeline(ConsoleSource source, GroupHistory groups)
             return Task.CompletedTask;
         }
 
-        /// <summary>The features are the connection's, the web socket's among them, without what the first pipeline has
-        /// put there for itself.</summary>
+        /// <summary>
+        /// Handles a request with the connection's features, including WebSocket support, minus those that the outer
+        /// pipeline set for itself.
+        /// </summary>
         public Task HandleAsync(HttpContext context)
         {
             context.Features.Set<IServiceProvidersFeature>(null);

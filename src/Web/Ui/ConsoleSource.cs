@@ -4,22 +4,22 @@ using Millrace.Protocol;
 
 namespace Millrace.Web.Ui;
 
-/// <summary>What the console shows, and to whom it is known.</summary>
+/// <summary>The console's data sources and allowed host names.</summary>
 /// <param name="BootstrapServers">The Kafka cluster.</param>
 /// <param name="Connectors">The connectors of this server.</param>
-/// <param name="Log">Gets a line for what goes wrong.</param>
+/// <param name="Log">Receives the console's warnings and errors.</param>
 public sealed record ConsoleSource(string BootstrapServers, IConnectors Connectors, Action<Notice> Log)
 {
     /// <summary>The broker's address for outside clients, which the pages show.</summary>
     public (string Host, int Port)? BrokerAddress { get; init; }
 
-    /// <summary>By which browsers may open it, besides localhost and addresses.</summary>
+    /// <summary>The host names under which browsers may open the console, besides localhost and IP addresses.</summary>
     public IReadOnlyCollection<string> HostNames { get; init; } = [];
 
-    /// <summary>What the server's log says of late, the oldest first.</summary>
+    /// <summary>Returns the recent lines of the server log, oldest first.</summary>
     public Func<IReadOnlyList<LogLine>> RecentLog { get; init; } = () => [];
 
-    /// <summary>Where the schemas of records are: schema.registry.url and others, as Confluent names them.</summary>
+    /// <summary>The schema registry client's settings, such as schema.registry.url, under Confluent's names.</summary>
     public IReadOnlyDictionary<string, string> SchemaRegistry { get; init; } = new Dictionary<string, string>();
 
     internal void AddTo(IServiceCollection services) => services.AddSingleton(this)
@@ -28,8 +28,8 @@ public sealed record ConsoleSource(string BootstrapServers, IConnectors Connecto
 }
 
 /// <summary>A line of the server's log.</summary>
-/// <param name="Time">When it was written.</param>
-/// <param name="Level">How much it matters.</param>
-/// <param name="Text">Without time and level.</param>
-/// <param name="IsChange">It says who changed what.</param>
+/// <param name="Time">The time at which the line was logged.</param>
+/// <param name="Level">The log level.</param>
+/// <param name="Text">The message, without time and level.</param>
+/// <param name="IsChange">True for an audit line, which records a change and its author.</param>
 public sealed record LogLine(DateTimeOffset Time, NoticeLevel Level, string Text, bool IsChange);

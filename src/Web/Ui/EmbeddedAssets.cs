@@ -5,13 +5,14 @@ using Microsoft.AspNetCore.Http;
 
 namespace Millrace.Web.Ui;
 
-/// <summary>Styles, scripts and fonts out of this assembly: none lies beside the program or comes from outside.
+/// <summary>
+/// Serves styles, scripts and fonts embedded in this assembly, so the console needs no files or external hosts.
 /// </summary>
 internal static class EmbeddedAssets
 {
     private static readonly ConcurrentDictionary<string, Asset> Loaded = new(StringComparer.Ordinal);
 
-    /// <summary>Sends an asset; not again to a browser that has it.</summary>
+    /// <summary>Sends an asset, or 304 if the browser's cached copy is current.</summary>
     public static async Task Serve(HttpContext context, string asset)
     {
         var (request, response) = (context.Request, context.Response);

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http;
 namespace Millrace.Web.Ui;
 
 /// <summary>
-/// Keeps other web sites from driving this server through the browser of somebody who may reach it. A name that leads
-/// here is theirs as well (DNS rebinding), an address is not; and a browser tells on whose page a request began.
+/// Stops other web sites from using this server through a user's browser. The Host check prevents DNS rebinding, which
+/// needs a host name and cannot use an IP address. The Origin check prevents cross-site requests.
 /// </summary>
 internal static class RequestGuard
 {
@@ -13,19 +13,19 @@ internal static class RequestGuard
         + "img-src 'self' data:; font-src 'self'; connect-src 'self'; base-uri 'self'; form-action 'self'; "
         + "frame-ancestors 'none'";
 
-    /// <summary>Why a request is refused; null if it may go on.</summary>
-    /// <param name="request">The request, of a browser or a program.</param>
-    /// <param name="names">Names by which the server may be opened, besides localhost and any address.</param>
+    /// <summary>Returns the reason to reject a request; null if it is allowed.</summary>
+    /// <param name="request">The request, from a browser or another client.</param>
+    /// <param name="names">The allowed host names, besides localhost and IP addresses.</param>
     public static string? Refusal(HttpRequest request, IReadOnlyCollection<string> names)
     {
         var origin = request.Headers.Origin.ToString();
         var isForBrowsers = request.Path.StartsWithSegments(ConsolePipeline.Path) || origin.Length > 0
-            || request.Headers.AcceptLanguage.Count > 0; // which no page can leave out
+            || request.Headers.AcceptLanguage.Count > 0; // a header that scripts cannot remove
         if (isForBrowsers && !IsOurs(request.Host.Host, names))
-            return $"This server is not known as {request.Host.Host}. Open it by its address or as localhost, or start "
-                + $"it with --http-name {request.Host.Host}";
+            return $"Host name {request.Host.Host} is not allowed. Open the server by its IP address or as localhost, "
+                + $"or start it with --http-name {request.Host.Host}";
         if (origin.Length > 0 && !IsSame(origin, request.Host))
-            return $"A page of {origin} may not use this server.";
+            return $"Cross-origin requests from {origin} are not allowed.";
         return null;
     }
 
@@ -42,7 +42,7 @@ internal static class RequestGuard
         IPAddress.TryParse(host.Trim('[', ']'), out _) || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || names.Contains(host, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Without the scheme: a proxy in front may speak TLS.</summary>
+    /// <summary>Compares origin and host without the scheme, because a proxy may terminate TLS.</summary>
     private static bool IsSame(string origin, HostString host) =>
         Uri.TryCreate(origin, UriKind.Absolute, out var page)
         && page.Authority.Equals(host.Value, StringComparison.OrdinalIgnoreCase);

@@ -1,4 +1,5 @@
-// What only a browser can do: the theme before the first paint, keys, the clipboard, and coming back after a restart.
+// Browser-side behaviour: the theme before the first paint, keyboard shortcuts, the clipboard, and reloading after a
+// server restart.
 (() => {
   const stored = () => localStorage.getItem('theme');
   const isDark = () => (stored() ?? (matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light')) === 'dark';
@@ -14,7 +15,7 @@
     copy(text) {
       if (navigator.clipboard)
         return navigator.clipboard.writeText(text);
-      // A page that came by a name over plain HTTP has no such thing.
+      // navigator.clipboard is missing on pages served over plain HTTP, except from localhost.
       const field = document.createElement('textarea');
       field.value = text;
       (document.querySelector('.mud-dialog') ?? document.body).append(field);
@@ -24,7 +25,7 @@
     },
   };
 
-  // A page's heading has the focus as it appears. Given by the server it would come late, in the middle of a word.
+  // Focus a page's heading when it appears. Focus set by the server would arrive late and interrupt typing.
   let heading;
   new MutationObserver(() => {
     const shown = document.querySelector('h1');
@@ -32,7 +33,7 @@
       (heading = shown)?.focus();
   }).observe(document, { childList: true, subtree: true });
 
-  // An element says by data-key which key, or which two after another, is for it. Rows are walked with the arrows.
+  // An element's data-key attribute names its shortcut: one key, or a sequence of two. Arrow keys move between rows.
   let before = '';
   const find = key => [...document.querySelectorAll('[data-key]')].find(element => element.dataset.key === key);
   document.addEventListener('keydown', event => {
@@ -73,13 +74,13 @@
       element.click();
   });
 
-  // A server that has started anew does not know this page any more: load it again as soon as it answers.
+  // A restarted server has lost this page's circuit, so reload the page as soon as the server is ready.
   const again = async () => {
     try {
       if ((await fetch('/readyz')).ok)
         location.reload();
     } catch {
-      // Not yet.
+      // The server is not reachable yet.
     }
   };
   document.addEventListener('DOMContentLoaded', () => {

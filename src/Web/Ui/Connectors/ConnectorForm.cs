@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Millrace.Web.Ui.Connectors;
 
-/// <summary>What somebody fills in to make a connector; its properties have Debezium's names.</summary>
+/// <summary>The fields of the new-connector form. The resulting properties have Debezium's names.</summary>
 internal sealed partial class ConnectorForm
 {
     public string Host { get; set; } = "127.0.0.1";
@@ -15,10 +15,10 @@ internal sealed partial class ConnectorForm
 
     public string Database { get; set; } = "";
 
-    /// <summary>Of the connector; topics, slot and publication are called after it.</summary>
+    /// <summary>The connector's name. The topics, slot and publication are named after it.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>All tables, also those that are not there yet.</summary>
+    /// <summary>Whether to capture all tables, including those created later.</summary>
     public bool TakesAll { get; set; }
 
     public HashSet<string> Tables { get; } = new(StringComparer.Ordinal);
@@ -27,10 +27,10 @@ internal sealed partial class ConnectorForm
 
     public bool HasSchemas { get; set; }
 
-    /// <summary>Further properties, name=value a line.</summary>
+    /// <summary>Additional properties, one name=value pair per line.</summary>
     public string More { get; set; } = "";
 
-    /// <exception cref="FormatException">A further property is not written as one.</exception>
+    /// <exception cref="FormatException">An additional property is not in name=value form.</exception>
     public Dictionary<string, string> Properties()
     {
         var slot = "millrace_" + NoSlotCharacter().Replace(Name.ToLowerInvariant(), "_");
@@ -58,22 +58,25 @@ internal sealed partial class ConnectorForm
         return properties;
     }
 
-    /// <summary>Properties as people write them: name=value a line.</summary>
-    /// <exception cref="FormatException">A line is none.</exception>
+    /// <summary>Parses properties from text with one name=value pair per line.</summary>
+    /// <exception cref="FormatException">A line is not in name=value form.</exception>
     public static Dictionary<string, string> Lines(string text)
     {
         var properties = new Dictionary<string, string>();
         foreach (var (index, line) in text.Split('\n').Index().Where(line => line.Item.Trim().Length > 0))
         {
             if (line.Split('=', 2) is not [var name, var value])
-                throw new FormatException($"Line {index + 1}: a property is written as name=value.");
+                throw new FormatException($"Line {index + 1}: expected a property in the form name=value.");
             properties[name.Trim()] = value.Trim();
         }
 
         return properties;
     }
 
-    /// <summary>The list is one of regular expressions, in which a dot stands for itself too.</summary>
+    /// <summary>
+    /// Returns a regular expression for table.include.list. Plain names are not escaped, since a dot also matches
+    /// itself.
+    /// </summary>
     private static string Expression(string table) => PlainName().IsMatch(table) ? table
         : Regex.Escape(table).Replace(",", "\\,", StringComparison.Ordinal);
 

@@ -5,36 +5,36 @@ using Millrace.Broker.Metrics;
 namespace Millrace.Web.Ui.Groups;
 
 /// <summary>
-/// How far each group was behind, every ten seconds for the last three hours, so that a page has its curve when it
-/// opens. The more groups there are, the less is kept of each. Looks until it is disposed; read by anyone.
+/// Samples each group's lag every ten seconds and keeps three hours, so that a page can draw its chart on opening. With
+/// many groups, fewer samples are kept for each. Sampling runs until disposal; reads are thread-safe.
 /// </summary>
-/// <param name="read">How far each group is behind now, by partition.</param>
+/// <param name="read">Returns the current lag of every group, by partition.</param>
 internal sealed class GroupHistory(Func<IReadOnlyList<GroupLag>> read) : IAsyncDisposable
 {
-    private const int MostLooks = 3 * 60 * 6;
-    private const int MostLooksAtAll = 200_000;
+    private const int MaxSamplesPerGroup = 3 * 60 * 6;
+    private const int MaxTotalSamples = 200_000;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
     private static readonly ILookup<string, GroupLag> None = Array.Empty<GroupLag>().ToLookup(lag => lag.GroupId);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, Queue<GroupLook>> _looks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Queue<GroupLook>> _samples = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stop = new();
     private volatile ILookup<string, GroupLag> _latest = None;
-    private Task _looking = Task.CompletedTask;
+    private Task _sampling = Task.CompletedTask;
 
-    public void Start() => _looking = Task.Run(LookOnAsync);
+    public void Start() => _sampling = Task.Run(SampleLoopAsync);
 
-    /// <summary>The oldest first; none of a group that has committed nothing yet.</summary>
+    /// <summary>Returns a group's samples, oldest first; empty if the group has not committed yet.</summary>
     public IReadOnlyList<GroupLook> Of(string group)
     {
         lock (_lock)
-            return _looks.TryGetValue(group, out var looks) ? [.. looks] : [];
+            return _samples.TryGetValue(group, out var samples) ? [.. samples] : [];
     }
 
-    /// <summary>What the last look has shown, by partition.</summary>
+    /// <summary>Returns a group's lag in the latest sample, by partition.</summary>
     public IEnumerable<GroupLag> Latest(string group) => _latest[group];
 
-    /// <summary>The same for who looks for a member that is stuck.</summary>
+    /// <summary>Returns a group's latest sample in the form that the stuck-member check takes.</summary>
     public IEnumerable<Standstill> Standstills(string group) => Latest(group).Select(lag => new Standstill(
         new TopicPartition(lag.Partition.Topic, lag.Partition.Partition), lag.Committed.Value, lag.Records ?? 0,
         lag.StillSeconds, lag.BehindSeconds));
@@ -42,31 +42,31 @@ internal sealed class GroupHistory(Func<IReadOnlyList<GroupLag>> read) : IAsyncD
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await _looking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _sampling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stop.Dispose();
     }
 
     internal void Add(IReadOnlyList<GroupLag> lags, DateTimeOffset now)
     {
         var latest = _latest = lags.ToLookup(lag => lag.GroupId);
-        var most = Math.Clamp(MostLooksAtAll / Math.Max(latest.Count, 1), 1, MostLooks);
+        var limit = Math.Clamp(MaxTotalSamples / Math.Max(latest.Count, 1), 1, MaxSamplesPerGroup);
         lock (_lock)
         {
-            foreach (var gone in _looks.Keys.Where(group => !latest.Contains(group)).ToList())
-                _looks.Remove(gone);
+            foreach (var gone in _samples.Keys.Where(group => !latest.Contains(group)).ToList())
+                _samples.Remove(gone);
             foreach (var group in latest)
             {
-                if (!_looks.TryGetValue(group.Key, out var looks))
-                    _looks[group.Key] = looks = new Queue<GroupLook>();
-                while (looks.Count >= most)
-                    looks.Dequeue();
-                looks.Enqueue(new GroupLook(
+                if (!_samples.TryGetValue(group.Key, out var samples))
+                    _samples[group.Key] = samples = new Queue<GroupLook>();
+                while (samples.Count >= limit)
+                    samples.Dequeue();
+                samples.Enqueue(new GroupLook(
                     now.ToUnixTimeSeconds(), group.Sum(lag => lag.Records ?? 0), group.Max(lag => lag.Seconds)));
             }
         }
     }
 
-    private async Task LookOnAsync()
+    private async Task SampleLoopAsync()
     {
         using var timer = new PeriodicTimer(Interval);
         do
@@ -75,8 +75,8 @@ internal sealed class GroupHistory(Func<IReadOnlyList<GroupLag>> read) : IAsyncD
     }
 }
 
-/// <summary>How far a group was behind.</summary>
-/// <param name="UnixSeconds">When.</param>
-/// <param name="Records">In all partitions.</param>
-/// <param name="Seconds">The age of the oldest record that it had yet to read; null where that is not known.</param>
+/// <summary>One sample of a group's lag.</summary>
+/// <param name="UnixSeconds">The time of the sample.</param>
+/// <param name="Records">The lag in records, summed over all partitions.</param>
+/// <param name="Seconds">The age of the oldest unread record; null if unknown.</param>
 internal readonly record struct GroupLook(long UnixSeconds, long Records, double? Seconds);

@@ -2,7 +2,7 @@ using MudBlazor;
 
 namespace Millrace.Web.Ui.Layout;
 
-/// <summary>The component library's part of the look; the rest is in console.css, with the same colours.</summary>
+/// <summary>The component library's theme. console.css styles everything else with the same colours.</summary>
 internal static class Theme
 {
     private static readonly string[] Fonts = ["Inter", "system-ui", "sans-serif"];

@@ -3,14 +3,16 @@ using Millrace.Web.Ui.Parts;
 
 namespace Millrace.Web.Ui.Overview;
 
-/// <summary>What is wrong with connectors, by name, with what cures it. Pure.</summary>
+/// <summary>Derives findings, each with a suggested fix, from the connectors' states. Does no I/O.</summary>
 internal static class ConnectorChecks
 {
     private const string CureMark = "\n  Cure: ";
-    private const long MuchWal = 1L << 30;
-    private const int LongSeconds = 60;
+    private const long HighWalBytes = 1L << 30;
+    private const int HighLagSeconds = 60;
 
-    /// <summary>A commit takes less: the brokers hold up what waits for longer.</summary>
+    /// <summary>
+    /// A commit normally takes less than this, so a record that waits longer is delayed by the brokers.
+    /// </summary>
     private const int CommitSeconds = 10;
 
     public static IEnumerable<Finding> Run(IEnumerable<ConnectorState> connectors) =>
@@ -24,72 +26,72 @@ internal static class ConnectorChecks
             return null;
         var why = (connector.Trace ?? "").Split(CureMark, 2);
         return new Finding("connector_" + connector.State.ToLowerInvariant(),
-            $"Connector {connector.Name} {(connector.State == "FAILED" ? "has failed" : "tries again")}: {why[0]}",
+            $"Connector {connector.Name} {(connector.State == "FAILED" ? "has failed" : "is retrying")}: {why[0]}",
             why.Length > 1 ? why[1] : "")
         {
             Severity = connector.State == "FAILED" ? Severity.Error : Severity.Wait,
         };
     }
 
-    /// <summary>Why one that runs does not keep up, as far as it is known.</summary>
+    /// <summary>Reports a running connector that lags, with the likely cause.</summary>
     private static Finding? Behind(ConnectorState connector)
     {
-        if (connector is not { State: "RUNNING", Source: { LagSeconds: > LongSeconds } source })
+        if (connector is not { State: "RUNNING", Source: { LagSeconds: > HighLagSeconds } source })
             return null;
-        var (why, cure) = connector.Topics.Any(topic => topic.LagSeconds > CommitSeconds)
-            ? ($"{Units.Count(connector.Topics.Sum(topic => topic.LagRows), "record")} wait for the brokers",
-                "See whether the brokers answer and their disks have room: millrace doctor")
-            : connector.Snapshot is { } snapshot ? ($"it reads the rows that are there ({snapshot})",
-                "Wait: it catches up when the tables are read.")
-            : ($"the database has written faster than it was read; {Units.Bytes(source.LagBytes)} of WAL are left",
-                "It catches up when the database writes less. If it never does, share the tables among connectors with "
-                + "a slot each.");
+        var (why, fix) = connector.Topics.Any(topic => topic.LagSeconds > CommitSeconds)
+            ? ($"{Units.Count(connector.Topics.Sum(topic => topic.LagRows), "record")} waiting for the brokers",
+                "Check that the brokers respond and have free disk space: millrace doctor")
+            : connector.Snapshot is { } snapshot ? ($"a snapshot is in progress ({snapshot})",
+                "Wait: the connector catches up when the snapshot completes.")
+            : ($"the database writes faster than the connector reads; {Units.Bytes(source.LagBytes)} of WAL is unread",
+                "The connector catches up when the write load drops. If it never does, split the tables across "
+                    + "connectors, each with its own slot.");
         return new Finding("connector_behind", $"Connector {connector.Name} is "
-            + $"{Units.Duration(TimeSpan.FromSeconds(source.LagSeconds))} behind its database: {why}.", cure)
+            + $"{Units.Duration(TimeSpan.FromSeconds(source.LagSeconds))} behind its database: {why}.", fix)
         {
             Severity = Severity.Wait,
         };
     }
 
-    /// <summary>What comes of the WAL that the source keeps: one finding, the worst.</summary>
+    /// <summary>Returns the most severe finding about the WAL that the connector's slot retains.</summary>
     private static Finding? Slot(ConnectorState connector)
     {
         if (connector.Source is not { } source)
             return connector.State != "PAUSED" ? null : new Finding("connector_paused",
-                $"Connector {connector.Name} is paused, and what PostgreSQL keeps for it can't be seen: it does not "
-                + "answer, or has no slot for it.",
-                "Resume it, or look into pg_replication_slots: a slot keeps WAL until the disk is full.")
+                $"Connector {connector.Name} is paused, and its retained WAL is unknown: PostgreSQL does not "
+                + "respond, or the slot does not exist.",
+                "Resume the connector, or check pg_replication_slots: a slot retains WAL until the disk is full.")
             {
                 Severity = Severity.Hint,
             };
         var isPaused = connector.State is "PAUSED" or "STOPPED";
-        var isMuch = source.RetainedWalBytes > MuchWal || source.SafeWalBytes < source.RetainedWalBytes;
-        var kept = $"slot {source.Slot} makes PostgreSQL keep {Units.Bytes(source.RetainedWalBytes)} of WAL";
+        var isHigh = source.RetainedWalBytes > HighWalBytes || source.SafeWalBytes < source.RetainedWalBytes;
+        var kept = $"slot {source.Slot} retains {Units.Bytes(source.RetainedWalBytes)} of WAL";
         var rest = source.SafeWalBytes is { } safe
-            ? $"{Units.Bytes(Math.Max(0, safe))} more, and it gives up the slot: what was not read is lost"
-            : "without a limit, until its disk is full";
+            ? $"after {Units.Bytes(Math.Max(0, safe))} more, the slot is invalidated and unread changes are lost"
+            : "there is no limit, so the database's disk can fill up";
         if (source.WalStatus is "lost" or "unreserved")
-            return new Finding("slot_given_up", $"PostgreSQL gives up slot {source.Slot} of connector "
-                + $"{connector.Name}: what is not read by then is lost.", "Raise max_slot_wal_keep_size, and "
-                + (isPaused ? "resume the connector." : "look why the connector is behind."));
+            return new Finding("slot_given_up", $"PostgreSQL is invalidating slot {source.Slot} of connector "
+                + $"{connector.Name}: unread changes will be lost.", "Raise max_slot_wal_keep_size, and "
+                + (isPaused ? "resume the connector." : "find out why the connector lags."));
         if (isPaused)
             return new Finding("connector_paused",
                 $"Connector {connector.Name} is {connector.State.ToLowerInvariant()}, and its {kept}; {rest}.",
-                "Resume the connector. If nobody needs it any more, delete it and drop the slot: "
+                "Resume the connector. If it is no longer needed, delete it and drop the slot: "
                 + $"SELECT pg_drop_replication_slot('{source.Slot}');")
             {
-                Severity = isMuch ? Severity.Error : Severity.Hint,
+                Severity = isHigh ? Severity.Error : Severity.Hint,
             };
         if (source.PinnedBy is { } pinned)
             return new Finding("wal_pinned",
                 $"Connector {connector.Name}'s {kept} because of old transactions: {pinned}",
-                "End them; until then the log grows, however far the connector is.")
+                "End these transactions. Until then the WAL grows regardless of the connector's position.")
             {
                 Severity = Severity.Wait,
             };
-        return !isMuch ? null : new Finding("wal_retained", $"Connector {connector.Name}'s {kept}; {rest}.",
-            "PostgreSQL drops it when the connector has read it: see that the connector runs, and that the disk has "
-            + "room until then.")
+        return !isHigh ? null : new Finding("wal_retained", $"Connector {connector.Name}'s {kept}; {rest}.",
+            "PostgreSQL removes the WAL once the connector has read it. Check that the connector is running and "
+                + "that the database has enough disk space until then.")
         {
             Severity = connector.State == "RUNNING" ? Severity.Wait : Severity.Error,
         };

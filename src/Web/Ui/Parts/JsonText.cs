@@ -5,10 +5,10 @@ using System.Text.RegularExpressions;
 
 namespace Millrace.Web.Ui.Parts;
 
-/// <summary>JSON for people: numbers stay the digits that they were.</summary>
+/// <summary>Formats JSON for display. Numbers keep their original digits.</summary>
 internal static partial class JsonText
 {
-    private const int MostColoured = 50_000;
+    private const int MaxColouredLength = 50_000;
 
     private static readonly JsonWriterOptions Indented = new()
     {
@@ -16,7 +16,7 @@ internal static partial class JsonText
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>With its lines broken; what is no JSON as it is.</summary>
+    /// <summary>Returns the JSON indented, or unchanged if it is invalid.</summary>
     public static string Lines(string json)
     {
         try
@@ -33,11 +33,11 @@ internal static partial class JsonText
         }
     }
 
-    /// <summary>Pieces of the text with what they are: name, text, value, or nothing of these.</summary>
+    /// <summary>Splits JSON into tokens for highlighting. The kind is "name", "text", "value" or null.</summary>
     public static IEnumerable<(string Text, string? Kind)> Coloured(string json)
     {
         var end = 0;
-        if (json.Length <= MostColoured)
+        if (json.Length <= MaxColouredLength)
         {
             foreach (Match match in Token().Matches(json))
             {

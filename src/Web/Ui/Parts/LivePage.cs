@@ -4,21 +4,21 @@ using Millrace.Admin;
 namespace Millrace.Web.Ui.Parts;
 
 /// <summary>
-/// What shows the cluster as it is now: it reads when it opens and again and again until it closes. What it has read
-/// stays on the page when the cluster stops answering, and <see cref="Problem"/> says so.
+/// A page that polls the cluster from when it opens until it closes. If the cluster stops responding, the last data
+/// stays on the page and <see cref="Problem"/> holds the error.
 /// </summary>
 public abstract class LivePage : ComponentBase, IDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
     private readonly CancellationTokenSource _closed = new();
 
-    /// <summary>Ends what the page has begun when somebody leaves it.</summary>
+    /// <summary>Cancelled when the user leaves the page.</summary>
     protected CancellationToken Closed { get; private set; }
 
-    /// <summary>Why the last reading failed; null if it did not.</summary>
+    /// <summary>The error of the last refresh; null if it succeeded.</summary>
     protected string? Problem { get; private set; }
 
-    /// <summary>Nothing has been read yet.</summary>
+    /// <summary>True until the first refresh finishes.</summary>
     protected bool IsLoading { get; private set; } = true;
 
     public void Dispose()
@@ -36,13 +36,13 @@ public abstract class LivePage : ComponentBase, IDisposable
     protected override void OnInitialized()
     {
         Closed = _closed.Token;
-        _ = ReadOnAsync();
+        _ = PollAsync();
     }
 
-    /// <summary>Reads what the page shows.</summary>
+    /// <summary>Loads the page's data.</summary>
     protected abstract Task ReadAsync();
 
-    /// <summary>Reads at once, after something was changed.</summary>
+    /// <summary>Reloads the data immediately, for example after a change.</summary>
     protected async Task RefreshAsync()
     {
         try
@@ -63,9 +63,9 @@ public abstract class LivePage : ComponentBase, IDisposable
         StateHasChanged();
     }
 
-    private async Task ReadOnAsync()
+    private async Task PollAsync()
     {
-        using var timer = new PeriodicTimer(Pause);
+        using var timer = new PeriodicTimer(PollInterval);
         try
         {
             do
@@ -74,7 +74,7 @@ public abstract class LivePage : ComponentBase, IDisposable
         }
         catch (OperationCanceledException)
         {
-            // Somebody went to another page.
+            // The user left the page.
         }
         catch (Exception e)
         {

@@ -2,17 +2,17 @@ using System.Globalization;
 
 namespace Millrace.Web.Ui.Parts;
 
-/// <summary>Figures as people read them, each with its unit.</summary>
+/// <summary>Formats numbers with their units for display.</summary>
 internal static class Units
 {
-    /// <summary>Nobody waits for it: 28,000 years.</summary>
-    private const long LongestMs = 900_000_000_000_000;
+    /// <summary>A setting above this value (28,000 years in milliseconds) is shown as "no limit".</summary>
+    private const long MaxMs = 900_000_000_000_000;
 
     private static readonly string[] Sizes = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
     public static string Count(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    /// <summary>1 record, 2 records.</summary>
+    /// <summary>Formats a count with its noun: "1 record", "2 records".</summary>
     public static string Count(long number, string one, string? many = null) =>
         $"{Count(number)} {(number == 1 ? one : many ?? one + "s")}";
 
@@ -24,11 +24,11 @@ internal static class Units
         return unit == 0 || bytes >= 100 ? $"{bytes:N0} {Sizes[unit]}" : $"{bytes:0.0} {Sizes[unit]}";
     }
 
-    /// <summary>4.1 records/s.</summary>
+    /// <summary>Formats a rate: "4.1 records/s".</summary>
     public static string RecordsPerSecond(double rate) =>
         rate is > 0 and < 10 ? $"{rate:0.0} records/s" : $"{rate:N0} records/s";
 
-    /// <summary>The two largest units: 2 d 3 h, 4 min 5 s, 120 ms.</summary>
+    /// <summary>Formats a duration in its two largest units: "2 d 3 h", "4 min 5 s", "120 ms".</summary>
     public static string Duration(TimeSpan time)
     {
         if (time < TimeSpan.FromSeconds(1))
@@ -42,14 +42,15 @@ internal static class Units
     public static string Time(DateTimeOffset time) =>
         time.ToString("yyyy-MM-dd HH:mm:ss.fff", CultureInfo.InvariantCulture);
 
-    /// <summary>What a setting's number means, by the unit that Kafka puts at the end of its name; null if it has none.
+    /// <summary>
+    /// Formats a setting's value by the unit suffix of its name (.ms or .bytes); null if it has none.
     /// </summary>
     public static string? OfSetting(string name, string? value)
     {
         var isTime = name.EndsWith(".ms", StringComparison.Ordinal);
         if (!long.TryParse(value, out var number) || !(isTime || name.EndsWith(".bytes", StringComparison.Ordinal)))
             return null;
-        return number == -1 || number > LongestMs ? "no limit" : number < 0 ? null
+        return number == -1 || number > MaxMs ? "no limit" : number < 0 ? null
             : isTime ? Duration(TimeSpan.FromMilliseconds(number)) : Bytes(number);
     }
 }

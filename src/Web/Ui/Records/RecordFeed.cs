@@ -4,21 +4,21 @@ using Millrace.Admin;
 namespace Millrace.Web.Ui.Records;
 
 /// <summary>
-/// Reads a topic for one viewer: a page of records that match, then another when it is asked for, or all that comes.
-/// Owned by its page. What it holds is bounded in number and bytes; the first shown go first.
+/// Reads a topic for one viewer, either one page of matching records at a time or live. Owned by its page. The buffer
+/// is bounded in records and bytes, and evicts the earliest results first.
 /// </summary>
 internal sealed class RecordFeed : IDisposable
 {
     private const int PageSize = 100;
-    private const int MostShown = 1000;
-    private const int MostLive = 300;
-    private const long MostBytes = 32 << 20;
+    private const int MaxShown = 1000;
+    private const int MaxLive = 300;
+    private const long MaxBytes = 32 << 20;
 
-    /// <summary>Records that are looked at in one step back.</summary>
-    private const int LongestStep = 20_000;
+    /// <summary>The maximum number of records scanned in one backward step.</summary>
+    private const int MaxStep = 20_000;
 
-    /// <summary>More than this nobody reads: the rest is left out, and it is said.</summary>
-    private const int MostLivePerSecond = 2000;
+    /// <summary>The live view skips records above this rate and sets <see cref="HasSkipped"/>.</summary>
+    private const int MaxLivePerSecond = 2000;
 
     private static readonly TimeSpan ShowEvery = TimeSpan.FromMilliseconds(150);
 
@@ -32,10 +32,10 @@ internal sealed class RecordFeed : IDisposable
     private long _bytes;
     private bool _isChanged;
 
-    /// <param name="cluster">Where the topic is.</param>
-    /// <param name="search">What is looked for.</param>
-    /// <param name="show">Called when there is something new, not too often.</param>
-    /// <exception cref="FormatException">The search has a mistake; the message says where.</exception>
+    /// <param name="cluster">The cluster that has the topic.</param>
+    /// <param name="search">The start position, partition and filter.</param>
+    /// <param name="show">Called when the results change, at a limited rate.</param>
+    /// <exception cref="FormatException">The search is invalid; the message names the error.</exception>
     public RecordFeed(KafkaCluster cluster, RecordSearch search, Func<Task> show)
     {
         (_cluster, _search) = (cluster, search);
@@ -46,24 +46,24 @@ internal sealed class RecordFeed : IDisposable
         _ = Task.Run(() => ShowAsync(show, stop), CancellationToken.None);
     }
 
-    /// <summary>What is found, as it is shown from top to bottom.</summary>
+    /// <summary>The matching records, in display order.</summary>
     public IReadOnlyList<ReadRecord> Records { get; private set; } = [];
 
-    /// <summary>How many records were looked at.</summary>
+    /// <summary>The number of records scanned.</summary>
     public long Scanned { get; private set; }
 
-    /// <summary>It looks for more right now.</summary>
+    /// <summary>True while the feed is reading.</summary>
     public bool IsReading { get; private set; } = true;
 
-    /// <summary>A page is full; <see cref="More"/> goes on.</summary>
+    /// <summary>True when a page is full; <see cref="More"/> reads the next one.</summary>
     public bool HasMore { get; private set; }
 
-    /// <summary>More came than can be followed.</summary>
+    /// <summary>True if the live view skipped records that arrived too fast.</summary>
     public bool HasSkipped { get; private set; }
 
     public string? Problem { get; private set; }
 
-    /// <summary>Why some records are shown as bytes, the first time.</summary>
+    /// <summary>The first decoding error, which explains why some records are shown as bytes.</summary>
     public string? Unopened { get; private set; }
 
     /// <summary>Names a field of the filter that no record has had.</summary>
@@ -95,11 +95,11 @@ internal sealed class RecordFeed : IDisposable
         }
         catch (Exception refused)
         {
-            Problem = refused.Message; // Nobody awaits this task: its viewer is told instead.
+            Problem = refused.Message; // This task is not awaited, so the page displays the error.
         }
 
         if (_filter is { WhyUnsuited: { } why, Unsuited: var count } && _found.Count == 0)
-            Problem ??= $"The condition did not suit {count} records. {why}";
+            Problem ??= $"The filter could not be evaluated on {count} records. {why}";
         Enter(isReading: false, hasMore: false);
     }
 
@@ -123,7 +123,7 @@ internal sealed class RecordFeed : IDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
-            // The viewer has gone.
+            // The page was closed.
         }
     }
 
@@ -144,7 +144,7 @@ internal sealed class RecordFeed : IDisposable
         }
     }
 
-    /// <summary>Counts the record, and tells whether it matches.</summary>
+    /// <summary>Counts the record and returns whether it matches the filter.</summary>
     private bool Scan(ReadRecord record)
     {
         Scanned++;
@@ -157,8 +157,8 @@ internal sealed class RecordFeed : IDisposable
     }
 
     /// <summary>
-    /// Each partition from its end to its start, in steps that grow as long as nothing is found. The one that stands at
-    /// the newest record goes on.
+    /// Reads each partition backwards, in steps that grow while nothing matches. The partition whose cursor has the
+    /// newest timestamp advances next.
     /// </summary>
     private async IAsyncEnumerable<ReadRecord> BackwardsAsync(
         RecordQuery query, [EnumeratorCancellation] CancellationToken stop)
@@ -181,12 +181,14 @@ internal sealed class RecordFeed : IDisposable
                 continue;
             }
 
-            // Those that need the same step take it in one request; few that fill the page take longer ones.
+            // Cursors at the same distance from the end share one request. The fewer there are, the longer their step,
+            // so that they fill the page.
             var due = cursors.FindAll(c => c is { IsDone: false, Found.Count: 0 } && c.Back == newest.Back);
             var size = Math.Max(step, Math.Min(newest.Back, PageSize / due.Count));
-            await StepAsync(query with { Ends = ends }, due, size, stop); // what comes meanwhile would move every step
+            // Fixed end offsets keep new records from shifting the steps.
+            await StepAsync(query with { Ends = ends }, due, size, stop);
             if (due.All(cursor => cursor.Found.Count == 0))
-                step = Math.Min(step * 4, Math.Max(PageSize, LongestStep / partitions.Count));
+                step = Math.Min(step * 4, Math.Max(PageSize, MaxStep / partitions.Count));
         }
     }
 
@@ -204,10 +206,10 @@ internal sealed class RecordFeed : IDisposable
                 cursor.Found.Push(record);
         }
 
-        due.ForEach(cursor => cursor.Back = far); // also where the step held no record
+        due.ForEach(cursor => cursor.Back = far); // also for partitions with no record in this step
     }
 
-    /// <summary>All that comes, but for what comes too fast.</summary>
+    /// <summary>Follows the topic, and skips ahead when records arrive too fast.</summary>
     private async IAsyncEnumerable<ReadRecord> LiveAsync(
         RecordQuery query, [EnumeratorCancellation] CancellationToken stop)
     {
@@ -219,7 +221,7 @@ internal sealed class RecordFeed : IDisposable
                 yield return record;
                 if (Environment.TickCount64 / 1000 is var now && now != second)
                     (second, count) = (now, 0);
-                else if (++count == MostLivePerSecond)
+                else if (++count == MaxLivePerSecond)
                     break;
             }
 
@@ -235,8 +237,8 @@ internal sealed class RecordFeed : IDisposable
         {
             _found.Enqueue(record);
             _bytes += Size(record);
-            while (_found.Count > (_search.Start == RecordStart.Live ? MostLive : MostShown)
-                || (_bytes > MostBytes && _found.Count > 1))
+            while (_found.Count > (_search.Start == RecordStart.Live ? MaxLive : MaxShown)
+                || (_bytes > MaxBytes && _found.Count > 1))
                 _bytes -= Size(_found.Dequeue());
             _isChanged = true;
         }
@@ -252,18 +254,21 @@ internal sealed class RecordFeed : IDisposable
         (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0) + (record.KeyJson?.Length ?? 0)
         + (record.ValueJson?.Length ?? 0) + record.Headers.Sum(h => h.Value?.Length ?? 0);
 
-    /// <summary>How far a partition has been read backwards.</summary>
+    /// <summary>The progress of reading one partition backwards.</summary>
     private sealed class Cursor(int partition, long length)
     {
         public int Partition => partition;
 
-        /// <summary>Offsets before the end.</summary>
+        /// <summary>The cursor's distance from the end, in offsets.</summary>
         public long Back { get; set; }
 
-        /// <summary>The time of the record there, matching or not: what is newer elsewhere need not wait.</summary>
+        /// <summary>
+        /// The timestamp of the record at the cursor, matching or not. Newer records of other partitions can be shown
+        /// without reading further here.
+        /// </summary>
         public DateTimeOffset Reached { get; set; } = DateTimeOffset.MaxValue;
 
-        /// <summary>What matches and is not shown yet.</summary>
+        /// <summary>The matching records that are not shown yet.</summary>
         public Stack<ReadRecord> Found { get; } = new();
 
         public DateTimeOffset Time => Found.TryPeek(out var next) ? next.Timestamp : Reached;

@@ -3,13 +3,15 @@ using Millrace.Admin;
 
 namespace Millrace.Web.Ui.Records;
 
-/// <summary>A column of a changed row. A side is null where the event does not have it; SQL's NULL is a text.</summary>
+/// <summary>
+/// A column of a changed row. Before or After is null if the event lacks it; SQL NULL is the text "NULL".
+/// </summary>
 internal sealed record ColumnChange(string Column, string? Before, string? After)
 {
     public bool IsChanged => Before is not null && After is not null && Before != After;
 }
 
-/// <summary>Debezium's before and after, column by column.</summary>
+/// <summary>Compares the before and after images of a Debezium event, column by column.</summary>
 internal static class RowDiff
 {
     public static IReadOnlyList<ColumnChange> Of(DebeziumChange change)
@@ -19,7 +21,7 @@ internal static class RowDiff
             column, before.GetValueOrDefault(column), after.GetValueOrDefault(column)))];
     }
 
-    /// <summary>What has happened to the row, in a word.</summary>
+    /// <summary>Returns the label and style for the event's operation.</summary>
     public static (string Word, string Tone) Operation(DebeziumChange change) => change.Operation switch
     {
         "c" => ("insert", "good"),
@@ -31,7 +33,7 @@ internal static class RowDiff
         _ => (change.Operation, ""),
     };
 
-    /// <summary>The row in a line: of an update what has changed, if the event says that.</summary>
+    /// <summary>Summarizes the row in one line. An update with a before image lists only its changed columns.</summary>
     public static string Line(DebeziumChange change)
     {
         var columns = Of(change);
