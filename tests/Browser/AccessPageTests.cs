@@ -11,7 +11,7 @@ public sealed class AccessPageTests(Chromium chromium)
     {
         await using var server = await MillraceServer.Start();
         var page = await chromium.OpenAsync($"http://{server.Http}/ui/access");
-        await Expect(page.GetByText("it allows everything to everybody")).ToBeVisibleAsync();
+        await Expect(page.GetByText("all clients have full access")).ToBeVisibleAsync();
         await page.ButtonAsync("New user");
         var dialog = page.GetByRole(AriaRole.Dialog);
         await dialog.GetByLabel("Name").FillAsync("ada");

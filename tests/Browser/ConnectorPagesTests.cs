@@ -52,7 +52,7 @@ public sealed class ConnectorPagesTests(Chromium chromium)
 
         // Its slot goes on to hold the database's log, which the overview tells.
         await page.GetByRole(AriaRole.Link, new() { Name = "Overview" }).ClickAsync();
-        await Expect(page.GetByText("its slot millrace_postgres makes PostgreSQL keep")).ToBeVisibleAsync();
+        await Expect(page.GetByText("its slot millrace_postgres retains")).ToBeVisibleAsync();
         await page.GotoAsync($"http://{server.Http}/ui/connectors/postgres");
         await page.ButtonAsync("Delete…");
         await page.ButtonAsync("Delete connector");

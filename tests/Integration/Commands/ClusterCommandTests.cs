@@ -293,7 +293,7 @@ public sealed class ClusterCommandTests(Clusters clusters)
     {
         await using var server = await MillraceServer.Start();
         var (code, _, errors) = await new CommandLine(server.Http).Try("", "topic list");
-        Assert.Equal((3, $"No broker answers at {server.Http}: that port speaks HTTP; use the Kafka port, "
+        Assert.Equal((3, $"Cannot reach a broker at {server.Http}: that port speaks HTTP; use the Kafka port, "
             + "usually 9092.\n"), (code, errors));
 
         using var files = new CertificateFiles();

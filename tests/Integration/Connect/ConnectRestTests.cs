@@ -62,7 +62,7 @@ public sealed class ConnectRestTests
     }
 
     [Theory]
-    [InlineData("connectors", """{"name":"shop"}""", "A connector looks like")]
+    [InlineData("connectors", """{"name":"shop"}""", "The body must have the form")]
     [InlineData("connectors", "no json", "must be a JSON object")]
     [InlineData("connectors", """{"name":"shop","config":{"topic.prefx":"a"}}""", "Did you mean topic.prefix?")]
     public async Task ABadConnectorIsRefused(string path, string body, string why)

@@ -14,8 +14,8 @@ public sealed class StuckMembersTests
     {
         Standstill[] places = [Lag(0, 12, still: 185, behind: 600), Lag(1, 3, still: 300, behind: 5), Lag(2, 9, 2, 70)];
         var finding = Assert.Single(StuckMembers.Run("billing", Offsets, places));
-        Assert.Equal("Group billing stands still: its member ann at 10.0.0.7 has committed nothing for 3 minutes and "
-            + "is 15 records behind, from offset 7 of orders-0 on.", finding.Problem);
+        Assert.Equal("Group billing is stuck: its member ann at 10.0.0.7 has committed nothing for 3 minutes and "
+            + "is 15 records behind, from offset 7 of orders-0.", finding.Problem);
         Assert.Contains("millrace consume orders -p 0 --from 7 --max 1", finding.Cure, StringComparison.Ordinal);
     }
 

@@ -23,8 +23,8 @@ public sealed class ConnectorChecksTests
     public void APausedConnectorIsToldWithWhatItsSlotKeeps()
     {
         var finding = Assert.Single(ConnectorChecks.Run([Reading("PAUSED", retained: 3 << 20)]));
-        Assert.Equal("Connector shop is paused, and its slot shop_slot makes PostgreSQL keep 3.0 MiB of WAL; "
-            + "without a limit, until its disk is full.", finding.Problem);
+        Assert.Equal("Connector shop is paused, and its slot shop_slot retains 3.0 MiB of WAL; "
+            + "there is no limit, so the database's disk can fill up.", finding.Problem);
         Assert.Contains("pg_drop_replication_slot('shop_slot')", finding.Cure, StringComparison.Ordinal);
         Assert.Equal(Severity.Hint, finding.Severity);
     }
@@ -37,7 +37,7 @@ public sealed class ConnectorChecksTests
     public void MuchWalIsToldWithItsSlot(string state, long retained, long? safe, Severity severity)
     {
         var finding = ConnectorChecks.Run([Reading(state, retained, safe)]).Last();
-        Assert.Contains("slot shop_slot makes PostgreSQL keep", finding.Problem, StringComparison.Ordinal);
+        Assert.Contains("slot shop_slot retains", finding.Problem, StringComparison.Ordinal);
         Assert.Equal(severity, finding.Severity);
     }
 
@@ -51,11 +51,11 @@ public sealed class ConnectorChecksTests
         var behind = Reading("RUNNING", retained: 0);
         behind = behind with { Source = behind.Source! with { LagSeconds = 125, LagBytes = 5 << 20 } };
         var reading = behind with { Snapshot = "public.orders: 7 rows, 1 table left" };
-        Assert.Equal("Connector shop is 2 min 5 s behind its database: the database has written faster than it "
-            + "was read; 5.0 MiB of WAL are left.", Problem(behind));
-        Assert.EndsWith("it reads the rows that are there (public.orders: 7 rows, 1 table left).", Problem(reading),
+        Assert.Equal("Connector shop is 2 min 5 s behind its database: the database writes faster than the "
+            + "connector reads; 5.0 MiB of WAL is unread.", Problem(behind));
+        Assert.EndsWith("a snapshot is in progress (public.orders: 7 rows, 1 table left).", Problem(reading),
             StringComparison.Ordinal);
-        Assert.EndsWith(": 12 records wait for the brokers.", Problem(reading with
+        Assert.EndsWith(": 12 records waiting for the brokers.", Problem(reading with
         {
             Topics = [new TopicState("a", null, 0, 12, 100, 30)],
         }), StringComparison.Ordinal);
