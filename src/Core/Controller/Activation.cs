@@ -5,22 +5,22 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Controller;
 
-/// <summary>The metadata says what this node alone cannot do, with what to do about it.</summary>
+/// <summary>The metadata describes a cluster that this node cannot serve alone; the message says what to do.</summary>
 internal sealed class UnservableMetadataException(string message) : IOException(message);
 
-/// <summary>What a node knows of itself when it takes up the metadata.</summary>
+/// <summary>What a node knows about itself when it becomes the active controller.</summary>
 internal sealed record NodeState(Uuid DirectoryId, Uuid IncarnationId)
 {
     /// <summary>
-    /// Every log was closed in order. If not, what was appended last may be cut, and other records may take those
-    /// offsets: each partition begins a new leader epoch.
+    /// True after a clean shutdown. Otherwise log tails may have been truncated and their offsets reused, so each
+    /// partition starts a new leader epoch.
     /// </summary>
     public bool WasCleanlyShutDown { get; init; }
 
-    /// <summary>The log holds no record of the cluster yet, but perhaps a snapshot that it began with.</summary>
+    /// <summary>True if the metadata log has no records yet; it may have a bootstrap snapshot.</summary>
     public bool IsLogEmpty { get; init; }
 
-    /// <summary>The offset that the first decided record gets.</summary>
+    /// <summary>The offset of the first record that activation appends.</summary>
     public long LogEndOffset { get; init; }
 
     /// <summary>The advertised address of each listener.</summary>
@@ -30,17 +30,18 @@ internal sealed record NodeState(Uuid DirectoryId, Uuid IncarnationId)
     public ImmutableArray<AdoptedTopic> Adopted { get; init; } = [];
 }
 
-/// <summary>A topic of which there are folders but no metadata.</summary>
-/// <param name="Name">From the folders.</param>
-/// <param name="Id">From partition.metadata; zero where there is none.</param>
-/// <param name="Epochs">For each partition the newest leader epoch of its log.</param>
-/// <param name="Configs">What its data shows.</param>
+/// <summary>A topic that has partition directories but no metadata.</summary>
+/// <param name="Name">The name, from the directory names.</param>
+/// <param name="Id">The id from partition.metadata; zero if there is none.</param>
+/// <param name="Epochs">The latest leader epoch in each partition's log.</param>
+/// <param name="Configs">The configs inferred from the topic's data.</param>
 internal sealed record AdoptedTopic(
     string Name, Uuid Id, ImmutableArray<LeaderEpoch> Epochs, ImmutableSortedDictionary<string, string> Configs);
 
 /// <summary>
-/// The decisions of a node that takes up the metadata of a data directory: it ends what a former controller left open,
-/// gives a new cluster its features, registers itself, and becomes the leader of every partition. Pure.
+/// Computes the records that a node writes when it becomes the active controller of a data directory: it aborts an open
+/// metadata transaction, sets a new cluster's features, registers itself, and becomes the leader of every partition.
+/// Pure.
 /// </summary>
 internal sealed class Activation(int nodeId, NodeState node, ClusterImage image, IRandomness randomness)
 {
@@ -48,7 +49,7 @@ internal sealed class Activation(int nodeId, NodeState node, ClusterImage image,
     private const short Plaintext = 0;
 
     /// <summary>
-    /// Where producer ids go on of which the next one stood in ZooKeeper: no cluster has given out so many.
+    /// The next producer id for adopted data whose counter was in ZooKeeper; no cluster has issued this many.
     /// </summary>
     private const long BeyondZooKeeper = 1_000_000_000_000;
 
@@ -74,7 +75,9 @@ internal sealed class Activation(int nodeId, NodeState node, ClusterImage image,
         }
     }
 
-    /// <summary>What the log lacks that it must have: what the snapshot has it began with, and the features.</summary>
+    /// <summary>
+    /// Writes the bootstrap records that the log lacks: the snapshot's contents and the feature levels.
+    /// </summary>
     private void BeginCluster(bool hasFeatures, List<IMessage> records)
     {
         if (!hasFeatures)
@@ -130,22 +133,25 @@ internal sealed class Activation(int nodeId, NodeState node, ClusterImage image,
         }
     }
 
-    /// <summary>What makes this node the leader of a partition, and its only replica; null where it is.</summary>
+    /// <summary>
+    /// The change that makes this node a partition's leader and only replica; null if none is needed.
+    /// </summary>
     private PartitionChangeRecord? Change(TopicImage topic, int number)
     {
         var partition = topic.Partitions[number];
         if (!partition.Replicas.Contains(nodeId))
         {
             throw new UnservableMetadataException(
-                $"The records of {topic.Name}-{number} are on the brokers {string.Join(", ", partition.Replicas)}, and "
-                + $"this is node {nodeId}, which is alone: move the partition to it before, or start Kafka.");
+                $"Cannot serve {topic.Name}-{number}: its replicas are on brokers "
+                + $"{string.Join(", ", partition.Replicas)}, and this is the single node {nodeId}. Reassign the "
+                + "partition to this node in Kafka first, or start Kafka instead.");
         }
 
         if (!HasAllRecords(partition))
         {
             throw new UnservableMetadataException(
-                $"This node is not in sync for {topic.Name}-{number}: records would be missing. Let it catch up in its "
-                + "former cluster before.");
+                $"This node is not in sync for {topic.Name}-{number}, so records would be missing. Let it catch up in "
+                + "its former cluster first.");
         }
 
         var change = new PartitionChangeRecord { TopicId = topic.Id, PartitionId = number };
@@ -171,7 +177,7 @@ internal sealed class Activation(int nodeId, NodeState node, ClusterImage image,
         return isChanged ? change : null;
     }
 
-    /// <summary>A sole replica has what there is; one of several must have been in sync.</summary>
+    /// <summary>Whether this node has all the records: it is the only replica, or it was in sync.</summary>
     private bool HasAllRecords(PartitionImage partition) =>
         partition.Replicas.Length == 1 || partition.Isr.Contains(nodeId)
         || partition.EligibleLeaderReplicas.Contains(nodeId)

@@ -4,12 +4,12 @@ using Synonym = (string Name, string? Value, Millrace.Core.Configs.ConfigSource 
 
 namespace Millrace.Core.Controller;
 
-/// <summary>One setting of a broker in DescribeConfigs. Its synonyms are all its values, the strongest first.</summary>
+/// <summary>One broker config in DescribeConfigs. Its synonyms are all its values, in order of precedence.</summary>
 internal sealed record DescribedConfig(EffectiveConfig Config, bool IsReadOnly, IReadOnlyList<Synonym> Synonyms);
 
 /// <summary>
-/// What DescribeConfigs says of brokers: Millrace's settings, Kafka's other settings, and whatever else was set. A
-/// setting that Kafka does not know either is sensitive, as in Kafka, because it may be a plugin's password.
+/// Builds DescribeConfigs results for brokers: Millrace's settings, Kafka's other settings, and anything else that was
+/// set. As in Kafka, an unknown setting is marked sensitive, because it may be a plugin's password.
 /// </summary>
 internal sealed class BrokerDescription(BrokerSettings settings, ConfigsImage cluster)
 {

@@ -16,10 +16,12 @@ internal sealed record BrokerImage(RegisterBrokerRecord Registration)
     public ImmutableArray<Uuid>? CordonedLogDirs { get; init; } =
         Registration.CordonedLogDirs is { } cordoned ? [.. cordoned] : null;
 
-    /// <summary>An offset in the metadata log: that of the registration.</summary>
+    /// <summary>The broker epoch: the offset of the registration in the metadata log.</summary>
     public long Epoch => Registration.BrokerEpoch;
 
-    /// <summary>For fenced and stopping 1 says yes, -1 no, 0 nothing.</summary>
+    /// <summary>
+    /// Applies a change record. For its fenced and shutdown fields, 1 sets, -1 clears and 0 keeps the flag.
+    /// </summary>
     public BrokerImage After(BrokerRegistrationChangeRecord change) => this with
     {
         IsFenced = change.Fenced == 0 ? IsFenced : change.Fenced > 0,
@@ -44,7 +46,7 @@ internal sealed record BrokerImage(RegisterBrokerRecord Registration)
     };
 }
 
-/// <summary>The brokers and controllers that are registered, by their numbers.</summary>
+/// <summary>The registered brokers and controllers, by node id.</summary>
 internal sealed record BrokersImage(
     ImmutableSortedDictionary<int, BrokerImage> Brokers,
     ImmutableSortedDictionary<int, RegisterControllerRecord> Controllers)

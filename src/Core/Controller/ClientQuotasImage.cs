@@ -5,7 +5,7 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller;
 
 /// <summary>
-/// Whom a quota is for: names by kind (user, client-id, ip), a null name for the default of the kind.
+/// The entity that a quota applies to: a name per type (user, client-id, ip), where null is the type's default.
 /// </summary>
 internal sealed class QuotaEntity(params IEnumerable<(string Type, string? Name)> parts) : IEquatable<QuotaEntity>
 {
@@ -25,7 +25,7 @@ internal sealed class QuotaEntity(params IEnumerable<(string Type, string? Name)
         Parts.Aggregate(0, (hash, part) => HashCode.Combine(hash, part.Type, part.Name));
 }
 
-/// <summary>The quotas of clients, by whom they are for.</summary>
+/// <summary>The client quotas, by entity.</summary>
 internal sealed record ClientQuotasImage(
     ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> Quotas)
 {

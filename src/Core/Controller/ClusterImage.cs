@@ -4,9 +4,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller;
 
 /// <summary>
-/// All metadata of the cluster at one offset of the metadata log, a part for each kind. Immutable: readers keep one as
-/// long as they like. What this node has no use for yet is kept as it was recorded, so that nothing is lost on the way
-/// back to Kafka.
+/// All cluster metadata at one offset of the metadata log. Immutable, so readers may keep an image indefinitely.
+/// Metadata that this node does not use is preserved, so that nothing is lost when moving back to Kafka.
 /// </summary>
 internal sealed record ClusterImage
 {
@@ -18,7 +17,7 @@ internal sealed record ClusterImage
 
     public TopicsImage Topics { get; init; } = TopicsImage.Empty;
 
-    /// <summary>What is set for anything but topics, which have their own.</summary>
+    /// <summary>The configs of all resources except topics, whose configs are in <see cref="Topics"/>.</summary>
     public ConfigsImage Configs { get; init; } = ConfigsImage.Empty;
 
     public ClientQuotasImage ClientQuotas { get; init; } = ClientQuotasImage.Empty;
@@ -39,7 +38,7 @@ internal sealed record ClusterImage
 
     public ClusterImage Without(TopicImage topic) => this with { Topics = Topics.Without(topic) };
 
-    /// <summary>The image one record later. What says nothing about the cluster's state changes nothing.</summary>
+    /// <summary>Returns the image with the record applied. Records without cluster state change nothing.</summary>
     public ClusterImage Replay(IMessage record) => record switch
     {
         TopicRecord or PartitionRecord or PartitionChangeRecord or RemoveTopicRecord or ClearElrRecord =>
@@ -58,11 +57,11 @@ internal sealed record ClusterImage
             this with { DelegationTokens = DelegationTokens.Replay(record) },
         ProducerIdsRecord block => this with { NextProducerId = block.NextProducerId },
         NoOpRecord or ZkMigrationStateRecord => this,
-        _ => throw new ArgumentException($"{record.GetType().Name} changes no image."),
+        _ => throw new ArgumentException($"{record.GetType().Name} cannot be applied to the cluster image."),
     };
 
     /// <summary>
-    /// Records that make this image of the empty one, in the order of Kafka's snapshots: levels of features first.
+    /// The records that rebuild this image from an empty one, in Kafka's snapshot order: feature levels first.
     /// </summary>
     public IEnumerable<IMessage> Records()
     {

@@ -8,8 +8,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller;
 
 /// <summary>
-/// What requests to change settings while the broker runs come to (KIP-339). A resource's changes are granted all or
-/// none, and each is judged by what the settings then are.
+/// Handles dynamic config changes (KIP-339). A resource's changes are applied all or nothing, and are validated against
+/// the resulting configuration.
 /// </summary>
 internal sealed class ConfigChanges(BrokerSettings settings)
 {
@@ -68,7 +68,7 @@ internal sealed class ConfigChanges(BrokerSettings settings)
             var names = resource.Configs.Select(config => config.Name);
             var verdict = twice.Contains((resource.ResourceType, resource.ResourceName)) ? NamedTwice
                 : target.Type == ConfigResource.BrokerLogger
-                ? new Verdict(ErrorCode.InvalidRequest, "Loggers are altered incrementally.")
+                ? new Verdict(ErrorCode.InvalidRequest, "Use IncrementalAlterConfigs to change loggers.")
                 : Refusal(target, names) ?? Replace(target, resource.Configs, decided);
             if (verdict.ErrorCode == ErrorCode.None && !request.ValidateOnly)
                 records.AddRange(decided);
@@ -147,7 +147,7 @@ internal sealed class ConfigChanges(BrokerSettings settings)
         return Decide(target, after, records);
     }
 
-    /// <summary>A record for each setting that becomes another, or goes.</summary>
+    /// <summary>Validates the resulting configs and adds a record for each one that changed or was removed.</summary>
     private Verdict Decide(Target target, ImmutableSortedDictionary<string, string> after, List<IMessage> records)
     {
         var kind = _kinds[target.Type];

@@ -5,7 +5,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Controller;
 
-/// <summary>Kafka's numbers for what can have a configuration.</summary>
+/// <summary>The config resource types, with Kafka's numbers.</summary>
 internal enum ConfigResource : sbyte
 {
     Topic = 2,
@@ -16,7 +16,8 @@ internal enum ConfigResource : sbyte
 }
 
 /// <summary>
-/// The settings of brokers, groups and client metrics, by what they belong to. The broker named "" is all of them.
+/// The dynamic configs of brokers, groups and client metrics, by resource. The broker named "" is the cluster-wide
+/// default.
 /// </summary>
 internal sealed record ConfigsImage(
     ImmutableDictionary<(ConfigResource Type, string Name), ImmutableSortedDictionary<string, string>> Resources)
@@ -34,7 +35,7 @@ internal sealed record ConfigsImage(
 
     public ImmutableSortedDictionary<string, string> OfAllBrokers => Of(ConfigResource.Broker, AllBrokers);
 
-    /// <summary>Whether clients are asked for metrics at all.</summary>
+    /// <summary>Whether any client metrics subscription exists.</summary>
     public bool WantsClientMetrics => Resources.Keys.Any(resource => resource.Type == ConfigResource.ClientMetrics);
 
     public ConfigsImage Replay(ConfigRecord record)

@@ -8,17 +8,17 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller;
 
 /// <summary>
-/// Decides what becomes of the cluster's metadata: a request yields records, and only replaying a record changes
-/// the <see cref="Image"/>.
+/// The controller's state machine: a request yields metadata records, and only replaying a record changes the
+/// <see cref="Image"/>. Owned by the controller shard, which appends the records to <c>__cluster_metadata</c>, replays
+/// them and then responds.
+/// <para>1. Replaying the same records gives the same image.</para>
+/// <para>2. A request's records are valid for the image it saw: the shard replays them before it takes the next
+/// request.</para>
+/// <para>3. Reads see replayed, hence durable, state.</para>
 /// </summary>
-/// <remarks>
-/// <para>Owned by the controller shard, which appends the records to <c>__cluster_metadata</c>, replays them and then
-/// answers. 1. Replaying the same records gives the same image. 2. What a request decides is valid on the image it saw:
-/// the shard replays one request's records before it takes the next. Reads see replayed, hence durable, state.</para>
-/// </remarks>
 internal sealed class Controller(BrokerSettings settings, IRandomness randomness)
 {
-    private const int MostPartitionsARequest = 10_000;
+    private const int MaxPartitionsPerRequest = 10_000;
     private const long ProducerIdBlock = 1000;
 
     private readonly TopicValidation _validation = new(settings);
@@ -53,7 +53,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
         return response;
     }
 
-    /// <summary>Creates one topic with the defaults, as asking for its metadata or a coordinator does.</summary>
+    /// <summary>Creates one topic automatically, for a Metadata or FindCoordinator request.</summary>
     public ErrorCode CreateTopic(string name, int partitions, short replicationFactor, List<IMessage> records,
         params ReadOnlySpan<(string Name, string Value)> configs)
     {
@@ -71,12 +71,12 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
 
     public DeleteTopicsResponse DeleteTopics(DeleteTopicsRequest request, short version, List<IMessage> records)
     {
-        var asked = version >= 6
+        var requested = version >= 6
             ? request.Topics
             : request.TopicNames.ConvertAll(name => new DeleteTopicsRequest.DeleteTopicState { Name = name });
         var response = new DeleteTopicsResponse();
-        var times = asked.CountBy(topic => Find(topic)?.Id ?? Uuid.Zero).ToDictionary();
-        foreach (var topic in asked)
+        var times = requested.CountBy(topic => Find(topic)?.Id ?? Uuid.Zero).ToDictionary();
+        foreach (var topic in requested)
         {
             var found = Find(topic);
             var error = DeleteTopic(topic, found, found is not null && times[found.Id] > 1);
@@ -113,7 +113,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
         return response;
     }
 
-    /// <summary>The first of a block of <paramref name="count"/> producer ids that nobody else gets.</summary>
+    /// <summary>Allocates a block of <paramref name="count"/> unique producer ids and returns the first.</summary>
     public long AllocateProducerIds(out int count, List<IMessage> records)
     {
         count = (int)ProducerIdBlock;
@@ -127,24 +127,25 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
         return first;
     }
 
-    /// <summary>Sets, deletes, appends to and subtracts from the settings of topics.</summary>
+    /// <summary>Handles IncrementalAlterConfigs: sets, deletes, appends to or subtracts from configs.</summary>
     public IncrementalAlterConfigsResponse AlterConfigs(
         IncrementalAlterConfigsRequest request, List<IMessage> records) =>
         _configChanges.Alter(request, Image, records);
 
-    /// <summary>Replaces all settings of topics.</summary>
+    /// <summary>Handles AlterConfigs, which replaces all dynamic configs of a resource.</summary>
     public AlterConfigsResponse AlterConfigs(AlterConfigsRequest request, List<IMessage> records) =>
         _configChanges.Alter(request, Image, records);
 
-    /// <summary>What a node decides that takes up the metadata, before it serves.</summary>
-    /// <exception cref="UnservableMetadataException">It can't serve what the metadata says.</exception>
+    /// <summary>Adds the records that the node must write before it serves requests.</summary>
+    /// <exception cref="UnservableMetadataException">This node cannot serve the cluster that the metadata
+    /// describes.</exception>
     public void Activate(NodeState node, List<IMessage> records)
     {
         _directoryId = node.DirectoryId;
         new Activation(settings.NodeId, node, Image, randomness).Decide(_replay.IsTransactionOpen, records);
     }
 
-    /// <summary>What a node decides that stops in order, so that the next start need not wait for it.</summary>
+    /// <summary>Fences this broker on a clean shutdown, so that the next start need not wait for it.</summary>
     public void Retire(List<IMessage> records)
     {
         if (Image.Brokers.Brokers.TryGetValue(settings.NodeId, out var broker))
@@ -170,10 +171,10 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
             return problem;
         var count = _validation.PartitionCount(topic);
         requested += count;
-        if (requested > MostPartitionsARequest)
+        if (requested > MaxPartitionsPerRequest)
         {
             return new Verdict(ErrorCode.PolicyViolation,
-                $"One request may create at most {MostPartitionsARequest} partitions.");
+                $"One request may create at most {MaxPartitionsPerRequest} partitions.");
         }
 
         var id = randomness.NewUuid();
@@ -212,10 +213,10 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
                 $"The topic has {present} partitions; the new total must be larger, not {topic.Count}.");
         }
 
-        if (topic.Count - present > MostPartitionsARequest)
+        if (topic.Count - present > MaxPartitionsPerRequest)
         {
             return new Verdict(ErrorCode.PolicyViolation,
-                $"One request may add at most {MostPartitionsARequest} partitions.");
+                $"One request may add at most {MaxPartitionsPerRequest} partitions.");
         }
 
         if (topic.Assignments is { } assignments)
@@ -223,7 +224,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
             if (assignments.Count != topic.Count - present)
             {
                 return new Verdict(ErrorCode.InvalidReplicaAssignment,
-                    $"{topic.Count - present} partitions are added, {assignments.Count} are assigned.");
+                    $"The request adds {topic.Count - present} partitions but has {assignments.Count} assignments.");
             }
 
             if (assignments.Any(assignment => assignment.BrokerIds is not [var only] || only != settings.NodeId))
@@ -268,7 +269,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
     }
 }
 
-/// <summary>Whether one entry of a request is granted, and in words why not.</summary>
+/// <summary>The error code and message for one entry of a request.</summary>
 internal readonly record struct Verdict(ErrorCode ErrorCode, string? Message)
 {
     public static readonly Verdict Good = new(ErrorCode.None, null);

@@ -3,12 +3,12 @@ using Millrace.Core.Configs;
 
 namespace Millrace.Core.Controller;
 
-/// <summary>A setting with the value in force and where that comes from.</summary>
+/// <summary>A config with its effective value and that value's source.</summary>
 internal readonly record struct EffectiveConfig(ConfigDefinition Definition, string? Value, ConfigSource Source);
 
 /// <summary>
-/// A topic's settings: its own, over what the cluster was told for this broker and for all, over what this broker was
-/// given at its start, over the defaults.
+/// Resolves a topic's configs. In order of precedence: the topic's own, this broker's dynamic config, the cluster-wide
+/// dynamic default, the broker's static config, the built-in default.
 /// </summary>
 internal static class EffectiveConfigs
 {
@@ -28,7 +28,7 @@ internal static class EffectiveConfigs
         return new EffectiveConfig(config, given, from);
     }
 
-    /// <summary>What the cluster was told of a topic's setting: for this broker, then for all.</summary>
+    /// <summary>The dynamic broker values of a topic config: this broker's, then the cluster-wide default.</summary>
     public static IEnumerable<(string Value, ConfigSource Source)> Dynamic(
         ConfigDefinition config, BrokerSettings settings, ConfigsImage cluster)
     {
@@ -40,7 +40,7 @@ internal static class EffectiveConfigs
             yield return (value, ConfigSource.DynamicDefaultBroker);
     }
 
-    /// <summary>The text in force.</summary>
+    /// <summary>The effective value of a topic config.</summary>
     public static string Text(
         string name, BrokerSettings settings, ConfigsImage cluster, ImmutableSortedDictionary<string, string> own) =>
         Of(TopicConfigs.Find(name)!, settings, cluster, own).Value!;

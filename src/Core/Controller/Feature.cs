@@ -1,12 +1,12 @@
 namespace Millrace.Core.Controller;
 
 /// <summary>
-/// A feature whose level the cluster agrees on (KIP-584), and the levels that this program can work at. What is not
-/// among them is not told to clients, whatever the metadata says.
+/// A cluster feature (KIP-584) and the range of levels that Millrace supports. Unsupported features are not reported to
+/// clients, even if the metadata has them.
 /// </summary>
 internal sealed record Feature(string Name, short Lowest, short Highest)
 {
-    /// <summary>By name.</summary>
+    /// <summary>The supported features, ordered by name.</summary>
     public static IReadOnlyList<Feature> Supported { get; } =
     [
         new("eligible.leader.replicas.version", 0, 1),

@@ -4,16 +4,16 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Controller;
 
-/// <summary>The level of each feature that the whole cluster keeps to (KIP-584).</summary>
+/// <summary>The finalized level of each feature (KIP-584).</summary>
 internal sealed record FeaturesImage(ImmutableSortedDictionary<string, short> Levels)
 {
-    /// <summary>The form of the metadata log itself.</summary>
+    /// <summary>The feature that versions the format of the metadata log.</summary>
     public const string MetadataVersion = "metadata.version";
 
     public static readonly FeaturesImage Empty =
         new(ImmutableSortedDictionary.Create<string, short>(StringComparer.Ordinal));
 
-    /// <summary>What Kafka 4.4 gives a new cluster, whose data this node's must be able to become.</summary>
+    /// <summary>The levels of a new Kafka 4.4 cluster, so that Kafka can take over this node's data.</summary>
     public static readonly FeaturesImage OfNewCluster = new(Empty.Levels.AddRange(
     [
         new("eligible.leader.replicas.version", 1),
@@ -28,7 +28,9 @@ internal sealed record FeaturesImage(ImmutableSortedDictionary<string, short> Le
         ? Levels.Remove(record.Name)
         : Levels.SetItem(record.Name, record.FeatureLevel));
 
-    /// <summary>The form of the log first: it says how to read the others.</summary>
+    /// <summary>
+    /// The feature records, with metadata.version first because it determines how the others are read.
+    /// </summary>
     public IEnumerable<IMessage> Records() =>
         from level in Levels
         orderby level.Key == MetadataVersion descending, level.Key

@@ -1,8 +1,8 @@
 namespace Millrace.Core.Controller;
 
-/// <summary>How a topic is made that coordinators keep their decisions in; the values are Kafka's.</summary>
-/// <param name="PartitionsSetting">The broker's setting that says how many partitions it has.</param>
-/// <param name="Configs">Its own settings.</param>
+/// <summary>The definition of a coordinator's internal topic, with Kafka's values.</summary>
+/// <param name="PartitionsSetting">The broker setting that gives the partition count.</param>
+/// <param name="Configs">The topic's configs.</param>
 internal sealed record InternalTopic(string PartitionsSetting, (string Name, string Value)[] Configs)
 {
     private const string SegmentBytes = "104857600";
@@ -22,6 +22,6 @@ internal sealed record InternalTopic(string PartitionsSetting, (string Name, str
             ("cleanup.policy", "delete"), ("compression.type", "producer"), ("retention.ms", "-1"),
             ("segment.bytes", SegmentBytes),
         ]),
-        _ => throw new KeyNotFoundException($"{name} is no internal topic."),
+        _ => throw new KeyNotFoundException($"{name} is not an internal topic."),
     };
 }

@@ -5,8 +5,8 @@ namespace Millrace.Core.Controller;
 
 /// <summary>A metadata record of a type or version that this program does not know.</summary>
 internal sealed class UnknownRecordException(uint type, uint version) : IOException(
-    $"The metadata holds a record of type {type} in version {version}, which this version of Millrace does not know: "
-    + "what it says would be lost. Start a newer Millrace, or the Kafka that wrote it.");
+    $"The metadata log has a record of type {type} in version {version}, which this version of Millrace does not "
+    + "support and would lose. Start a newer Millrace, or the Kafka version that wrote it.");
 
 /// <summary>
 /// The frame of a record in <c>__cluster_metadata</c>: unsigned varints 1 (the frame's version), record type and
@@ -16,7 +16,7 @@ internal static class MetadataRecord
 {
     private const uint FrameVersion = 1;
 
-    /// <summary>By type: the class and the newest version, which is the one that is written.</summary>
+    /// <summary>The class of each record type and its highest version, which is the version written.</summary>
     private static readonly Kind?[] Kinds =
     [
         Of<RegisterBrokerRecord>(RegisterBrokerRecord.HighestVersion),
@@ -59,7 +59,7 @@ internal static class MetadataRecord
     public static void Write(WireWriter writer, IMessage record)
     {
         if (!Types.TryGetValue(record.GetType(), out var type))
-            throw new ArgumentException($"{record.GetType().Name} is no metadata record.");
+            throw new ArgumentException($"{record.GetType().Name} is not a metadata record.");
         var version = Kinds[type]!.HighestVersion;
         writer.UnsignedVarint(FrameVersion);
         writer.UnsignedVarint(type);
@@ -67,8 +67,8 @@ internal static class MetadataRecord
         record.Write(writer, version);
     }
 
-    /// <exception cref="MalformedFrameException">The bytes are no metadata record.</exception>
-    /// <exception cref="UnknownRecordException">A newer program wrote it.</exception>
+    /// <exception cref="MalformedFrameException">The bytes are not a metadata record.</exception>
+    /// <exception cref="UnknownRecordException">The record's type or version is newer than this program.</exception>
     public static IMessage Read(Memory<byte> value)
     {
         var reader = new WireReader(value);

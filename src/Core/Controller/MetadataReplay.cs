@@ -6,15 +6,16 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller;
 
 /// <summary>
-/// Makes an image of metadata records. The records of a metadata transaction (KIP-868) come into force together, at its
-/// end. Owned by the controller. 1. <see cref="Image"/> never shows a part of a transaction.
+/// Builds the image from metadata records. Owned by the controller. The records of a metadata transaction (KIP-868)
+/// take effect together at its end, so <see cref="Image"/> never shows part of one.
 /// </summary>
 internal sealed class MetadataReplay
 {
     private ClusterImage _image = ClusterImage.Empty;
     private ClusterImage? _uncommitted;
 
-    // Whose partitions change, mostly one behind the other: a topic of thousands is not made anew for each.
+    // The topic whose partitions are being changed. Such records are usually consecutive, so batching them avoids
+    // copying thousands of partitions for each.
     private TopicImage? _topic;
     private ImmutableArray<PartitionImage>.Builder _partitions = ImmutableArray.CreateBuilder<PartitionImage>(0);
 
@@ -27,7 +28,9 @@ internal sealed class MetadataReplay
         }
     }
 
-    /// <summary>Begun, and neither ended nor aborted: whoever goes on must abort it.</summary>
+    /// <summary>
+    /// True if a transaction has neither ended nor been aborted; the next active controller must abort it.
+    /// </summary>
     public bool IsTransactionOpen => _uncommitted is not null;
 
     private ClusterImage Latest

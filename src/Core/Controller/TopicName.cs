@@ -7,7 +7,7 @@ internal static class TopicName
     public const string TransactionState = "__transaction_state";
     public const string ShareGroupState = "__share_group_state";
     public const string ClusterMetadata = "__cluster_metadata";
-    private const int LongestName = 249;
+    private const int MaxNameLength = 249;
 
     public static bool IsInternal(string name) => name is ConsumerOffsets or TransactionState or ShareGroupState;
 
@@ -18,8 +18,8 @@ internal static class TopicName
             return "the empty string is not allowed";
         if (name is "." or "..")
             return $"'{name}' is not allowed";
-        if (name.Length > LongestName)
-            return $"the length of '{name}' is longer than {LongestName} characters";
+        if (name.Length > MaxNameLength)
+            return $"the length of '{name}' is longer than {MaxNameLength} characters";
         return name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
             ? null
             : $"'{name}' contains characters other than ASCII letters, digits, '.', '_' and '-'";

@@ -17,7 +17,7 @@ internal sealed class TopicValidation(BrokerSettings settings)
     public Verdict? WhatIsWrong(CreateTopicsRequest.CreatableTopic topic, ClusterImage image)
     {
         if (topic.Name == TopicName.ClusterMetadata)
-            return new Verdict(ErrorCode.InvalidRequest, "The metadata log is no topic.");
+            return new Verdict(ErrorCode.InvalidRequest, "This name is reserved for the metadata log.");
         if (TopicName.WhatIsWrong(topic.Name) is { } problem)
             return new Verdict(ErrorCode.InvalidTopic, $"The topic name is invalid: {problem}.");
         if (image.Find(topic.Name) is not null)
@@ -25,7 +25,7 @@ internal sealed class TopicValidation(BrokerSettings settings)
         if (image.Topics.FindCollision(topic.Name) is { } other)
         {
             return new Verdict(ErrorCode.InvalidTopic,
-                $"'{topic.Name}' collides with '{other}': '.' and '_' can't be told apart in metrics.");
+                $"'{topic.Name}' collides with '{other}': '.' and '_' are equivalent in metric names.");
         }
 
         return (topic.Assignments.Count > 0 ? AssignmentProblem(topic) : CountProblem(topic))
@@ -46,7 +46,7 @@ internal sealed class TopicValidation(BrokerSettings settings)
         var factor = isDefault ? settings.Int("default.replication.factor") : topic.ReplicationFactor;
         return factor > 1
             ? new Verdict(ErrorCode.InvalidReplicationFactor,
-                $"The replication factor is {factor}, and there is one broker.")
+                $"The replication factor is {factor}, but there is only one broker.")
             : null;
     }
 
@@ -78,7 +78,7 @@ internal sealed class TopicValidation(BrokerSettings settings)
             .ToImmutableSortedDictionary(group => group.Key, group => group.Last().Value!));
     }
 
-    /// <summary>Null when a topic may have the setting.</summary>
+    /// <summary>Validates one topic config; null if it is valid.</summary>
     public static Verdict? ConfigProblem(string name, string? value)
     {
         if (TopicConfigs.Find(name) is not { } definition)
@@ -88,14 +88,14 @@ internal sealed class TopicValidation(BrokerSettings settings)
             : null;
     }
 
-    /// <summary>Null when the settings, each legal, go together.</summary>
+    /// <summary>Checks that the minimum compaction lag does not exceed the maximum; null if so.</summary>
     public Verdict? LagProblem(ConfigsImage cluster, ImmutableSortedDictionary<string, string> own)
     {
-        var least = long.Parse(EffectiveConfigs.Text("min.compaction.lag.ms", settings, cluster, own));
-        var most = long.Parse(EffectiveConfigs.Text("max.compaction.lag.ms", settings, cluster, own));
-        return least > most
+        var minLag = long.Parse(EffectiveConfigs.Text("min.compaction.lag.ms", settings, cluster, own));
+        var maxLag = long.Parse(EffectiveConfigs.Text("max.compaction.lag.ms", settings, cluster, own));
+        return minLag > maxLag
             ? new Verdict(ErrorCode.InvalidConfig,
-                $"min.compaction.lag.ms ({least}) must not exceed max.compaction.lag.ms ({most}).")
+                $"min.compaction.lag.ms ({minLag}) must not exceed max.compaction.lag.ms ({maxLag}).")
             : null;
     }
 }

@@ -5,20 +5,20 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Controller;
 
-/// <summary>A partition as the cluster's metadata has it.</summary>
+/// <summary>A partition's metadata.</summary>
 internal sealed record PartitionImage(
     int Leader, LeaderEpoch LeaderEpoch, ImmutableArray<int> Replicas, ImmutableArray<int> Isr)
 {
-    /// <summary>The leader where there is none.</summary>
+    /// <summary>The leader id of a partition that has no leader.</summary>
     public const int NoLeader = -1;
 
-    /// <summary>What a change record has where the leader stays, in the same epoch.</summary>
+    /// <summary>The leader id in a change record that keeps the leader and its epoch.</summary>
     public const int LeaderStays = -2;
 
-    /// <summary>Whose record is yet to come.</summary>
+    /// <summary>A placeholder for a partition whose record has not been replayed yet.</summary>
     public static readonly PartitionImage Unknown = new(NoLeader, LeaderEpoch.None, [], []);
 
-    /// <summary>It grows by one with each change.</summary>
+    /// <summary>Incremented with each change to the partition.</summary>
     public int PartitionEpoch { get; init; }
 
     /// <summary>For each replica the directory that holds it.</summary>
@@ -47,7 +47,7 @@ internal sealed record PartitionImage(
         LeaderRecoveryState = record.LeaderRecoveryState,
     };
 
-    /// <summary>A leader that is named, be it the same, begins the next epoch.</summary>
+    /// <summary>Applies a change record. Naming a leader, even the current one, bumps the leader epoch.</summary>
     public PartitionImage After(PartitionChangeRecord change) => this with
     {
         Leader = change.Leader == LeaderStays ? Leader : change.Leader,
@@ -81,7 +81,7 @@ internal sealed record PartitionImage(
     };
 }
 
-/// <summary>A topic: its partitions by number, and the settings that it has of its own.</summary>
+/// <summary>A topic: its partitions by index, and its config overrides.</summary>
 internal sealed record TopicImage(
     string Name, Uuid Id, ImmutableArray<PartitionImage> Partitions, ImmutableSortedDictionary<string, string> Configs);
 
@@ -93,8 +93,8 @@ internal sealed record TopicsImage(
         ImmutableDictionary.Create<string, TopicImage>(StringComparer.Ordinal),
         ImmutableDictionary<Uuid, string>.Empty);
 
-    /// <summary>How far the records of a topic's partitions may be from their order.</summary>
-    private const int MostOutOfOrder = 100_000;
+    /// <summary>How far out of order the partition records of a topic may arrive.</summary>
+    private const int MaxOutOfOrder = 100_000;
 
     /// <summary>Names by <see cref="TopicName.MetricName"/>. One request can create topics that collide.</summary>
     private ImmutableDictionary<string, ImmutableArray<string>> NamesByMetricName { get; init; } =
@@ -160,13 +160,13 @@ internal sealed record TopicsImage(
         }
     }
 
-    /// <summary>What a record of one partition makes of the partitions of its topic.</summary>
+    /// <summary>Applies a partition record or change record to its topic's partitions.</summary>
     public static void Replay(ImmutableArray<PartitionImage>.Builder partitions, IMessage record)
     {
         switch (record)
         {
             case PartitionRecord partition:
-                Invariant.That((uint)partition.PartitionId < partitions.Count + MostOutOfOrder);
+                Invariant.That((uint)partition.PartitionId < partitions.Count + MaxOutOfOrder);
                 while (partitions.Count <= partition.PartitionId)
                     partitions.Add(PartitionImage.Unknown);
                 partitions[partition.PartitionId] = PartitionImage.Of(partition);

@@ -2,10 +2,10 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Coordinators;
 
-/// <summary>What clients of a coordinator are told when its partition fails.</summary>
+/// <summary>Maps failures of a coordinator's partition to the errors that its clients get.</summary>
 internal static class CoordinatorErrors
 {
-    /// <summary>What a client is told when an append fails: mostly to try again.</summary>
+    /// <summary>The client's error for a failed append; usually a retriable one.</summary>
     public static ErrorCode For(ErrorCode append) => append switch
     {
         ErrorCode.UnknownTopicOrPartition or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend

@@ -1,4 +1,4 @@
 namespace Millrace.Core.Coordinators;
 
-/// <summary>What a core wants sent to others than those who asked it. The shell knows where to.</summary>
+/// <summary>A message from a core to a component other than the requester. The shell routes it.</summary>
 internal abstract record CoordinatorMessage;

@@ -7,19 +7,17 @@ namespace Millrace.Core.Coordinators;
 internal readonly record struct CoordinatorRecord(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value);
 
 /// <summary>
-/// A response to send: at once, or <paramref name="AfterCommit"/>, when all that was appended to the partition up to
-/// and including this call's records (there may be none) is committed.
+/// A response to send, either at once or, with <paramref name="AfterCommit"/>, when everything appended to the
+/// partition so far is committed, including this call's records if it has any.
 /// </summary>
 internal readonly record struct CoordinatorReply(PendingReply Token, IMessage Response, bool AfterCommit);
 
 /// <summary>
-/// What one or more calls of a core want done, in order: append the records as one batch, replay each of them, send the
-/// replies. Owned by the shell, which clears and reuses it.
+/// The output of one or more calls of a core. The shell appends the records as one batch, replays each, then sends the
+/// replies. The shell owns, clears and reuses this object.
+/// <para>1. A record's bytes are valid until the next <see cref="Append"/> or <see cref="Clear"/>.</para>
+/// <para>2. Responses do not reference the bytes of a request.</para>
 /// </summary>
-/// <remarks>
-/// 1. The bytes of a record live until the next <see cref="Append"/> or <see cref="Clear"/>. 2. Responses hold no bytes
-/// of a request.
-/// </remarks>
 internal sealed class Effects : IDisposable
 {
     private readonly WireWriter _bytes = new();
@@ -34,14 +32,14 @@ internal sealed class Effects : IDisposable
 
     public IReadOnlyList<CoordinatorReply> Replies => _replies;
 
-    /// <summary>To send when all that was appended to the partition by then is committed.</summary>
+    /// <summary>Messages to send once everything appended to the partition so far is committed.</summary>
     public IReadOnlyList<CoordinatorMessage> Messages => _messages;
 
-    /// <summary>The producer of whose transaction the records are part; null where they count at once.</summary>
+    /// <summary>The producer whose transaction the records belong to; null if they are not transactional.</summary>
     public ProducerIdAndEpoch? TransactionOf { get; set; }
 
     /// <summary>
-    /// If the records are lost they are decided again: they need no flush of their own, and go with the next.
+    /// True if the records would be produced again if lost. They need no flush of their own and go with the next one.
     /// </summary>
     public bool IsRepeatable { get; set; }
 
@@ -66,7 +64,7 @@ internal sealed class Effects : IDisposable
 
     public void Dispose() => _bytes.Dispose();
 
-    /// <summary>Adds a record: each part with the int16 that says what it is before it.</summary>
+    /// <summary>Adds a record; the key is prefixed with its int16 type and the value with its int16 version.</summary>
     public void Append(short type, IMessage key, short version, IMessage? value)
     {
         var start = _bytes.Length;
@@ -83,7 +81,7 @@ internal sealed class Effects : IDisposable
         RecordBytes += _bytes.Length - start;
     }
 
-    /// <summary>Takes back the records from <paramref name="count"/> on.</summary>
+    /// <summary>Discards all records after the first <paramref name="count"/>.</summary>
     public void DropRecords(int count)
     {
         for (var i = count; i < _records.Count; i++)

@@ -1,4 +1,4 @@
 namespace Millrace.Core.Coordinators;
 
-/// <summary>A request that awaits its answer. The shell derives from it; to the core it only has an identity.</summary>
+/// <summary>A request that awaits its response. The shell derives from it; to the core it is an opaque token.</summary>
 internal abstract class PendingReply;

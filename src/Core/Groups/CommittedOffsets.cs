@@ -3,12 +3,12 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups;
 
-/// <summary>What an offset is committed for.</summary>
+/// <summary>The group, topic and partition that an offset is committed for.</summary>
 internal readonly record struct OffsetKey(string Group, string Topic, int Partition);
 
 /// <summary>
-/// What a group committed for a partition. <see cref="ExpiresAt"/> is set by very old records only; a higher
-/// <see cref="Order"/> stands further behind in the log.
+/// A group's committed offset for one partition. Only very old records set <see cref="ExpiresAt"/>. A higher
+/// <see cref="Order"/> means later in the log.
 /// </summary>
 internal readonly record struct CommittedOffset(
     long Offset, int LeaderEpoch, string Metadata, Instant CommittedAt, Instant ExpiresAt, Uuid TopicId)
@@ -17,8 +17,8 @@ internal readonly record struct CommittedOffset(
 }
 
 /// <summary>
-/// The committed offsets of all groups of a shard, durable state that only <see cref="GroupCoordinator.Replay"/>
-/// changes. No group and no topic in it is without offsets.
+/// The committed offsets of all groups of a shard. Durable state that only <see cref="GroupCoordinator.Replay"/>
+/// changes. Groups and topics without offsets have no entry.
 /// </summary>
 internal sealed class CommittedOffsets
 {
@@ -42,7 +42,7 @@ internal sealed class CommittedOffsets
             .OrderBy(topic => topic.Key, StringComparer.Ordinal)
             .Select(topic => (topic.Key, topic.Value.OrderBy(partition => partition.Key).AsEnumerable()));
 
-    /// <summary>What any group committed for a topic.</summary>
+    /// <summary>The keys of all groups' offsets for a topic.</summary>
     public IEnumerable<OffsetKey> OfTopic(string topic) =>
         from @group in _groups
         from partition in @group.Value.GetValueOrDefault(topic)?.Keys.AsEnumerable() ?? []

@@ -3,7 +3,7 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Groups;
 
-/// <summary>The kinds of groups; on the wire in small letters.</summary>
+/// <summary>The group types; lower case on the wire.</summary>
 internal enum GroupType
 {
     Classic,
@@ -18,10 +18,10 @@ internal enum GroupType
     Streams,
 }
 
-/// <summary>A group, of whatever kind. Owned by the coordinator's <see cref="GroupTable"/>.</summary>
+/// <summary>A group of any type. Owned by the coordinator's <see cref="GroupTable"/>.</summary>
 internal abstract class Group(string groupId)
 {
-    /// <summary>What a member is counted as in memory, without metadata.</summary>
+    /// <summary>The estimated memory of one member, excluding its metadata.</summary>
     public const int BytesPerMember = 1024;
 
     public string GroupId { get; } = groupId;
@@ -34,27 +34,29 @@ internal abstract class Group(string groupId)
     /// <summary>"consumer", "connect" ...; "" for a group that only holds offsets.</summary>
     public abstract string ProtocolType { get; }
 
-    /// <summary>The state as ListGroups tells it.</summary>
+    /// <summary>The state as ListGroups reports it.</summary>
     public abstract string StateName { get; }
 
-    /// <summary>True when nobody is in the group.</summary>
+    /// <summary>True if the group has no members.</summary>
     public abstract bool IsEmpty { get; }
 
     public abstract int MemberCount { get; }
 
-    /// <summary>About what its members take in memory.</summary>
+    /// <summary>The approximate memory that the group's members use.</summary>
     public virtual long MemberBytes => (long)MemberCount * BytesPerMember;
 
     /// <summary>The earliest deadline for which the table's queue holds this group.</summary>
     public Instant ArmedAt { get; set; } = Instant.Never;
 
-    /// <summary>Of <see cref="MemberBytes"/> what is that of one member, known by either id; 0 if it is none.</summary>
+    /// <summary>
+    /// One member's part of <see cref="MemberBytes"/>, found by either id; 0 if there is no such member.
+    /// </summary>
     public abstract long BytesOf(string memberId, string? instanceId);
 
-    /// <summary>When something of the group ends by time.</summary>
+    /// <summary>The group's earliest pending timeout.</summary>
     public virtual Instant NextDeadline() => Instant.Never;
 
-    /// <summary>Deletes every record of the group, which nobody is in.</summary>
+    /// <summary>Writes tombstones for every record of the group, which must be empty.</summary>
     public abstract void Delete(Effects effects);
 
     public static string NameOf(GroupType type) => type switch

@@ -6,12 +6,15 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups;
 
-// What administrators ask and do.
+// Admin APIs: describe, list and delete groups.
 internal sealed partial class GroupCoordinator
 {
     private const short FirstDescribeWithErrors = 6;
 
-    /// <summary>Protocol and subscriptions show in a stable group, assignments until they are replaced.</summary>
+    /// <summary>
+    /// Describes a classic group. The protocol and subscriptions are reported only while it is Stable; assignments are
+    /// reported until they are replaced.
+    /// </summary>
     public DescribeGroupsResponse.DescribedGroup Describe(string groupId, short version)
     {
         if (_table.Find<ClassicGroup>(groupId) is not { } group)
@@ -65,19 +68,19 @@ internal sealed partial class GroupCoordinator
                 });
     }
 
-    /// <summary>What the metrics tell of each group.</summary>
+    /// <summary>Summarises each group for the metrics.</summary>
     public List<GroupOverview> Overviews() => [.. _table.Groups.Select(
         group => new GroupOverview(group.GroupId, group.StateName, group.MemberCount))];
 
-    /// <summary>What the group has committed, transactions that are open left out.</summary>
+    /// <summary>The group's committed offsets, excluding those of open transactions.</summary>
     public List<(TopicPartition Partition, Offset Offset)> Committed(string groupId) =>
         [.. from topic in _offsets.Of(groupId)
             from partition in topic.Partitions
             select (new TopicPartition(topic.Topic, partition.Key), new Offset(partition.Value.Offset))];
 
     /// <summary>
-    /// Deletes a group without members and its offsets. The answer is due after the commit. For a share group the
-    /// share coordinator has to begin: <see cref="ShareGroups"/>.
+    /// Deletes an empty group and its offsets. The caller must respond only after the commit. Share groups are deleted
+    /// through <see cref="ShareGroups"/>, because the share coordinator must delete their state first.
     /// </summary>
     public ErrorCode Delete(string groupId, Effects effects)
     {
@@ -100,7 +103,7 @@ internal sealed partial class GroupCoordinator
         filter.Count == 0 || filter.Contains(value, StringComparer.OrdinalIgnoreCase);
 }
 
-/// <param name="GroupId">Its id.</param>
-/// <param name="State">As ListGroups tells it.</param>
-/// <param name="Members">How many are in it.</param>
+/// <param name="GroupId">The group's id.</param>
+/// <param name="State">The state as ListGroups reports it.</param>
+/// <param name="Members">The number of members.</param>
 internal sealed record GroupOverview(string GroupId, string State, int Members);

@@ -7,13 +7,13 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Groups;
 
-// What time does: sessions, rebalances and offsets come to an end.
+// Timeouts of sessions and rebalances, and offset expiration.
 internal sealed partial class GroupCoordinator
 {
-    /// <summary>Does what is due and says when to call again; that may be at once, when there is more to do.</summary>
+    /// <summary>Handles due timeouts and returns when to call again, which is now if work remains.</summary>
     public Instant Expire(Instant now, Effects effects)
     {
-        while (HasRoom(effects) && _table.TryTakeDue(now, out var group))
+        while (HasBatchCapacity(effects) && _table.TryTakeDue(now, out var group))
         {
             if (group is ClassicGroup classic)
                 ExpireGroup(classic, now, effects);
@@ -32,7 +32,7 @@ internal sealed partial class GroupCoordinator
         return Instant.Min(_table.NextDeadline, nextCleanup);
     }
 
-    private bool HasRoom(Effects effects) =>
+    private bool HasBatchCapacity(Effects effects) =>
         effects.RecordCount < _settings.MaxExpiredRecords && effects.RecordBytes < _settings.MaxExpiredBytes;
 
     private void ExpireGroup(ClassicGroup group, Instant now, Effects effects)
@@ -62,7 +62,7 @@ internal sealed partial class GroupCoordinator
             _table.Remove(group.GroupId);
     }
 
-    /// <summary>Calls the members of what was a consumer group to rejoin.</summary>
+    /// <summary>Starts the rebalance of a group that was just downgraded from a consumer group.</summary>
     private void BeginAgain(ClassicGroup group, Instant now, Effects effects)
     {
         group.MustRebalance = false;
@@ -79,7 +79,7 @@ internal sealed partial class GroupCoordinator
             CompleteJoin(group, now, effects);
     }
 
-    /// <summary>Every now and then looks at all groups for offsets that nobody wants any more.</summary>
+    /// <summary>Periodically scans all groups for expired offsets.</summary>
     private void CleanUp(Instant now, Effects effects)
     {
         if (_nextCleanup <= now)
@@ -89,7 +89,7 @@ internal sealed partial class GroupCoordinator
             _nextCleanup = now + _settings.OffsetsRetentionCheckIntervalMs;
         }
 
-        while (HasRoom(effects) && _uncleaned.TryPeek(out var groupId))
+        while (HasBatchCapacity(effects) && _uncleaned.TryPeek(out var groupId))
         {
             if (_table.Find(groupId) is { } group && !CleanUp(group, now, effects))
                 return;
@@ -116,7 +116,7 @@ internal sealed partial class GroupCoordinator
                     continue;
                 }
 
-                if (!HasRoom(effects))
+                if (!HasBatchCapacity(effects))
                     return false;
                 GroupRecords.DeleteOffset(effects, key);
             }
@@ -130,13 +130,15 @@ internal sealed partial class GroupCoordinator
         return true;
     }
 
-    /// <summary>True for a group of which neither the log nor anybody outside knows.</summary>
+    /// <summary>
+    /// True for an empty group with no record, offsets or pending member ids, which needs no tombstone.
+    /// </summary>
     private bool IsForgettable(ClassicGroup group) =>
         group is { State: GroupState.Empty, Pending.Count: 0, IsStored: false } && !HasOffsets(group.GroupId);
 
     /// <summary>
-    /// An offset lives for the retention time after its commit, and as long as its topic is subscribed; with an Empty
-    /// classic group also for that time after the last member went.
+    /// Whether an offset has expired. It is kept for the retention time after its commit and while its topic is
+    /// subscribed; in an Empty classic group, also for the retention time after the last member left.
     /// </summary>
     private bool HasExpired(
         Group holder, string topic, in CommittedOffset offset, HashSet<string>? wanted, Instant now)

@@ -10,12 +10,12 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups;
 
-// How members come in.
+// JoinGroup.
 internal sealed partial class GroupCoordinator
 {
     private const short FirstWithRequiredId = 4;
     private const short FirstWithSkipAssignment = 9;
-    private const int LongestIdPrefix = 512;
+    private const int MaxIdPrefixLength = 512;
 
     /// <summary>Joins a group; the reply may wait until the group's next generation begins.</summary>
     public void Join(
@@ -69,8 +69,8 @@ internal sealed partial class GroupCoordinator
     }
 
     /// <summary>
-    /// A consumer or streams group that nobody is in becomes a classic one, which keeps its offsets. Others are closed
-    /// to classic members.
+    /// Converts an empty consumer or streams group to a classic group, keeping its offsets. Other groups reject classic
+    /// members.
     /// </summary>
     private void JoinOther(Group stored, in JoinCall join)
     {
@@ -87,13 +87,13 @@ internal sealed partial class GroupCoordinator
             return;
         }
 
-        if (!Join(group, join with { TurnsGroup = true }))
+        if (!Join(group, join with { ConvertsGroup = true }))
             return;
         stored.Delete(join.Effects);
         _table.Draft(group);
     }
 
-    /// <summary>False when the group refused the member.</summary>
+    /// <summary>Joins a classic group; returns false if the group rejects the member.</summary>
     private bool Join(ClassicGroup group, in JoinCall join)
     {
         var memberId = join.Request.MemberId;
@@ -107,7 +107,8 @@ internal sealed partial class GroupCoordinator
             return false;
         }
 
-        if (!group.Accepts(join.Request.ProtocolType, join.Request.Protocols) || HasTwins(join.Request.Protocols))
+        if (!group.Accepts(join.Request.ProtocolType, join.Request.Protocols)
+            || HasDuplicateNames(join.Request.Protocols))
         {
             join.Refuse(ErrorCode.InconsistentGroupProtocol);
             return false;
@@ -120,7 +121,10 @@ internal sealed partial class GroupCoordinator
         return true;
     }
 
-    /// <summary>While members gather those who wait count, so that too large a group shrinks.</summary>
+    /// <summary>
+    /// Whether the group has no place for the member. During a rebalance only rejoined members count, so that an
+    /// oversized group shrinks.
+    /// </summary>
     private bool IsFull(ClassicGroup group, string memberId) => group.State switch
     {
         GroupState.Empty => false,
@@ -129,14 +133,14 @@ internal sealed partial class GroupCoordinator
         _ => group.Find(memberId) is null && group.Count >= _settings.MaxSize,
     };
 
-    private static bool HasTwins(List<JoinGroupRequest.Protocol> protocols) =>
+    private static bool HasDuplicateNames(List<JoinGroupRequest.Protocol> protocols) =>
         protocols.Count > 1 && protocols.Select(protocol => protocol.Name).Distinct().Count() < protocols.Count;
 
     private void JoinWithoutId(ClassicGroup group, in JoinCall join)
     {
         var instanceId = join.Request.GroupInstanceId;
         var prefix = instanceId ?? join.Context.ClientId;
-        var memberId = $"{prefix[..Math.Min(prefix.Length, LongestIdPrefix)]}-{_ids.Next()}";
+        var memberId = $"{prefix[..Math.Min(prefix.Length, MaxIdPrefixLength)]}-{_ids.Next()}";
         if (instanceId is not null && group.FindStatic(instanceId) is { } former)
             ReplaceStatic(group, former, memberId, join);
         else if (instanceId is null && join.Context.ApiVersion >= FirstWithRequiredId)
@@ -192,7 +196,7 @@ internal sealed partial class GroupCoordinator
         Rejoin(group, member, join);
     }
 
-    /// <summary>Takes over what the member says of itself, lets it wait, and rebalances.</summary>
+    /// <summary>Updates the member from the request, parks its join and rebalances.</summary>
     private void Rejoin(ClassicGroup group, ClassicMember member, in JoinCall join)
     {
         Update(group, member, join);
@@ -221,8 +225,8 @@ internal sealed partial class GroupCoordinator
     }
 
     /// <summary>
-    /// A static member came back without its id: it gets a new one, and the old one is fenced. A stable group whose
-    /// protocol does not change keeps its generation.
+    /// Handles a static member that rejoins without its member id: it gets a new id and the old one is fenced. A stable
+    /// group whose protocol does not change keeps its generation.
     /// </summary>
     private void ReplaceStatic(ClassicGroup group, ClassicMember former, string memberId, in JoinCall join)
     {
@@ -258,14 +262,14 @@ internal sealed partial class GroupCoordinator
         join.Effects.Reply(join.Reply, response, afterCommit: true);
     }
 
-    /// <summary>What one join comes with.</summary>
+    /// <summary>The arguments of one JoinGroup call.</summary>
     private readonly record struct JoinCall(
         JoinGroupRequest Request, RequestContext Context, PendingReply Reply, Instant Now, Effects Effects)
     {
-        /// <summary>The group becomes a classic one by this join, which its records are to say first.</summary>
-        public bool TurnsGroup { get; init; }
+        /// <summary>True if this join converts the group to classic, so the response waits for the commit.</summary>
+        public bool ConvertsGroup { get; init; }
 
         public void Refuse(ErrorCode error, string? memberId = null) => Effects.Reply(
-            Reply, GroupReplies.JoinError(Context.ApiVersion, memberId ?? Request.MemberId, error), TurnsGroup);
+            Reply, GroupReplies.JoinError(Context.ApiVersion, memberId ?? Request.MemberId, error), ConvertsGroup);
     }
 }

@@ -7,7 +7,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups;
 
-// How members stay and go.
+// Heartbeat and LeaveGroup.
 internal sealed partial class GroupCoordinator
 {
     private const short FirstLeaveOfMany = 3;
@@ -81,7 +81,9 @@ internal sealed partial class GroupCoordinator
         return responses;
     }
 
-    /// <summary>An instance id without a member id removes whoever holds it: administrators do so.</summary>
+    /// <summary>
+    /// Removes one member. An instance id without a member id, as admin clients send, removes its owner.
+    /// </summary>
     private static ErrorCode Leave(ClassicGroup group, LeaveGroupRequest.MemberIdentity identity, Effects effects)
     {
         if (group.Pending.Remove(identity.MemberId))

@@ -10,15 +10,15 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups;
 
-// What groups know of where they are.
+// Committing, fetching and deleting offsets.
 internal sealed partial class GroupCoordinator
 {
     private const short FirstWithGroupIdNotFound = 9;
 
     /// <summary>
-    /// Commits offsets. <paramref name="response"/> has a place for each partition of the request, as
-    /// <see cref="GroupReplies.For(OffsetCommitRequest)"/> makes it; those that the shell gave an error are passed
-    /// over. Topics have names, and ids where they are known.
+    /// Commits offsets. <paramref name="response"/> has an entry for each partition of the request, as built by
+    /// <see cref="GroupReplies.For(OffsetCommitRequest)"/>; entries that the shell already failed are skipped. Topics
+    /// carry their names, and their ids where known.
     /// </summary>
     public void CommitOffsets(
         OffsetCommitRequest request,
@@ -47,9 +47,9 @@ internal sealed partial class GroupCoordinator
     }
 
     /// <summary>
-    /// Whether an administrator moves the group, as far as a commit tells. A consumer that chooses its partitions
-    /// itself commits without a generation too; but its group has had no members, or it names the leader epoch of what
-    /// it read, as most do.
+    /// Whether a commit looks like an administrator's offset reset. A consumer with manually assigned partitions also
+    /// commits without a generation, but its group never had members, or it sends the leader epoch of the records it
+    /// read, as most do.
     /// </summary>
     public bool IsReset(OffsetCommitRequest request) =>
         request.GenerationIdOrMemberEpoch < 0
@@ -57,9 +57,9 @@ internal sealed partial class GroupCoordinator
         && request.Topics.All(topic => topic.Partitions.All(partition => partition.CommittedLeaderEpoch < 0));
 
     /// <summary>
-    /// The offsets of one group, of all its topics where the request names none. Topics are found by name; where all
-    /// are asked for, the answer has the ids that commits came with. With <paramref name="requireStable"/> a partition
-    /// for which an offset is pending has none.
+    /// Fetches one group's offsets, for all its topics if the request names none. Topics are looked up by name; a
+    /// response for all topics carries the topic ids stored with the commits. With <paramref name="requireStable"/>, a
+    /// partition with a pending transactional offset gets UNSTABLE_OFFSET_COMMIT.
     /// </summary>
     public OffsetFetchResponse.Group FetchOffsets(OffsetFetchRequest.Group request, bool requireStable = false)
     {
@@ -89,8 +89,8 @@ internal sealed partial class GroupCoordinator
     }
 
     /// <summary>
-    /// Deletes offsets of an empty group, or of topics that nobody in a consumer or streams group reads. The result is
-    /// the request's error; without one each partition has its own in <paramref name="errors"/>.
+    /// Deletes offsets of an empty group, or of topics that no member subscribes to. Returns the request-level error;
+    /// if there is none, <paramref name="errors"/> has each partition's result.
     /// </summary>
     public ErrorCode DeleteOffsets(
         string groupId, IReadOnlyList<TopicPartition> partitions, Span<ErrorCode> errors, Effects effects)
@@ -129,8 +129,7 @@ internal sealed partial class GroupCoordinator
         return ErrorCode.None;
     }
 
-    /// <summary>Deletes what all groups have committed for a topic that is gone: one of the same name begins anew.
-    /// </summary>
+    /// <summary>Deletes every group's offsets for a deleted topic, so that a new topic of that name has none.</summary>
     public void ForgetTopic(string topic, Effects effects)
     {
         foreach (var key in _offsets.OfTopic(topic).ToList())
@@ -152,15 +151,15 @@ internal sealed partial class GroupCoordinator
     }
 
     /// <summary>
-    /// Without a generation anybody commits to a group that has no members; else one must be a member of the current
-    /// generation, which must have its assignment or be on its way to the next.
+    /// Validates an offset commit. Any client may commit to an empty group without a generation. Otherwise it must be a
+    /// member of the current generation, and the group must not be waiting for the leader's assignment.
     /// </summary>
     private ErrorCode ValidateCommit(OffsetCommitRequest request, short version, Instant now)
     {
         var generation = request.GenerationIdOrMemberEpoch;
         if (_table.Find<ConsumerGroup>(request.GroupId) is { } consumer)
             return consumer.ValidateCommit(request.MemberId, generation, version, PartitionsOf(request));
-        if (IsShareGroup(request.GroupId)) // such have no committed offsets
+        if (IsShareGroup(request.GroupId)) // share groups have no committed offsets
             return generation < 0 || version >= FirstWithGroupIdNotFound
                 ? ErrorCode.GroupIdNotFound
                 : ErrorCode.IllegalGeneration;
@@ -250,13 +249,13 @@ internal sealed partial class GroupCoordinator
             .Where(of => of.Partitions.Count > 0);
 
     /// <summary>
-    /// It was committed for a topic that is gone, and came here after <see cref="ForgetTopic"/>: with a transaction's
-    /// end, or because a crash kept that from the log.
+    /// Whether the offset belongs to a deleted topic of the same name. Such an offset survives
+    /// <see cref="ForgetTopic"/> if its transaction commits later, or if a crash loses the tombstone.
     /// </summary>
     private bool IsOfFormerTopic(in OffsetKey key, in CommittedOffset offset) =>
         !offset.TopicId.IsZero && _table.Image.Find(key.Topic) is { } topic && topic.Id != offset.TopicId;
 
-    /// <summary>A member that names itself must be one; only groups that are not classic look at that.</summary>
+    /// <summary>Validates the member named in a fetch; only consumer and streams groups check it.</summary>
     private ErrorCode ValidateFetch(OffsetFetchRequest.Group request) => _table.Find(request.GroupId) switch
     {
         ConsumerGroup consumer => consumer.ValidateFetch(request.MemberId, request.MemberEpoch),

@@ -7,10 +7,10 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups;
 
-// How a generation begins and how it gets its assignment.
+// Rebalances of classic groups: starting a generation and distributing its assignment.
 internal sealed partial class GroupCoordinator
 {
-    /// <summary>Fetches a member's assignment; it waits until the leader's sync is stored.</summary>
+    /// <summary>Handles SyncGroup. The response waits until the leader's assignment is stored.</summary>
     public void Sync(
         SyncGroupRequest request, in RequestContext context, PendingReply reply, Instant now, Effects effects)
     {
@@ -63,7 +63,7 @@ internal sealed partial class GroupCoordinator
         return group.State == GroupState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    /// <summary>Stores the leader's assignment; all who wait for theirs get it when it is committed.</summary>
+    /// <summary>Stores the leader's assignment; waiting members get theirs once the record is committed.</summary>
     private void Assign(
         ClassicGroup group, List<SyncGroupRequest.MemberAssignment> assignments, Instant now, Effects effects)
     {
@@ -94,7 +94,7 @@ internal sealed partial class GroupCoordinator
         }
     }
 
-    /// <summary>Calls the members together again.</summary>
+    /// <summary>Starts a rebalance.</summary>
     private void Rebalance(ClassicGroup group, Instant now, Effects effects)
     {
         if (group.State == GroupState.CompletingRebalance)
@@ -114,7 +114,7 @@ internal sealed partial class GroupCoordinator
             AwaitMembers(group, now);
     }
 
-    /// <summary>Waits a while for more members of a group that was empty.</summary>
+    /// <summary>Starts or extends the initial rebalance delay, in which a new group waits for more members.</summary>
     private void Gather(ClassicGroup group, int leftMs, Instant now)
     {
         var delayMs = Math.Min(_settings.InitialRebalanceDelayMs, leftMs);
@@ -136,7 +136,9 @@ internal sealed partial class GroupCoordinator
             CompleteJoin(group, now, effects);
     }
 
-    /// <summary>Begins the next generation with those who joined and the static members, who may be late.</summary>
+    /// <summary>
+    /// Starts the next generation with the members that rejoined and all static members, even late ones.
+    /// </summary>
     private void CompleteJoin(ClassicGroup group, Instant now, Effects effects)
     {
         foreach (var member in group.Members.Where(member => member is { Join: null, InstanceId: null }).ToList())
@@ -179,7 +181,9 @@ internal sealed partial class GroupCoordinator
         GroupRecords.Store(effects, group.GroupId, empty);
     }
 
-    /// <summary>Sends waiting syncs back. Their sessions stood still while they waited and begin anew.</summary>
+    /// <summary>
+    /// Fails the parked syncs and renews those members' sessions, which were suspended while they waited.
+    /// </summary>
     private void ReleaseSyncs(ClassicGroup group, ErrorCode error, Instant now, Effects effects)
     {
         foreach (var member in group.Members)
@@ -200,8 +204,8 @@ internal sealed partial class GroupCoordinator
     }
 
     /// <summary>
-    /// After members went, or ids that were only handed out: a generation begins anew, or one that waited for them
-    /// begins.
+    /// Called after members or pending member ids are removed: starts a rebalance, or completes one that waited for
+    /// them.
     /// </summary>
     private void AfterRemoval(ClassicGroup group, bool membersWent, Instant now, Effects effects)
     {

@@ -8,7 +8,7 @@ namespace Millrace.Core.Groups;
 // KIP-932
 internal sealed partial class GroupCoordinator
 {
-    /// <summary>What administrators do with share groups.</summary>
+    /// <summary>The admin operations on share groups.</summary>
     public ShareGroups ShareGroups => _shares;
 
     public bool IsShareGroup(string groupId) => _table.Find<ShareGroup>(groupId) is not null;

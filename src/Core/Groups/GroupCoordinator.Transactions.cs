@@ -13,9 +13,8 @@ namespace Millrace.Core.Groups;
 internal sealed partial class GroupCoordinator
 {
     /// <summary>
-    /// Commits offsets that count when the producer's transaction is committed, which this partition of
-    /// __consumer_offsets is part of. The response has a place for each partition, as for a commit without a
-    /// transaction.
+    /// Commits offsets that take effect when the producer's transaction commits. This partition of __consumer_offsets
+    /// is part of that transaction. The response has an entry for each partition, as for a plain commit.
     /// </summary>
     public void CommitOffsets(
         TxnOffsetCommitRequest request, TxnOffsetCommitResponse response, PendingReply reply, Instant now,
@@ -42,8 +41,8 @@ internal sealed partial class GroupCoordinator
     }
 
     /// <summary>
-    /// Anybody who says nothing of a member may commit, as old versions can't say more; whoever does must be one of the
-    /// current generation (KIP-447).
+    /// Validates a transactional commit. A request without member information is accepted, since old versions cannot
+    /// send any; otherwise it must come from a member of the current generation (KIP-447).
     /// </summary>
     private ErrorCode ValidateCommit(TxnOffsetCommitRequest request)
     {

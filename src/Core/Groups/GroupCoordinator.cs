@@ -12,26 +12,23 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups;
 
 /// <summary>
-/// The coordinator of the groups whose ids fall to one partition of __consumer_offsets, and of their offsets. It serves
-/// classic groups itself, consumer groups by <see cref="ConsumerGroups"/>, share groups by
-/// <see cref="Share.ShareGroups"/>, streams groups by <see cref="StreamsGroups"/>. A pure core: the shell serialises
-/// the calls, appends the records of <see cref="Effects"/> as one batch, calls <see cref="Replay"/> for each and sends
-/// the replies when they are due.
+/// Coordinates the groups that map to one partition of __consumer_offsets, and their offsets. It serves classic groups
+/// itself and delegates the rest to <see cref="ConsumerGroups"/>, <see cref="Share.ShareGroups"/> and
+/// <see cref="StreamsGroups"/>. It is a pure core: the shell serialises the calls, appends the records of
+/// <see cref="Effects"/> as one batch, calls <see cref="Replay"/> for each and sends the replies when they are due.
+/// <para>Joins wait until all members have rejoined, syncs until the leader's assignment is in the log (KIP-62, 345,
+/// 394).</para>
+/// <para>1. Only <see cref="Replay"/> changes offsets and stored group metadata, both live and on load.</para>
+/// <para>2. A call's records are replayed before the next call. If the append fails, the shell fails the call's replies
+/// with <see cref="GroupErrors.Fail"/> and parked requests with <see cref="Resign"/>, then loads a new coordinator from
+/// the log.</para>
+/// <para>3. Reads see all replayed records, committed or not. A response that a crash must not invalidate is sent as if
+/// <see cref="CoordinatorReply.AfterCommit"/> were set.</para>
+/// <para>4. Bytes from a request are copied before they are kept.</para>
+/// <para>5. A group id identifies one group of one type.</para>
+/// <para>6. A transactional offset takes effect when its commit marker is replayed. Of two offsets for a partition, the
+/// later one in the log wins, regardless of the order of the markers.</para>
 /// </summary>
-/// <remarks>
-/// <para>Joins wait until all members rejoined, syncs until the leader's assignment is in the log (KIP-62, 345, 394).
-/// </para>
-/// <para>1. Offsets and stored group metadata change in <see cref="Replay"/> only, live and on load alike.</para>
-/// <para>2. A call that yields records is followed by their replay before the next call. If the append fails, the
-/// shell answers the call's replies with <see cref="GroupErrors.Fail"/>, those that wait with <see cref="Resign"/>, and
-/// loads a new coordinator from the log.</para>
-/// <para>3. Reads see what was replayed, committed or not; an answer built from a read that must not be undone by a
-/// crash is sent as if <see cref="CoordinatorReply.AfterCommit"/>.</para>
-/// <para>4. Nothing that a request holds as bytes is kept without a copy.</para>
-/// <para>5. A group id is that of one group, of one kind.</para>
-/// <para>6. An offset that was committed in a transaction counts once the transaction's marker was replayed; of two
-/// offsets for a partition that counts which stands later in the log, wherever the markers stand.</para>
-/// </remarks>
 internal sealed partial class GroupCoordinator : ICoordinatorCore
 {
     private readonly GroupSettings _settings;
@@ -59,10 +56,10 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
 
     public static string Kept => "groups";
 
-    /// <summary>Groups of this shard, those with offsets only included.</summary>
+    /// <summary>The number of groups in this shard, including those that only hold offsets.</summary>
     public int GroupCount => _table.Count;
 
-    /// <summary>About what their members take in memory.</summary>
+    /// <summary>The approximate memory that the members of all groups use.</summary>
     public long MemberBytes => _table.MemberBytes;
 
     public string? LimitReached => GroupCount >= _settings.MaxGroups ? "group.coordinator.max.groups"
@@ -70,8 +67,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
         : null;
 
     /// <summary>
-    /// Applies one record, with the producer whose transaction it is part of, if any. Types of records that nobody
-    /// knows are passed over.
+    /// Applies one record, with the id of its transactional producer, if any. Unknown record types are skipped.
     /// </summary>
     /// <exception cref="MalformedFrameException">The record does not follow its specification.</exception>
     public void Replay(
@@ -103,7 +99,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
         }
     }
 
-    /// <summary>Applies a transaction's marker: what the producer committed counts now, or never did.</summary>
+    /// <summary>Applies a transaction marker: the producer's pending offsets take effect or are discarded.</summary>
     public void ReplayEndTransaction(long producerId, bool isCommit)
     {
         foreach (var (key, offset) in _pending.Take(producerId))
@@ -115,7 +111,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
         }
     }
 
-    /// <summary>Begins service after the log was replayed: every stored member gets a full session.</summary>
+    /// <summary>Starts serving after the log is replayed; every stored member gets a full session timeout.</summary>
     public void Start(Instant now)
     {
         foreach (var group in _table.Groups.OfType<ClassicGroup>())
@@ -127,7 +123,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
         _nextCleanup = now + _settings.OffsetsRetentionCheckIntervalMs;
     }
 
-    /// <summary>The cluster's topics and settings are these from now on.</summary>
+    /// <summary>Switches to a new image of the cluster's topics and configs.</summary>
     public void OnMetadata(ClusterImage image, Instant now)
     {
         if (ReferenceEquals(image, _table.Image))
@@ -136,7 +132,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
         _consumers.OnMetadata(now);
     }
 
-    /// <summary>Answers everything that waits; the coordinator is not used any more.</summary>
+    /// <summary>Fails all parked requests. The coordinator must not be used afterwards.</summary>
     public void Resign(ErrorCode error, Effects effects)
     {
         foreach (var group in _table.Groups.OfType<ClassicGroup>())
@@ -188,7 +184,7 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
 
     private ClassicGroup GetOrAdd(string groupId) => _table.GetOrAdd(groupId, id => new ClassicGroup(id));
 
-    /// <summary>A group goes; one that had offsets leaves a holder of them behind.</summary>
+    /// <summary>Removes a group. If it still has offsets, an empty classic group remains to hold them.</summary>
     private void Forget(string groupId)
     {
         _table.Remove(groupId);
@@ -196,14 +192,16 @@ internal sealed partial class GroupCoordinator : ICoordinatorCore
             GetOrAdd(groupId);
     }
 
-    /// <summary>Whose offsets are known is a group: a classic one unless its records say otherwise.</summary>
+    /// <summary>
+    /// Ensures that a group with offsets exists, as a classic group unless its records give another type.
+    /// </summary>
     private void KeepGroup(string groupId)
     {
         if (_table.Find(groupId) is null)
             GetOrAdd(groupId);
     }
 
-    /// <summary>Whether the group has offsets, be they committed or pending.</summary>
+    /// <summary>Whether the group has committed or pending offsets.</summary>
     private bool HasOffsets(string groupId) => _offsets.Has(groupId) || _pending.Has(groupId);
 
     private void RenewSession(ClassicGroup group, ClassicMember member, Instant now)

@@ -4,10 +4,10 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups;
 
-/// <summary>Turns replies into refusals when their records could not be stored.</summary>
+/// <summary>Turns responses into errors when their records could not be stored.</summary>
 internal static class GroupErrors
 {
-    /// <summary>Makes a response say that the request failed; partitions that failed before keep their error.</summary>
+    /// <summary>Sets the error on a response; partitions that already failed keep their own error.</summary>
     public static void Fail(IMessage response, ErrorCode error)
     {
         switch (response)
@@ -66,7 +66,7 @@ internal static class GroupErrors
                 FailPartitions(commit, error);
                 break;
             default:
-                throw new ArgumentException($"{response.GetType().Name} is no answer of a group coordinator.");
+                throw new ArgumentException($"{response.GetType().Name} is not a group coordinator response.");
         }
     }
 

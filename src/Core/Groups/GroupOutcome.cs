@@ -3,7 +3,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups;
 
-/// <summary>What came of a step that is part of the answer to a request. Never on the wire.</summary>
+/// <summary>The result of one internal step of a request. Never sent on the wire.</summary>
 internal sealed class GroupOutcome(ErrorCode error) : IMessage
 {
     public ErrorCode ErrorCode { get; set; } = error;

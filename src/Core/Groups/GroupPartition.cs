@@ -1,6 +1,6 @@
 namespace Millrace.Core.Groups;
 
-/// <summary>Which partition of __consumer_offsets keeps a group.</summary>
+/// <summary>Maps a group to its partition of __consumer_offsets.</summary>
 internal static class GroupPartition
 {
     /// <summary>The absolute value of Java's hash of the id, modulo the partitions; -2^31 counts as 0.</summary>

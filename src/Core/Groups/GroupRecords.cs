@@ -7,8 +7,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups;
 
 /// <summary>
-/// The records of __consumer_offsets: a key is an int16 type and a structure, a value an int16 version and a structure.
-/// Those of consumer, share and streams groups begin alike, so that one form serves for what is kept of them.
+/// The records of __consumer_offsets. A key is an int16 type and a struct; a value is an int16 version and a struct.
+/// The keys of consumer, share and streams groups start alike, so one reader handles them all.
 /// </summary>
 internal static class GroupRecords
 {
@@ -38,7 +38,7 @@ internal static class GroupRecords
     public static void DeleteGroup(Effects effects, string group) =>
         effects.Append(GroupMetadata, new GroupMetadataKey { Group = group }, 0, null);
 
-    /// <summary>The kind of group that has such records; classic also for types that nobody knows.</summary>
+    /// <summary>The group type that a record type belongs to; Classic for unknown record types.</summary>
     public static GroupType GroupOf(short type) => type switch
     {
         >= 3 and <= 8 or 16 => GroupType.Consumer,
@@ -48,8 +48,8 @@ internal static class GroupRecords
     };
 
     /// <summary>
-    /// The group that a key of a record of a group that is not classic names, and what it names besides, a member or a
-    /// regular expression; "" if nothing.
+    /// Reads the key of a consumer, share or streams group record: the group id, and the member id or regular
+    /// expression that follows it ("" if none).
     /// </summary>
     /// <exception cref="MalformedFrameException">The key is too short.</exception>
     public static (string Group, string Detail) ReadNames(ReadOnlyMemory<byte> key, StringCache strings)
@@ -71,7 +71,7 @@ internal static class GroupRecords
         return reader.Struct<T>(0);
     }
 
-    /// <exception cref="MalformedFrameException">The bytes or their version are not specified.</exception>
+    /// <exception cref="MalformedFrameException">The value is malformed or its version is unknown.</exception>
     public static T ReadValue<T>(ReadOnlyMemory<byte> value, short highestVersion, StringCache strings)
         where T : IMessage, new()
     {

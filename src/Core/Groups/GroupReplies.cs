@@ -17,7 +17,7 @@ internal static class GroupReplies
         ProtocolName = version >= FirstWithNullProtocol ? null : "",
     };
 
-    /// <summary>Answers what a member waits for, before it goes or is replaced.</summary>
+    /// <summary>Fails a member's parked requests before it is removed or replaced.</summary>
     public static void Dismiss(ClassicGroup group, ClassicMember member, ErrorCode error, Effects effects)
     {
         if (group.TakeJoin(member) is { } join)
@@ -27,7 +27,9 @@ internal static class GroupReplies
         member.Sync = null;
     }
 
-    /// <summary>The current generation as a member sees it; the leader sees all members.</summary>
+    /// <summary>
+    /// Builds the JoinGroup response for the current generation; only the leader gets the member list.
+    /// </summary>
     public static JoinGroupResponse Joined(ClassicGroup group, ClassicMember member)
     {
         var response = new JoinGroupResponse
@@ -55,7 +57,7 @@ internal static class GroupReplies
         Assignment = member.Assignment,
     };
 
-    /// <summary>An answer with a place for each partition of the request, all without an error.</summary>
+    /// <summary>Builds a response with an error-free entry for each partition of the request.</summary>
     public static TxnOffsetCommitResponse For(TxnOffsetCommitRequest request) => new()
     {
         Topics = request.Topics.ConvertAll(topic => new TxnOffsetCommitResponse.Topic
@@ -69,7 +71,7 @@ internal static class GroupReplies
         }),
     };
 
-    /// <summary>An answer with a place for each partition of the request, all without an error.</summary>
+    /// <summary>Builds a response with an error-free entry for each partition of the request.</summary>
     public static OffsetCommitResponse For(OffsetCommitRequest request) => new()
     {
         Topics = [.. request.Topics.Select(topic => new OffsetCommitResponse.Topic

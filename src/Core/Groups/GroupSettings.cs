@@ -5,10 +5,10 @@ using Millrace.Core.Groups.Modern;
 
 namespace Millrace.Core.Groups;
 
-/// <summary>What an operator may set about groups; the names and defaults are Kafka's.</summary>
+/// <summary>The group coordinator's settings, with Kafka's names and defaults.</summary>
 internal sealed record GroupSettings
 {
-    /// <summary>What the broker was started with.</summary>
+    /// <summary>Reads the group settings from the broker's startup settings.</summary>
     public static GroupSettings Of(BrokerSettings settings)
     {
         var policy = settings.Text("group.consumer.migration.policy");
@@ -52,7 +52,9 @@ internal sealed record GroupSettings
     /// <summary>group.coordinator.max.member.bytes, which Kafka does not have.</summary>
     public long MaxMemberBytes { get; init; } = 64 << 20;
 
-    /// <summary>How long a join of a member that cannot send heartbeats yet may wait; Kafka fixes it.</summary>
+    /// <summary>
+    /// How long the first join of a new member, which cannot heartbeat yet, may wait; fixed in Kafka.
+    /// </summary>
     public int NewMemberJoinTimeoutMs { get; init; } = 300_000;
 
     /// <summary>offset.metadata.max.bytes</summary>
@@ -70,36 +72,43 @@ internal sealed record GroupSettings
     /// <summary>group.share.max.size</summary>
     public int ShareMaxSize { get; init; } = 200;
 
-    /// <summary>group.consumer.assignors: the first is for members that want none.</summary>
+    /// <summary>group.consumer.assignors; the first is the default.</summary>
     public IReadOnlyList<IPartitionAssignor> ConsumerAssignors { get; init; } =
         [new UniformAssignor(), new RangeAssignor()];
 
-    /// <summary>group.consumer.migration.policy: classic groups in use become consumer groups.</summary>
+    /// <summary>
+    /// group.consumer.migration.policy: whether a non-empty classic group may become a consumer group.
+    /// </summary>
     public bool MayUpgrade { get; init; } = true;
 
-    /// <summary>group.consumer.migration.policy: and go back.</summary>
+    /// <summary>
+    /// group.consumer.migration.policy: whether a non-empty consumer group may become a classic group.
+    /// </summary>
     public bool MayDowngrade { get; init; } = true;
 
-    /// <summary>The broker's settings, where a group has none of its own.</summary>
+    /// <summary>The broker's settings, which apply where a group has no override.</summary>
     public BrokerSettings Broker { get; init; } = new([]);
 
     /// <summary>Bytes of keys and values that one batch of __consumer_offsets may hold.</summary>
     public int MaxBatchBytes { get; init; } = 1_000_000;
 
-    /// <summary>Records after which one <see cref="GroupCoordinator.Expire"/> leaves the rest to the next.</summary>
+    /// <summary>The record limit of one <see cref="GroupCoordinator.Expire"/> call; the next call continues.</summary>
     public int MaxExpiredRecords { get; init; } = 1_000;
 
-    /// <summary>Bytes of keys and values after which it does so; the last record or group may exceed them.</summary>
+    /// <summary>
+    /// The limit on key and value bytes of one <see cref="GroupCoordinator.Expire"/> call; the last record or group may
+    /// exceed it.
+    /// </summary>
     public int MaxExpiredBytes => MaxBatchBytes / 2;
 
     public IPartitionAssignor? Assignor(string name) =>
         ConsumerAssignors.FirstOrDefault(assignor => assignor.Name == name);
 
-    /// <summary>A number of <see cref="GroupConfigs"/>, as it is in force for a group.</summary>
+    /// <summary>A group's effective value of an integer config in <see cref="GroupConfigs"/>.</summary>
     public int OfGroup(string name, string groupId, ClusterImage image) =>
         GroupConfigs.Int(name, groupId, Broker, image.Configs);
 
-    /// <summary>A text of <see cref="GroupConfigs"/>, as it is in force for a group.</summary>
+    /// <summary>A group's effective value of a string config in <see cref="GroupConfigs"/>.</summary>
     public string TextOfGroup(string name, string groupId, ClusterImage image) =>
         GroupConfigs.Text(name, groupId, Broker, image.Configs);
 }

@@ -5,23 +5,22 @@ using Millrace.Protocol;
 namespace Millrace.Core.Groups;
 
 /// <summary>
-/// The groups of one shard, of all kinds, by their ids; when each is to be looked at; and what they know of the
-/// cluster. Owned by a <see cref="GroupCoordinator"/>, shared by the parts of it that serve the kinds.
+/// The groups of one shard by id, their deadline queue, and the cluster image they use. Owned by a
+/// <see cref="GroupCoordinator"/> and shared with its handlers of each group type.
+/// <para>1. An id identifies one group of one type.</para>
+/// <para>2. A draft is a group whose first records are being appended. It carries the state that records lack
+/// (deadlines, parked requests) and becomes the group when they are replayed. If the append fails, the whole table is
+/// dropped.</para>
+/// <para>3. No request creates a group or member beyond the limits, but the log is always loaded in full.</para>
 /// </summary>
-/// <remarks>
-/// <para>1. An id is that of one group, of one kind. 2. A draft is a group whose records are being appended: what is
-/// not in the records (deadlines, requests that wait) is on it, and the replay of the records makes it the group. If
-/// the append fails, the whole table is dropped. 3. No request makes a group, or a member, beyond the most; what the
-/// log has is loaded, however much it is.</para>
-/// </remarks>
-internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
+internal sealed class GroupTable(int maxGroups, long maxMemberBytes)
 {
     private readonly Dictionary<string, Group> _groups = [];
     private readonly Dictionary<string, Group> _drafts = [];
     private readonly PriorityQueue<Group, Instant> _deadlines = new();
-    private long _room; // for members, when they were counted last, less what was asked for since
+    private long _freeMemberBytes; // free at the last count, minus later reservations
 
-    /// <summary>Topics and settings as they were published last.</summary>
+    /// <summary>The latest published image of topics and configs.</summary>
     public ClusterImage Image { get; set; } = ClusterImage.Empty;
 
     public int Count => _groups.Count;
@@ -30,10 +29,10 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
 
     public IEnumerable<Group> Groups => _groups.Values;
 
-    /// <summary>About what the members of all groups take in memory.</summary>
+    /// <summary>The approximate memory that the members of all groups use.</summary>
     public long MemberBytes => _groups.Values.Sum(group => group.MemberBytes);
 
-    /// <summary>The last member that wanted room was refused.</summary>
+    /// <summary>True if the last member that needed memory was rejected.</summary>
     public bool IsFullOfMembers { get; private set; }
 
     public Group? Find(string groupId) => _groups.GetValueOrDefault(groupId);
@@ -42,13 +41,13 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
     public T? Find<T>(string groupId)
         where T : Group => _groups.GetValueOrDefault(groupId) as T;
 
-    /// <summary>Null if the group is there, or there is room for it.</summary>
-    public Verdict? RefusalOf(string groupId) => _groups.Count < mostGroups || _groups.ContainsKey(groupId) ? null
+    /// <summary>Returns an error if the group is new and the group limit is reached; otherwise null.</summary>
+    public Verdict? RefusalOf(string groupId) => _groups.Count < maxGroups || _groups.ContainsKey(groupId) ? null
         : new Verdict(
             ErrorCode.GroupMaxSizeReached,
-            "There is no room for another group: delete some, or raise group.coordinator.max.groups.");
+            "Too many groups: delete some, or raise group.coordinator.max.groups.");
 
-    /// <summary>Null if there is room for the group too, and for a member to take so much from now on.</summary>
+    /// <summary>Checks the group limit and reserves memory for a member of the given size; null on success.</summary>
     public Verdict? RefusalOfMember(
         string groupId, string memberId, string? instanceId, long bytes = Group.BytesPerMember)
     {
@@ -57,17 +56,17 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
         bytes -= Find(groupId)?.BytesOf(memberId, instanceId) ?? 0;
         if (bytes <= 0)
             return null;
-        if (bytes > _room)
-            _room = mostMemberBytes - MemberBytes;
-        IsFullOfMembers = bytes > _room;
+        if (bytes > _freeMemberBytes)
+            _freeMemberBytes = maxMemberBytes - MemberBytes;
+        IsFullOfMembers = bytes > _freeMemberBytes;
         if (IsFullOfMembers)
         {
             return new Verdict(
                 ErrorCode.GroupMaxSizeReached,
-                "There is no room for another member: raise group.coordinator.max.member.bytes.");
+                "Group members have reached their memory limit: raise group.coordinator.max.member.bytes.");
         }
 
-        _room -= bytes;
+        _freeMemberBytes -= bytes;
         return null;
     }
 
@@ -75,15 +74,15 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
 
     public bool Remove(string groupId) => _groups.Remove(groupId);
 
-    /// <summary>Keeps a group until its first record is replayed, which is in this call.</summary>
+    /// <summary>Holds a new group until its first record is replayed, which happens right after this call.</summary>
     public void Draft(Group group) => _drafts[group.GroupId] = group;
 
-    /// <summary>The call that wanted a draft was refused after all.</summary>
+    /// <summary>Discards the draft of a request that was rejected.</summary>
     public void DropDraft(string groupId) => _drafts.Remove(groupId);
 
     /// <summary>
-    /// The group for a record of its kind: the one that is there, or else the draft or a new one, in the place of a
-    /// group of another kind if there is one.
+    /// Returns the group for a record of type <typeparamref name="T"/>: the existing one, or else the draft or a new
+    /// one, which replaces any group of another type.
     /// </summary>
     public T GetOrAdd<T>(string groupId, Func<string, T> create)
         where T : Group
@@ -97,7 +96,7 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
         return group;
     }
 
-    /// <summary>Makes the draft of this kind the group, if there is one.</summary>
+    /// <summary>Promotes the draft of this type to the group, if there is one.</summary>
     public bool TryAddDraft<T>(string groupId)
         where T : Group
     {
@@ -108,7 +107,7 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
         return true;
     }
 
-    /// <summary>Sees to it that the group is due by then.</summary>
+    /// <summary>Schedules the group to be checked no later than the deadline.</summary>
     public void Arm(Group group, Instant deadline)
     {
         if (deadline >= group.ArmedAt)
@@ -117,7 +116,7 @@ internal sealed class GroupTable(int mostGroups, long mostMemberBytes)
         _deadlines.Enqueue(group, deadline);
     }
 
-    /// <summary>The next group that is due, which is not armed any more then.</summary>
+    /// <summary>Dequeues the next group that is due and disarms it.</summary>
     public bool TryTakeDue(Instant now, out Group due)
     {
         while (_deadlines.TryPeek(out var group, out var deadline) && deadline <= now)

@@ -1,8 +1,8 @@
 namespace Millrace.Core.Groups;
 
-/// <summary>The source of the unique ends of member ids: randomness is an input of the core.</summary>
+/// <summary>Generates the unique suffixes of member ids, so that randomness is an input of the core.</summary>
 internal interface IMemberIds
 {
-    /// <summary>A text that no call has given before, such as a UUID.</summary>
+    /// <summary>Returns a string that no earlier call returned, such as a UUID.</summary>
     string Next();
 }

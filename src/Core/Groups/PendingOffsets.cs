@@ -1,10 +1,10 @@
 namespace Millrace.Core.Groups;
 
 /// <summary>
-/// Offsets that were committed in transactions which are still open, by the producer that will end them (KIP-447).
-/// Durable state that only <see cref="GroupCoordinator.Replay"/> changes.
+/// Offsets committed in open transactions, by producer id (KIP-447). Durable state that only
+/// <see cref="GroupCoordinator.Replay"/> changes.
+/// <para>The per-key and per-group counts cover all producers' offsets, and zero counts are removed.</para>
 /// </summary>
-/// <remarks>1. The counts of keys and groups are those of all producers' offsets; none of them is zero.</remarks>
 internal sealed class PendingOffsets
 {
     private readonly Dictionary<long, Dictionary<OffsetKey, CommittedOffset>> _producers = [];
@@ -15,7 +15,7 @@ internal sealed class PendingOffsets
 
     public bool Has(string group) => _groups.ContainsKey(group);
 
-    /// <summary>Where a group's offset is pending, in ascending order.</summary>
+    /// <summary>The keys of a group's pending offsets, in ascending order.</summary>
     public IEnumerable<OffsetKey> Of(string group) =>
         _keys.Keys.Where(key => key.Group == group)
             .OrderBy(key => key.Topic, StringComparer.Ordinal).ThenBy(key => key.Partition);
@@ -30,7 +30,7 @@ internal sealed class PendingOffsets
             offsets[key] = offset;
     }
 
-    /// <summary>The producer's transaction ended: its offsets are pending no more.</summary>
+    /// <summary>Removes and returns the pending offsets of a producer whose transaction ended.</summary>
     public IReadOnlyCollection<KeyValuePair<OffsetKey, CommittedOffset>> Take(long producerId)
     {
         if (!_producers.Remove(producerId, out var offsets))
@@ -40,7 +40,7 @@ internal sealed class PendingOffsets
         return offsets;
     }
 
-    /// <summary>The offset was deleted: no transaction brings it back.</summary>
+    /// <summary>Removes a deleted offset from all open transactions, so that no commit restores it.</summary>
     public void Remove(in OffsetKey key)
     {
         if (!Has(key))

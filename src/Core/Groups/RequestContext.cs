@@ -1,4 +1,4 @@
 namespace Millrace.Core.Groups;
 
-/// <summary>Who asks, and in which version of the API.</summary>
+/// <summary>The API version of a request and the client that sent it.</summary>
 internal readonly record struct RequestContext(short ApiVersion, string ClientId, string ClientHost);

@@ -3,18 +3,18 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Quotas;
 
 /// <summary>
-/// What one client is held to; null for what it may do without limit. Clients to whom the same quota of a user applies
-/// share its rate.
+/// One client's quotas; a null quota is unlimited. Clients covered by the same user quota share its rate.
 /// </summary>
 /// <param name="Produced">Bytes of Produce requests: <c>producer_byte_rate</c>.</param>
 /// <param name="Fetched">Bytes of records: <c>consumer_byte_rate</c>.</param>
-/// <param name="Worked">Percents of a thread that serves connections: <c>request_percentage</c>.</param>
+/// <param name="Worked">Percentage of a network thread's time: <c>request_percentage</c>.</param>
 /// <param name="Changed">Partitions that are created and deleted: <c>controller_mutation_rate</c>.</param>
 internal sealed record ClientQuota(
     QuotaRate? Produced, QuotaRate? Fetched, QuotaRate? Worked, MutationCredit? Changed = null)
 {
     /// <summary>
-    /// Whether an answer may hold so many bytes of records; if not it has none, and says for how long to wait.
+    /// Whether a Fetch response may carry this many record bytes. If not, it is sent empty, with
+    /// <paramref name="waitMs"/> as its throttle time.
     /// </summary>
     public bool TryFetch(long bytes, Instant now, out int waitMs)
     {

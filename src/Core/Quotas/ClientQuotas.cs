@@ -6,22 +6,21 @@ using Millrace.Core.Controller.Admin;
 namespace Millrace.Core.Quotas;
 
 /// <summary>
-/// Finds the quotas of a client, as Kafka does: of all that apply the most particular counts, and one of a user before
-/// one of a client id (KIP-55).
+/// Resolves a client's quotas as Kafka does: the most specific quota wins, and a user quota precedes a client-id quota
+/// (KIP-55). Owned by the broker; the metadata publisher calls <see cref="Set"/>, and any loop may call the rest.
+/// <para>1. No lookup happens while no quota is set.</para>
+/// <para>2. Measured rates survive a change of limits.</para>
+/// <para>3. Clients choose their own ids, so the cache is bounded: beyond <see cref="MaxCharacters"/> it is cleared
+/// and measurement restarts.</para>
 /// </summary>
-/// <remarks>
-/// <para>Owned by the broker; <see cref="Set"/> is called by the publisher, all else from any loop. 1. While no quota
-/// is set nothing is looked up. 2. What was measured outlives a change of limits. 3. Clients name themselves: beyond
-/// <see cref="MostCharacters"/> all are forgotten, and measured anew.</para>
-/// </remarks>
 internal sealed class ClientQuotas(QuotaWindows windows)
 {
-    private const int MostCharacters = 10_000_000;
+    private const int MaxCharacters = 10_000_000;
 
-    /// <summary>What is kept of a client besides its id takes as much.</summary>
-    private const int CharactersOfAClient = 100;
+    /// <summary>The estimated size of a client's entry, excluding its id, in characters.</summary>
+    private const int OverheadPerClient = 100;
 
-    /// <summary>Nobody can log in yet.</summary>
+    /// <summary>The principal of every client, since there is no authentication yet.</summary>
     private const string User = "ANONYMOUS";
 
     private static readonly ClientQuota Unlimited = new(null, null, null);
@@ -29,7 +28,7 @@ internal sealed class ClientQuotas(QuotaWindows windows)
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Key, QuotaEntity Of), Limited> _measured = [];
     private volatile Known? _known;
-    private int _characters; // of all that were found since the last were forgotten, also under former quotas
+    private int _characters; // cached since the last clear, including under earlier quota images
 
     public void Set(ClientQuotasImage image)
     {
@@ -38,7 +37,7 @@ internal sealed class ClientQuotas(QuotaWindows windows)
             _known = isAny ? new Known(image, new ConcurrentDictionary<string, ClientQuota?>()) : null;
     }
 
-    /// <summary>Null for who may do as much as it likes.</summary>
+    /// <summary>The client's quotas; null if it has none.</summary>
     public ClientQuota? Of(string clientId)
     {
         if (_known is not { } known)
@@ -52,8 +51,8 @@ internal sealed class ClientQuotas(QuotaWindows windows)
         {
             if (_known is not { } known)
                 return null;
-            _characters += clientId.Length + CharactersOfAClient;
-            if (_characters > MostCharacters)
+            _characters += clientId.Length + OverheadPerClient;
+            if (_characters > MaxCharacters)
             {
                 known.Clients.Clear();
                 _measured.Clear();
@@ -63,9 +62,9 @@ internal sealed class ClientQuotas(QuotaWindows windows)
             var found = new ClientQuota(
                 Find("producer_byte_rate", clientId, known.Image, () => new QuotaRate(windows)),
                 Find("consumer_byte_rate", clientId, known.Image, () => new QuotaRate(windows)),
-                // Work comes in small pieces: who has done too much need not wait until all of it is forgotten.
+                // Request time accrues in small amounts, so its throttle time is capped at one window.
                 Find("request_percentage", clientId, known.Image,
-                    () => new QuotaRate(windows) { LongestWaitMs = (int)windows.SizeMs }),
+                    () => new QuotaRate(windows) { MaxThrottleMs = (int)windows.SizeMs }),
                 Find("controller_mutation_rate", clientId, known.Image, () => new MutationCredit(windows)));
             return known.Clients[clientId] = found == Unlimited ? null : found;
         }
@@ -87,7 +86,7 @@ internal sealed class ClientQuotas(QuotaWindows windows)
         return null;
     }
 
-    /// <summary>For whom a quota may be that applies, the first before the others, and who is measured then.</summary>
+    /// <summary>The entities whose quota may apply, in order of precedence, each with the entity to meter.</summary>
     private static (QuotaEntity Of, QuotaEntity Measured)[] Levels(string clientId)
     {
         var (user, anyUser) = ((QuotaChanges.User, User), (QuotaChanges.User, (string?)null));

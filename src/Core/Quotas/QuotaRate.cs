@@ -2,12 +2,12 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Quotas;
 
-/// <summary>Of how many windows of time a rate is the average.</summary>
+/// <summary>The number and size of the time windows that a rate is averaged over.</summary>
 /// <param name="Count"><c>quota.window.num</c>.</param>
 /// <param name="SizeMs"><c>quota.window.size.seconds</c>.</param>
 internal readonly record struct QuotaWindows(int Count, long SizeMs);
 
-/// <summary>Something of which clients may have so much a second.</summary>
+/// <summary>A quantity with a per-second limit.</summary>
 internal abstract class Limited
 {
     private double _limit;
@@ -20,27 +20,25 @@ internal abstract class Limited
 }
 
 /// <summary>
-/// How much comes in a second, on average over the last windows, and how long to wait where that is too much. It
-/// measures as Kafka does.
+/// Measures a per-second rate over the recent windows and computes the throttle time, as Kafka does. Owned by
+/// <see cref="ClientQuotas"/>. Thread-safe.
+/// <para>1. A window starts with the first sample after the previous window ends.</para>
+/// <para>2. A window that overlaps the measured period counts in full.</para>
+/// <para>3. Empty windows count too, which allows bursts.</para>
 /// </summary>
-/// <remarks>
-/// <para>Owned by <see cref="ClientQuotas"/>, used from any loop, under its lock. 1. A window begins with what comes
-/// first behind the end of the one before. 2. One that has reached into the time that counts does so as a whole. 3.
-/// Windows in which nothing came count too: a burst is allowed.</para>
-/// </remarks>
 internal sealed class QuotaRate(QuotaWindows windows) : Limited
 {
     private readonly Lock _gate = new();
     private readonly Window[] _windows = new Window[windows.Count + 1];
     private int _current;
 
-    /// <summary>Nobody waits longer.</summary>
-    public int LongestWaitMs { get; init; } = int.MaxValue;
+    /// <summary>The upper bound of the throttle time.</summary>
+    public int MaxThrottleMs { get; init; } = int.MaxValue;
 
-    /// <summary>More than this at once is too much even when nothing came before.</summary>
+    /// <summary>The largest amount that an idle client may use at once without being throttled.</summary>
     public double Burst => Limit * (windows.Count - 1) * windows.SizeMs / 1000;
 
-    /// <summary>Counts it; for how many milliseconds nothing more should come then.</summary>
+    /// <summary>Records the amount and returns the throttle time in milliseconds.</summary>
     public int Add(double amount, Instant now)
     {
         lock (_gate)
@@ -51,8 +49,9 @@ internal sealed class QuotaRate(QuotaWindows windows) : Limited
     }
 
     /// <summary>
-    /// Counts it unless that is too much: then <paramref name="waitMs"/> says how long to wait. What no time would
-    /// allow is counted when there is nothing else, so that its reader gets on, and the wait comes behind it.
+    /// Records the amount unless it exceeds the quota; <paramref name="waitMs"/> is the throttle time. An amount larger
+    /// than the burst is accepted when nothing else is recorded, so that the consumer makes progress, and is throttled
+    /// afterwards.
     /// </summary>
     public bool TryAdd(double amount, Instant now, out int waitMs)
     {
@@ -78,12 +77,12 @@ internal sealed class QuotaRate(QuotaWindows windows) : Limited
         _windows[_current].Last = now;
     }
 
-    /// <summary>Until what came, and so much more, is spread over enough time.</summary>
+    /// <summary>The time until the recorded amount plus <paramref name="more"/> is within the limit.</summary>
     private int Wait(double more, Instant now)
     {
         var (amount, elapsedMs) = Sum(now);
         var waitMs = ((amount + more) * 1000 / Limit) - elapsedMs;
-        return (int)Math.Clamp(Math.Round(waitMs), 0, LongestWaitMs);
+        return (int)Math.Clamp(Math.Round(waitMs), 0, MaxThrottleMs);
     }
 
     private (double Amount, long ElapsedMs) Sum(Instant now)

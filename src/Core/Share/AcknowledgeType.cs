@@ -1,6 +1,6 @@
 namespace Millrace.Core.Share;
 
-/// <summary>What a member says of a record that it has acquired, by Kafka's numbers.</summary>
+/// <summary>How a member acknowledges an acquired record, with Kafka's numbers.</summary>
 internal enum AcknowledgeType : sbyte
 {
     /// <summary>There is no record with this offset.</summary>

@@ -1,6 +1,6 @@
 namespace Millrace.Core.Share;
 
-/// <summary>What a member says of records: one type for all of them, or one for each.</summary>
+/// <summary>Acknowledgements for a range of offsets: one type for the whole range, or one per offset.</summary>
 internal readonly record struct AcknowledgementBatch(
     long FirstOffset, long LastOffset, IReadOnlyList<sbyte> Types)
 {
@@ -8,8 +8,8 @@ internal readonly record struct AcknowledgementBatch(
         (AcknowledgeType)(Types.Count == 1 ? Types[0] : Types[(int)(offset - FirstOffset)]);
 
     /// <summary>
-    /// Whether the batches of a partition can be understood: in ascending order, none inverted, each with one type or
-    /// one for each offset, and those known. To renew the request has to say so.
+    /// Whether a partition's batches are well formed: ascending, not inverted, each with one known type or one per
+    /// offset. Renew is valid only if the request declares it.
     /// </summary>
     public static bool AreValid(IReadOnlyList<AcknowledgementBatch> batches, bool mayRenew)
     {

@@ -1,7 +1,7 @@
 namespace Millrace.Core.Share;
 
 /// <summary>How much one fetch may acquire.</summary>
-/// <param name="MaxRecords">Records in all; rounded up to the whole batch unless strict.</param>
-/// <param name="BatchSize">Records after which what is acquired is told as another batch.</param>
-/// <param name="IsStrict">ShareAcquireMode 1: not a record more (KIP-1206).</param>
+/// <param name="MaxRecords">The total number of records; rounded up to a whole batch unless strict.</param>
+/// <param name="BatchSize">The number of records after which the response starts a new acquired range.</param>
+/// <param name="IsStrict">ShareAcquireMode 1: the record limit is never exceeded (KIP-1206).</param>
 internal readonly record struct FetchLimits(long MaxRecords, long BatchSize, bool IsStrict = false);

@@ -1,7 +1,7 @@
 namespace Millrace.Core.Share;
 
-/// <summary>A batch that was read from the log, to be acquired from.</summary>
-/// <param name="BaseOffset">Its first offset.</param>
-/// <param name="LastOffset">Its last offset.</param>
-/// <param name="IsAborted">Its transaction was aborted, and the group is not to see that.</param>
+/// <summary>A batch read from the log, whose records may be acquired.</summary>
+/// <param name="BaseOffset">The batch's first offset.</param>
+/// <param name="LastOffset">The batch's last offset.</param>
+/// <param name="IsAborted">True if the batch's transaction was aborted and the group must not see it.</param>
 internal readonly record struct FetchedBatch(long BaseOffset, long LastOffset, bool IsAborted = false);

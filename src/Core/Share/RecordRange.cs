@@ -2,17 +2,17 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Share;
 
-/// <summary>Neighbouring offsets of a share partition that fared alike; the last is included.</summary>
+/// <summary>An inclusive range of consecutive offsets of a share partition that have the same state.</summary>
 /// <param name="First">The first offset.</param>
 /// <param name="Last">The last offset.</param>
-/// <param name="State">What has become of them.</param>
-/// <param name="DeliveryCount">How often they were acquired.</param>
+/// <param name="State">The delivery state.</param>
+/// <param name="DeliveryCount">How often the records were acquired.</param>
 /// <param name="Owner">The member that has acquired them; null in every other state.</param>
-/// <param name="LockEnd">When it loses them.</param>
+/// <param name="LockEnd">When the acquisition lock expires.</param>
 internal readonly record struct RecordRange(
     long First, long Last, RecordState State, short DeliveryCount, string? Owner, Instant LockEnd)
 {
-    /// <summary>Nobody will get them any more.</summary>
+    /// <summary>True if the records will not be delivered again.</summary>
     public bool IsDone => State is RecordState.Acknowledged or RecordState.Archived;
 
     public long Count => Last - First + 1;
@@ -20,8 +20,8 @@ internal readonly record struct RecordRange(
     public static RecordRange Unowned(long first, long last, RecordState state, short deliveryCount) =>
         new(first, last, state, deliveryCount, null, Instant.Never);
 
-    /// <summary>Whether the next one fared alike.</summary>
-    public bool IsGoneOnBy(in RecordRange next) => this with { First = next.First, Last = next.Last } == next;
+    /// <summary>Whether the next range differs only in its offsets, so that the two can be merged.</summary>
+    public bool CanMergeWith(in RecordRange next) => this with { First = next.First, Last = next.Last } == next;
 
     public RecordRange Acquire(string member, Instant lockEnd) => this with
     {
@@ -31,10 +31,10 @@ internal readonly record struct RecordRange(
         LockEnd = lockEnd,
     };
 
-    /// <summary>Available again, or archived if it was delivered as often as may be.</summary>
+    /// <summary>Makes the range available again, or archives it if it has reached the delivery count limit.</summary>
     public RecordRange Release(int deliveryCountLimit) =>
         End(DeliveryCount < deliveryCountLimit ? RecordState.Available : RecordState.Archived);
 
-    /// <summary>Nobody's any more.</summary>
+    /// <summary>Drops the acquisition lock and moves the range to the given state.</summary>
     public RecordRange End(RecordState state) => Unowned(First, Last, state, DeliveryCount);
 }

@@ -4,9 +4,9 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// What has become of each offset from a start to an end, as ranges. 1. The ranges ascend and tile what lies between
-/// the start and the end, without a hole. 2. Neighbours that fared alike are one range once
-/// <see cref="Join"/> was called.
+/// The state of every offset from a start to an end, as ranges.
+/// <para>1. The ranges ascend and cover the start to the end without gaps.</para>
+/// <para>2. After <see cref="Join"/>, adjacent ranges have different states.</para>
 /// </summary>
 internal sealed class RecordRanges(long start)
 {
@@ -15,7 +15,7 @@ internal sealed class RecordRanges(long start)
     /// <summary>The first offset.</summary>
     public long Start { get; private set; } = start;
 
-    /// <summary>The offset behind the last.</summary>
+    /// <summary>The offset after the last one.</summary>
     public long End { get; private set; } = start;
 
     public ReadOnlySpan<RecordRange> All => CollectionsMarshal.AsSpan(_ranges);
@@ -36,8 +36,8 @@ internal sealed class RecordRanges(long start)
     }
 
     /// <summary>
-    /// Changes what lies from <paramref name="first"/> to <paramref name="last"/> and between start and end, range by
-    /// range; ranges that reach further are split.
+    /// Applies a change to each range from <paramref name="first"/> to <paramref name="last"/>, clamped to the start
+    /// and end. Ranges that cross those bounds are split.
     /// </summary>
     public void Change(long first, long last, Func<RecordRange, RecordRange> change)
     {
@@ -55,7 +55,7 @@ internal sealed class RecordRanges(long start)
         }
     }
 
-    /// <summary>What lies from the first to the last offset, cut to that.</summary>
+    /// <summary>The ranges between two offsets, inclusive, trimmed to those bounds.</summary>
     public IEnumerable<RecordRange> Between(long first, long last)
     {
         for (var i = IndexOf(first); i < _ranges.Count && _ranges[i].First <= last; i++)
@@ -66,14 +66,14 @@ internal sealed class RecordRanges(long start)
             };
     }
 
-    /// <summary>Makes neighbours that fared alike one range, and lets what is done go from the start.</summary>
+    /// <summary>Merges adjacent ranges with the same state, and advances the start past completed ranges.</summary>
     public void Join()
     {
         var kept = 0;
         for (var i = 0; i < _ranges.Count; i++)
         {
             var range = _ranges[i];
-            if (kept > 0 && _ranges[kept - 1].IsGoneOnBy(range))
+            if (kept > 0 && _ranges[kept - 1].CanMergeWith(range))
                 _ranges[kept - 1] = _ranges[kept - 1] with { Last = range.Last };
             else if (kept > 0 || !range.IsDone)
                 _ranges[kept++] = range;
@@ -83,7 +83,7 @@ internal sealed class RecordRanges(long start)
         Start = kept == 0 ? End : _ranges[0].First;
     }
 
-    /// <summary>The range that holds the offset, or the first one behind it.</summary>
+    /// <summary>The index of the range that contains the offset, or else of the first range after it.</summary>
     private int IndexOf(long offset)
     {
         var (low, high) = (0, _ranges.Count);
@@ -99,7 +99,7 @@ internal sealed class RecordRanges(long start)
         return low;
     }
 
-    /// <summary>A range begins at the offset, where there is one that holds it.</summary>
+    /// <summary>Splits the range that contains the offset, if any, so that a range starts there.</summary>
     private void Split(long offset)
     {
         var index = IndexOf(offset);

@@ -1,12 +1,12 @@
 namespace Millrace.Core.Share;
 
-/// <summary>What has become of a record in a share group (KIP-932), by Kafka's numbers.</summary>
+/// <summary>The delivery state of a record in a share group (KIP-932), with Kafka's numbers.</summary>
 internal enum RecordState : sbyte
 {
     /// <summary>May be acquired.</summary>
     Available = 0,
 
-    /// <summary>A member has it, until its lock ends. Never stored.</summary>
+    /// <summary>Locked by a member until the lock expires. Never stored.</summary>
     Acquired = 1,
 
     /// <summary>Accepted; not delivered again.</summary>

@@ -6,15 +6,13 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// The share coordinator of the share partitions that fall to one partition of __share_group_state (KIP-932): it
-/// begins, gives, changes and deletes their state. A pure core: the shell serialises the calls, appends the records of
-/// <see cref="Effects"/> and calls <see cref="Replay"/> for each.
+/// The share coordinator for one partition of __share_group_state (KIP-932): it initializes, reads, writes and deletes
+/// share-partition states. A pure core: the shell serialises the calls, appends the records of <see cref="Effects"/>
+/// and calls <see cref="Replay"/> for each.
+/// <para>1. Only <see cref="Replay"/> changes states.</para>
+/// <para>2. A leader with a stale leader epoch or state epoch is fenced.</para>
+/// <para>3. A state that is read may not be durable yet; the shell waits for that where it matters.</para>
 /// </summary>
-/// <remarks>
-/// <para>1. Only <see cref="Replay"/> changes states. 2. A leader with an older leader epoch, or one that knows an
-/// older state epoch, changes and reads nothing. 3. What is given may not be on stable storage yet: the shell waits
-/// for that where it matters.</para>
-/// </remarks>
 /// <param name="updatesPerSnapshot">share.coordinator.snapshot.update.records.per.snapshot</param>
 internal sealed class ShareCoordinator(int updatesPerSnapshot) : ICoordinatorCore
 {
@@ -28,7 +26,7 @@ internal sealed class ShareCoordinator(int updatesPerSnapshot) : ICoordinatorCor
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long transactionOf = ICoordinatorCore.NoProducerId) =>
         _states.Replay(key, value);
 
-    /// <summary>Nobody writes states in a transaction.</summary>
+    /// <summary>Does nothing: share states are never written in a transaction.</summary>
     public void ReplayEndTransaction(long producerId, bool isCommit)
     {
     }
@@ -45,10 +43,10 @@ internal sealed class ShareCoordinator(int updatesPerSnapshot) : ICoordinatorCor
 
     public static void Fail(IMessage response, ErrorCode error) => ((ShareStateReply)response).ErrorCode = error;
 
-    /// <summary>What is stored; null where nothing is.</summary>
+    /// <summary>The stored state, or null.</summary>
     public ShareState? Find(in SharePartitionKey key) => _states.Find(key);
 
-    /// <summary>Begins the state, or begins it anew.</summary>
+    /// <summary>Initializes or resets a share partition's state.</summary>
     public ErrorCode Initialize(
         in SharePartitionKey key, int stateEpoch, long startOffset, Instant now, Effects effects)
     {
@@ -65,7 +63,7 @@ internal sealed class ShareCoordinator(int updatesPerSnapshot) : ICoordinatorCor
         return ErrorCode.None;
     }
 
-    /// <summary>The leader of a partition begins with what is stored: from then on older leaders are fenced.</summary>
+    /// <summary>Validates a partition leader's read and records its leader epoch, which fences older leaders.</summary>
     public ErrorCode Read(in SharePartitionKey key, int leaderEpoch, Instant now, Effects effects)
     {
         if (_states.Find(key) is not { } state)
@@ -77,7 +75,7 @@ internal sealed class ShareCoordinator(int updatesPerSnapshot) : ICoordinatorCor
         return ErrorCode.None;
     }
 
-    /// <summary>Stores a change; an epoch of -1 is not looked at.</summary>
+    /// <summary>Stores a change. An epoch of -1 is not checked.</summary>
     public ErrorCode Write(
         in SharePartitionKey key, int stateEpoch, int leaderEpoch, StateChange change, Instant now, Effects effects)
     {
@@ -98,7 +96,7 @@ internal sealed class ShareCoordinator(int updatesPerSnapshot) : ICoordinatorCor
             ShareRecords.Delete(effects, key);
     }
 
-    /// <summary>After so many updates everything is stored, so that the log can be compacted.</summary>
+    /// <summary>Stores an update, or periodically a full snapshot so that the log can be compacted.</summary>
     private void Store(
         in SharePartitionKey key, ShareState state, int leaderEpoch, StateChange change, Instant now, Effects effects)
     {

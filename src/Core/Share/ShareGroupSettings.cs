@@ -5,8 +5,8 @@ using Millrace.Core.Controller;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// The settings in force of each share group: its own over the broker's. They are read again when the cluster's
-/// settings are others.
+/// Caches each share group's effective settings: its overrides on top of the broker's. The cache is dropped when the
+/// cluster's configs change.
 /// </summary>
 internal sealed class ShareGroupSettings(BrokerSettings broker, Func<ConfigsImage> configs)
 {
@@ -46,6 +46,6 @@ internal sealed class ShareGroupSettings(BrokerSettings broker, Func<ConfigsImag
             GroupConfigs.Find(name)!, broker, cluster, cluster.Of(ConfigResource.Group, groupId)).Value!;
     }
 
-    /// <summary>What was read of the settings; the group named "" is any that has none of its own.</summary>
+    /// <summary>The cached settings by group; "" stands for all groups without overrides.</summary>
     private sealed record State(ConfigsImage Configs, ImmutableDictionary<string, ShareSettings> Groups);
 }

@@ -3,11 +3,11 @@ using Millrace.Core.Configs;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// share.auto.offset.reset: <c>latest</c>, <c>earliest</c>, or <c>by_duration:</c> and a duration of ISO 8601, of days
-/// at most as Java has it.
+/// share.auto.offset.reset: <c>latest</c>, <c>earliest</c>, or <c>by_duration:</c> followed by an ISO 8601 duration
+/// whose largest unit is days, as in Java.
 /// </summary>
-/// <param name="Kind">Which of the three.</param>
-/// <param name="DurationMs">How far back for the third.</param>
+/// <param name="Kind">The reset strategy.</param>
+/// <param name="DurationMs">How far back <c>by_duration</c> starts.</param>
 internal readonly record struct ShareOffsetReset(ShareOffsetResetKind Kind, long DurationMs = 0)
 {
     private const string ByDuration = "by_duration:";
@@ -33,7 +33,7 @@ internal readonly record struct ShareOffsetReset(ShareOffsetResetKind Kind, long
     }
 }
 
-/// <summary>Where a share group begins with a partition that it has no start offset for.</summary>
+/// <summary>Where a share group starts in a partition for which it has no start offset.</summary>
 internal enum ShareOffsetResetKind
 {
     Latest,

@@ -3,19 +3,19 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Share;
 
-/// <content>What becomes of records that a member has.</content>
+/// <content>Acknowledgement, release and lock expiry of acquired records.</content>
 internal sealed partial class SharePartition
 {
     /// <summary>
-    /// A member says what of records that it has: all of it counts or, with an error, none. What lies below the start
-    /// is done already and passed over.
+    /// Applies a member's acknowledgements, all or nothing. Offsets below the start offset are already complete and are
+    /// skipped.
     /// </summary>
     /// <param name="memberId">The member.</param>
-    /// <param name="batches">Valid ones, see <see cref="AcknowledgementBatch.AreValid"/>.</param>
-    /// <param name="now">From which renewed locks last anew.</param>
-    /// <param name="change">What is to be stored before the answer; null for nothing.</param>
-    /// <returns>InvalidRequest for what was never acquired, InvalidRecordState for what the member does not have.
-    /// </returns>
+    /// <param name="batches">Batches that passed <see cref="AcknowledgementBatch.AreValid"/>.</param>
+    /// <param name="now">The current time, from which renewed locks run.</param>
+    /// <param name="change">The change to store before responding; null if none.</param>
+    /// <returns>InvalidRequest for records never acquired, InvalidRecordState for records that the member does not
+    /// hold.</returns>
     public ErrorCode Acknowledge(
         string memberId, IReadOnlyList<AcknowledgementBatch> batches, Instant now, out StateChange? change)
     {
@@ -35,18 +35,18 @@ internal sealed partial class SharePartition
         return ErrorCode.None;
     }
 
-    /// <summary>A member gives back all that it has. What is to be stored; null for nothing.</summary>
+    /// <summary>Releases all of a member's records. Returns the change to store, or null.</summary>
     public StateChange? Release(string memberId) => Release(range => range.Owner == memberId);
 
-    /// <summary>Who had records for too long loses them. What is to be stored; null for nothing.</summary>
+    /// <summary>Releases the records whose locks have expired. Returns the change to store, or null.</summary>
     public StateChange? Expire(Instant now) => Release(range => range.LockEnd <= now);
 
-    private StateChange? Release(Func<RecordRange, bool> isMeant)
+    private StateChange? Release(Func<RecordRange, bool> shouldRelease)
     {
         var changed = new List<StateBatch>();
         _ranges.Change(StartOffset, EndOffset - 1, range =>
         {
-            if (range.State != RecordState.Acquired || !isMeant(range))
+            if (range.State != RecordState.Acquired || !shouldRelease(range))
                 return range;
             var released = range.Release(Settings.DeliveryCountLimit);
             Note(changed, released);
@@ -97,7 +97,7 @@ internal sealed partial class SharePartition
         return error;
     }
 
-    /// <summary>Null where renewing is switched off.</summary>
+    /// <summary>The range after an acknowledgement; null for a renewal when renewals are disabled.</summary>
     private RecordRange? After(AcknowledgeType type, in RecordRange range, Instant now) => type switch
     {
         AcknowledgeType.Accept => range.End(RecordState.Acknowledged),
@@ -110,7 +110,7 @@ internal sealed partial class SharePartition
     private static RecordRange Note(List<StateBatch> changed, in RecordRange range)
     {
         var batch = new StateBatch(range.First, range.Last, range.State, range.DeliveryCount);
-        if (changed.Count > 0 && changed[^1].IsGoneOnBy(batch))
+        if (changed.Count > 0 && changed[^1].CanMergeWith(batch))
             changed[^1] = changed[^1] with { LastOffset = batch.LastOffset };
         else
             changed.Add(batch);
@@ -118,8 +118,8 @@ internal sealed partial class SharePartition
     }
 
     /// <summary>
-    /// Tells what changed, with the start from before, as Kafka does: where the start is after that, the changed
-    /// batches say.
+    /// Builds the change to store. As in Kafka it carries the previous start offset; the new one follows from the
+    /// changed batches.
     /// </summary>
     private StateChange? Complete(List<StateBatch> changed)
     {

@@ -3,8 +3,8 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// A partition as a share group reads it (KIP-932): which records are available, which a member has acquired, which
-/// are done. A pure core: the shell serialises the calls, reads the log, and stores each <see cref="StateChange"/>.
+/// A share group's delivery state for one partition (KIP-932): which records are available, acquired or complete.
+/// A pure core: the shell serialises the calls, reads the log, and stores each <see cref="StateChange"/>.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -16,18 +16,20 @@ namespace Millrace.Core.Share;
 /// Available -- not in the log (any more) -------------------------&gt; Archived
 /// </code>
 /// </para>
-/// <para>1. Offsets from the start to the end tile without a hole; what is missing in the log is archived. 2. Below
-/// the start everything is done; the start never goes back. 3. A record has one owner at a time. 4. What is done stays
-/// so. 5. An acquisition is not stored: after a loading it never was. 6. A refused acknowledgement changes
-/// nothing.</para>
+/// <para>1. Ranges cover the start to the end offset without gaps; offsets missing from the log are archived.</para>
+/// <para>2. All records below the start offset are complete, and the start offset never decreases.</para>
+/// <para>3. A record has at most one owner at a time.</para>
+/// <para>4. A complete record stays complete.</para>
+/// <para>5. Acquisitions are not stored, so a reload undoes them.</para>
+/// <para>6. A rejected acknowledgement changes nothing.</para>
 /// </remarks>
 internal sealed partial class SharePartition
 {
     private RecordRanges _ranges;
 
-    /// <param name="state">What is stored.</param>
-    /// <param name="start">The stored start offset, or where the group begins if none is.</param>
-    /// <param name="settings">Of the group; they may change at any time.</param>
+    /// <param name="state">The stored state.</param>
+    /// <param name="start">The stored start offset, or the reset offset if none is stored.</param>
+    /// <param name="settings">The group's settings, which may change at any time.</param>
     public SharePartition(ShareState state, long start, ShareSettings settings)
     {
         Settings = settings;
@@ -48,13 +50,13 @@ internal sealed partial class SharePartition
 
     public int StateEpoch { get; }
 
-    /// <summary>Below it everything is done.</summary>
+    /// <summary>The share-partition start offset; all records below it are complete.</summary>
     public long StartOffset => _ranges.Start;
 
-    /// <summary>From it on nothing was acquired yet.</summary>
+    /// <summary>The share-partition end offset; no record from here on has been acquired.</summary>
     public long EndOffset => _ranges.End;
 
-    /// <summary>Where to read the log for the next records; null while as many are under way as may be.</summary>
+    /// <summary>The offset to fetch next; null if none is available and the in-flight limit is reached.</summary>
     public long? NextFetchOffset
     {
         get
@@ -69,7 +71,7 @@ internal sealed partial class SharePartition
         }
     }
 
-    /// <summary>When the next lock ends.</summary>
+    /// <summary>When the next acquisition lock expires.</summary>
     public Instant NextDeadline
     {
         get
@@ -81,7 +83,7 @@ internal sealed partial class SharePartition
         }
     }
 
-    /// <summary>Records that are neither new nor done.</summary>
+    /// <summary>The number of records between the start and end offsets that are not complete.</summary>
     public long InFlight
     {
         get
@@ -94,8 +96,9 @@ internal sealed partial class SharePartition
     }
 
     /// <summary>
-    /// Gives a member what is to be had of the batches, which were read from <paramref name="from"/> on and which
-    /// ascend. What lies between them is not in the log. Nothing, when another member was quicker.
+    /// Acquires for a member the available records of the batches, which ascend and were read starting at
+    /// <paramref name="from"/>. Offsets between batches are not in the log and are archived. The result is empty if
+    /// another member acquired the records first.
     /// </summary>
     public IReadOnlyList<AcquiredRecords> Acquire(
         string memberId, IReadOnlyList<FetchedBatch> batches, long from, in FetchLimits limits, Instant now)
@@ -119,7 +122,7 @@ internal sealed partial class SharePartition
     }
 
     /// <summary>
-    /// What lies below is not in the log. Who has acquired some of it may still acknowledge that.
+    /// Archives the offsets below the new log start offset. Records already acquired may still be acknowledged.
     /// </summary>
     public void MoveLogStart(long offset)
     {
@@ -127,7 +130,7 @@ internal sealed partial class SharePartition
         _ranges.Join();
     }
 
-    /// <summary>There is nothing to be had of these offsets.</summary>
+    /// <summary>Archives the offsets in the range that are available or new.</summary>
     private void Archive(long first, long last)
     {
         _ranges.Change(first, last, range =>
@@ -141,7 +144,7 @@ internal sealed partial class SharePartition
         : stored is RecordState.Acknowledged ? RecordState.Acknowledged
         : RecordState.Archived;
 
-    /// <summary>One fetch's taking from one partition.</summary>
+    /// <summary>One fetch's acquisition of records from one partition.</summary>
     private sealed class Acquisition(SharePartition partition, string memberId, FetchLimits limits, Instant now)
     {
         private readonly List<AcquiredRecords> _acquired = [];
@@ -154,7 +157,7 @@ internal sealed partial class SharePartition
         /// <summary>Whether more may be taken.</summary>
         public bool IsOpen => _left > 0;
 
-        /// <summary>Takes what of the batch is available or new, from an offset on.</summary>
+        /// <summary>Acquires the batch's available and new records, starting at an offset.</summary>
         public void Take(in FetchedBatch batch, long first)
         {
             var ranges = partition._ranges;
@@ -169,7 +172,7 @@ internal sealed partial class SharePartition
             if (_newLeft > 0 && (IsOpen || !limits.IsStrict))
                 TakeNew(batch, Math.Max(first, ranges.End));
             if (batch.LastOffset >= ranges.End)
-                _left = 0; // to take of what comes behind would leave a hole
+                _left = 0; // acquiring from later batches would leave a gap
         }
 
         private void TakeNew(in FetchedBatch batch, long first)
@@ -193,10 +196,11 @@ internal sealed partial class SharePartition
 
             partition._ranges.Change(range.First, last, taken => taken.Acquire(memberId, _lockEnd));
             _left -= count;
-            Tell(new AcquiredRecords(range.First, last, (short)Math.Min(range.DeliveryCount + 1, short.MaxValue)));
+            var deliveryCount = (short)Math.Min(range.DeliveryCount + 1, short.MaxValue);
+            AddAcquired(new AcquiredRecords(range.First, last, deliveryCount));
         }
 
-        private void Tell(in AcquiredRecords records)
+        private void AddAcquired(in AcquiredRecords records)
         {
             if (_acquired.Count > 0 && _acquired[^1] is var previous
                 && previous.LastOffset + 1 == records.FirstOffset && previous.DeliveryCount == records.DeliveryCount

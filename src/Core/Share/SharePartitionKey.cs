@@ -3,12 +3,10 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Share;
 
-/// <summary>A partition as a share group reads it.</summary>
+/// <summary>Identifies a share partition: a group and a topic partition.</summary>
 internal readonly record struct SharePartitionKey(string GroupId, Uuid TopicId, int Partition)
 {
-    /// <summary>
-    /// Reads <c>group:topicId:partition</c>, the form in which clients ask for the coordinator of a share partition.
-    /// </summary>
+    /// <summary>Parses <c>group:topicId:partition</c>, the FindCoordinator key of a share partition.</summary>
     public static bool TryParse(string text, out SharePartitionKey key)
     {
         key = default;
@@ -20,7 +18,7 @@ internal readonly record struct SharePartitionKey(string GroupId, Uuid TopicId, 
         return true;
     }
 
-    /// <summary>Which partition of __share_group_state keeps the state.</summary>
+    /// <summary>The partition of __share_group_state that stores the state.</summary>
     public int StatePartition(int partitions) => GroupPartition.For(ToString(), partitions);
 
     public override string ToString() => $"{GroupId}:{TopicId}:{Partition}";

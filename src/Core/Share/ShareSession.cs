@@ -3,8 +3,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// What a member of a share group fetches over one connection: the partitions, in the order in which they were named.
-/// Owned by <see cref="ShareSessions"/>.
+/// A share group member's fetch session on one connection: its partitions, in the order they were added. Owned by
+/// <see cref="ShareSessions"/>.
 /// </summary>
 internal sealed class ShareSession(ShareSessionKey key, object connection)
 {
@@ -13,29 +13,31 @@ internal sealed class ShareSession(ShareSessionKey key, object connection)
 
     public ShareSessionKey Key { get; } = key;
 
-    /// <summary>Where it lives: it ends with that.</summary>
+    /// <summary>The session's connection; the session ends when it closes.</summary>
     public object Connection { get; } = connection;
 
-    /// <summary>What the next request has to say.</summary>
+    /// <summary>The session epoch that the next request must carry.</summary>
     public int NextEpoch { get; private set; } = 1;
 
-    /// <summary>Nobody waits for what was asked for in it.</summary>
+    /// <summary>True once the session has ended; no client waits for its fetches any longer.</summary>
     public bool IsEnded { get; internal set; }
 
     public IReadOnlyList<ShareSessionPartition> Partitions => _partitions;
 
     /// <summary>
-    /// Takes partitions in and out. False, with nothing changed, if it would take in more than there is room for.
+    /// Adds and removes partitions. Returns false and changes nothing if more than <paramref name="capacity"/> would be
+    /// added.
     /// </summary>
     public bool TryUpdate(
-        IEnumerable<(Uuid Topic, int Partition)> added, IEnumerable<(Uuid Topic, int Partition)> forgotten, int room)
+        IEnumerable<(Uuid Topic, int Partition)> added, IEnumerable<(Uuid Topic, int Partition)> forgotten,
+        int capacity)
     {
         var wanted = new List<ShareSessionPartition>();
         foreach (var (topic, partition) in added)
         {
             if (_present.Contains((topic, partition)))
                 continue;
-            if (wanted.Count == room)
+            if (wanted.Count == capacity)
                 return false;
             wanted.Add(new ShareSessionPartition(topic, partition));
         }
@@ -51,11 +53,11 @@ internal sealed class ShareSession(ShareSessionKey key, object connection)
         return true;
     }
 
-    /// <summary>After the greatest epoch comes 1: 0 begins a session.</summary>
-    public void MoveOn() => NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
+    /// <summary>Advances the epoch. It wraps around to 1, because 0 opens a session.</summary>
+    public void AdvanceEpoch() => NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
 }
 
-/// <summary>Whose session it is.</summary>
+/// <summary>The group and member that own a session.</summary>
 internal readonly record struct ShareSessionKey(string GroupId, string MemberId);
 
 /// <summary>A partition of a session.</summary>
@@ -67,6 +69,6 @@ internal sealed class ShareSessionPartition(Uuid topicId, int partition)
 
     public SharePartitionKey KeyIn(string groupId) => new(groupId, TopicId, Partition);
 
-    /// <summary>It had an error: the next answer names it even if there is nothing to say.</summary>
+    /// <summary>Set after an error, so that the next response includes the partition even if it has no data.</summary>
     public bool MustBeNamed { get; set; }
 }

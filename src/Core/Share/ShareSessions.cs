@@ -4,15 +4,15 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// The share sessions of this node (KIP-932): each request of a member names the epoch that comes next, so that a lost
-/// or repeated request is seen. A pure core: the shell serialises the calls.
+/// This node's share sessions (KIP-932). Each request carries the next session epoch, so that a lost or repeated
+/// request is detected. A pure core: the shell serialises the calls.
+/// <para>1. A group member has at most one session.</para>
+/// <para>2. The number of sessions never exceeds the limit. Together they hold at most <see cref="MostPartitions"/>,
+/// including unknown partitions, whose topic may become known later.</para>
+/// <para>3. Epoch 0 opens a session and -1 closes it; any other must be the next epoch. A wrong epoch changes
+/// nothing.</para>
+/// <para>4. A session ends with its connection.</para>
 /// </summary>
-/// <remarks>
-/// <para>1. A member of a group has at most one session. 2. There are never more than the limit, and together they hold
-/// at most <see cref="MostPartitions"/>, known or not: a topic may be known a little later. 3. Epoch 0 begins a
-/// session, -1 ends it, any other must be the next one; a wrong one changes nothing. 4. A session ends with its
-/// connection.</para>
-/// </remarks>
 internal sealed class ShareSessions(int limit)
 {
     public const int Initial = 0;
@@ -26,10 +26,10 @@ internal sealed class ShareSessions(int limit)
 
     public int Count => _sessions.Count;
 
-    private int Room => MostPartitions - _partitions;
+    private int FreePartitions => MostPartitions - _partitions;
 
     /// <summary>
-    /// A ShareFetch with the epoch <see cref="Initial"/>: a former session of the member is forgotten.
+    /// Opens a session for a ShareFetch with epoch <see cref="Initial"/>, replacing the member's previous one.
     /// </summary>
     public ErrorCode TryBegin(
         ShareSessionKey key, object connection, IEnumerable<(Uuid Topic, int Partition)> partitions,
@@ -40,14 +40,14 @@ internal sealed class ShareSessions(int limit)
         if (_sessions.Count >= limit)
             return ErrorCode.ShareSessionLimitReached;
         var begun = new ShareSession(key, connection);
-        if (!begun.TryUpdate(partitions, [], Room))
+        if (!begun.TryUpdate(partitions, [], FreePartitions))
             return ErrorCode.ShareSessionLimitReached;
         _sessions[key] = session = begun;
         _partitions += session.Partitions.Count;
         return ErrorCode.None;
     }
 
-    /// <summary>Any other request: with the epoch <see cref="Final"/> the session is taken out.</summary>
+    /// <summary>Continues a session; the epoch <see cref="Final"/> closes it.</summary>
     public ErrorCode TryContinue(
         ShareSessionKey key, int epoch, IEnumerable<(Uuid Topic, int Partition)> added,
         IEnumerable<(Uuid Topic, int Partition)> forgotten, out ShareSession? session)
@@ -63,14 +63,14 @@ internal sealed class ShareSessions(int limit)
         if (epoch != session.NextEpoch)
             return ErrorCode.InvalidShareSessionEpoch;
         var before = session.Partitions.Count;
-        if (!session.TryUpdate(added, forgotten, Room))
+        if (!session.TryUpdate(added, forgotten, FreePartitions))
             return ErrorCode.ShareSessionLimitReached;
         _partitions += session.Partitions.Count - before;
-        session.MoveOn();
+        session.AdvanceEpoch();
         return ErrorCode.None;
     }
 
-    /// <summary>The sessions of a connection that has ended are taken out.</summary>
+    /// <summary>Removes and returns the sessions of a closed connection.</summary>
     public IReadOnlyList<ShareSession> Drop(object connection)
     {
         List<ShareSession> dropped = [.. _sessions.Values.Where(session => session.Connection == connection)];

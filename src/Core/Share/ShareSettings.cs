@@ -1,6 +1,6 @@
 namespace Millrace.Core.Share;
 
-/// <summary>What an operator may set about a share group's records; the names and defaults are Kafka's.</summary>
+/// <summary>A share group's delivery settings, with Kafka's names and defaults.</summary>
 internal sealed record ShareSettings
 {
     /// <summary>share.record.lock.duration.ms: how long a member may keep what it acquired.</summary>
@@ -9,7 +9,7 @@ internal sealed record ShareSettings
     /// <summary>share.delivery.count.limit: deliveries after which a released record is archived.</summary>
     public int DeliveryCountLimit { get; init; } = 5;
 
-    /// <summary>share.partition.max.record.locks: records of a partition that may be neither new nor done.</summary>
+    /// <summary>share.partition.max.record.locks: the maximum number of in-flight records per partition.</summary>
     public int MaxRecordLocks { get; init; } = 2_000;
 
     /// <summary>share.renew.acknowledge.enable: whether a member may lengthen its locks.</summary>
@@ -18,6 +18,6 @@ internal sealed record ShareSettings
     /// <summary>share.isolation.level: whether records of transactions that were aborted are left out.</summary>
     public bool IsReadCommitted { get; init; }
 
-    /// <summary>share.auto.offset.reset: where a group begins with a partition.</summary>
+    /// <summary>share.auto.offset.reset: where a group starts in a new partition.</summary>
     public ShareOffsetReset OffsetReset { get; init; }
 }

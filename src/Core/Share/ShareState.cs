@@ -1,15 +1,15 @@
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// How far a share group is with a partition, as it is stored. The batches ascend, do not overlap and begin at the
-/// start offset or behind it; what they do not name was never delivered.
+/// The stored state of a share partition. The batches ascend, do not overlap and begin at or after the start offset;
+/// offsets outside them were never delivered.
 /// </summary>
-/// <param name="SnapshotEpoch">Counts the snapshots.</param>
-/// <param name="StateEpoch">Goes up when the state is begun anew.</param>
-/// <param name="LeaderEpoch">Of the partition's leader that asked last.</param>
-/// <param name="StartOffset">Below it everything is done; -1 is not set yet.</param>
-/// <param name="DeliveryCompleteCount">Records from the start on that are done; -1 where nobody said.</param>
-/// <param name="Batches">From the start on.</param>
+/// <param name="SnapshotEpoch">Incremented with each snapshot.</param>
+/// <param name="StateEpoch">Increases when the state is initialized again.</param>
+/// <param name="LeaderEpoch">The epoch of the latest partition leader that used the state.</param>
+/// <param name="StartOffset">All records below this offset are complete; -1 if not set yet.</param>
+/// <param name="DeliveryCompleteCount">The number of complete records from the start offset on; -1 if unknown.</param>
+/// <param name="Batches">The state of the records from the start offset on.</param>
 internal sealed record ShareState(
     int SnapshotEpoch,
     int StateEpoch,
@@ -18,18 +18,19 @@ internal sealed record ShareState(
     int DeliveryCompleteCount,
     IReadOnlyList<StateBatch> Batches)
 {
-    /// <summary>No start offset, no count, no epoch.</summary>
+    /// <summary>Marks a start offset, count or epoch as not set.</summary>
     public const int None = -1;
 
-    /// <summary>When the state began and when it was last stored whole, in milliseconds.</summary>
+    /// <summary>When the state was initialized, in Unix milliseconds.</summary>
     public long CreateTimestamp { get; init; }
 
+    /// <summary>When the last snapshot was written, in Unix milliseconds.</summary>
     public long WriteTimestamp { get; init; }
 
     /// <summary>Updates since the snapshot.</summary>
     public int Updates { get; init; }
 
-    /// <summary>The state after a change, which covers what was said of its offsets before.</summary>
+    /// <summary>Returns the state after a change, whose batches override earlier ones for the same offsets.</summary>
     public ShareState With(int leaderEpoch, StateChange change)
     {
         var start = change.StartOffset == None ? StartOffset : change.StartOffset;
@@ -47,7 +48,7 @@ internal sealed record ShareState(
         };
     }
 
-    /// <summary>The newer batch takes the place of what the others say of its offsets.</summary>
+    /// <summary>Inserts a newer batch, replacing the parts of other batches that it overlaps.</summary>
     private static void Cover(List<StateBatch> batches, in StateBatch newer)
     {
         var (first, last, _, _) = newer;
@@ -64,7 +65,7 @@ internal sealed record ShareState(
         batches.InsertRange(from, parts);
     }
 
-    /// <summary>The first batch that ends at the offset or behind it.</summary>
+    /// <summary>The index of the first batch that ends at or after the offset.</summary>
     private static int IndexOf(List<StateBatch> batches, long offset)
     {
         var (low, high) = (0, batches.Count);
@@ -80,14 +81,14 @@ internal sealed record ShareState(
         return low;
     }
 
-    /// <summary>From the start offset on, neighbours that say the same made one.</summary>
+    /// <summary>Drops the offsets below the start offset and merges adjacent batches with the same state.</summary>
     private static List<StateBatch> Joined(List<StateBatch> batches, long start)
     {
         List<StateBatch> result = [];
         foreach (var batch in batches.Where(batch => batch.LastOffset >= start))
         {
             var next = batch with { FirstOffset = Math.Max(batch.FirstOffset, start) };
-            if (result.Count > 0 && result[^1].IsGoneOnBy(next))
+            if (result.Count > 0 && result[^1].CanMergeWith(next))
                 result[^1] = result[^1] with { LastOffset = next.LastOffset };
             else
                 result.Add(next);

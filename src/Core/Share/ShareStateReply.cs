@@ -4,14 +4,14 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// What comes of a question about one share partition. Never on the wire: the requests there are about many, which may
-/// fall to several coordinators.
+/// The result of an operation on one share partition. Never sent on the wire: real requests cover many partitions,
+/// which may map to several coordinators.
 /// </summary>
 internal sealed class ShareStateReply(ErrorCode error) : IMessage
 {
     public ErrorCode ErrorCode { get; set; } = error;
 
-    /// <summary>What was stored when it was asked for; null with an error.</summary>
+    /// <summary>The stored state at the time of the read; null on error.</summary>
     public ShareState? State { get; init; }
 
     public void Read(ref WireReader reader, short version) => throw new NotSupportedException();

@@ -6,8 +6,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Share;
 
 /// <summary>
-/// The share partitions that fall to one partition of __share_group_state (KIP-932). Only <see cref="Replay"/> changes
-/// them: a snapshot says all of a share partition, an update what changed since.
+/// The share-partition states in one partition of __share_group_state (KIP-932). Only <see cref="Replay"/> changes
+/// them: a snapshot record has a whole state, an update record the changes since.
 /// </summary>
 internal sealed class ShareStates
 {
@@ -18,7 +18,7 @@ internal sealed class ShareStates
 
     public ShareState? Find(in SharePartitionKey key) => _states.GetValueOrDefault(key);
 
-    /// <summary>Applies one record. Types of records that nobody knows are passed over.</summary>
+    /// <summary>Applies one record. Unknown record types are skipped.</summary>
     /// <exception cref="MalformedFrameException">The record does not follow its specification.</exception>
     public void Replay(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value)
     {
@@ -26,7 +26,7 @@ internal sealed class ShareStates
         if (type is not (ShareRecords.Snapshot or ShareRecords.Update))
             return;
         var reader = new WireReader(MemoryMarshal.AsMemory(key)[sizeof(short)..], _strings);
-        var stored = reader.Struct<ShareSnapshotKey>(0); // both keys are alike
+        var stored = reader.Struct<ShareSnapshotKey>(0); // snapshot and update keys have the same layout
         var partition = new SharePartitionKey(stored.GroupId, stored.TopicId, stored.Partition);
         if (value is { } bytes)
             Apply(type, partition, bytes);

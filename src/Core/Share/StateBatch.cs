@@ -1,10 +1,10 @@
 namespace Millrace.Core.Share;
 
-/// <summary>What became of neighbouring records, and how often they were delivered.</summary>
+/// <summary>The delivery state and delivery count of a range of consecutive records.</summary>
 internal readonly record struct StateBatch(
     long FirstOffset, long LastOffset, RecordState State, short DeliveryCount)
 {
-    /// <summary>Whether the next says the same of the offsets that follow.</summary>
-    public bool IsGoneOnBy(in StateBatch next) =>
+    /// <summary>Whether the next batch is adjacent and has the same state and delivery count.</summary>
+    public bool CanMergeWith(in StateBatch next) =>
         LastOffset + 1 == next.FirstOffset && State == next.State && DeliveryCount == next.DeliveryCount;
 }

@@ -1,18 +1,18 @@
 namespace Millrace.Core.Telemetry;
 
-/// <summary>What a broker knows of a client by its connection, and by what the client said of itself.</summary>
-/// <param name="ClientId">Of the request.</param>
-/// <param name="SoftwareName">Of ApiVersions (KIP-511); "unknown" if the client did not say.</param>
-/// <param name="SoftwareVersion">The same.</param>
-/// <param name="Address">The client's, without a port.</param>
-/// <param name="Port">The client's.</param>
+/// <summary>A client's identity, from its connection and its requests.</summary>
+/// <param name="ClientId">The client id from the request header.</param>
+/// <param name="SoftwareName">The software name from ApiVersions (KIP-511); "unknown" if not sent.</param>
+/// <param name="SoftwareVersion">The software version from ApiVersions; "unknown" if not sent.</param>
+/// <param name="Address">The client's address, without the port.</param>
+/// <param name="Port">The client's port.</param>
 internal sealed record ClientFacts(
     string ClientId, string SoftwareName, string SoftwareVersion, string Address, int Port)
 {
-    /// <summary>Characters of a text that are kept and looked at.</summary>
+    /// <summary>The length to which client-supplied strings are truncated before they are stored or matched.</summary>
     public const int MostCharacters = 255;
 
-    /// <summary>The same, with texts of clients that say too much cut.</summary>
+    /// <summary>Returns a copy with the client-supplied strings truncated.</summary>
     public ClientFacts Cut() => this with
     {
         ClientId = Cut(ClientId),

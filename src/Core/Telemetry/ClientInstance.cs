@@ -7,13 +7,12 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Telemetry;
 
 /// <summary>
-/// A client that was heard of its metrics: what it shall push, when it may, and what it pushed last.
+/// One client's telemetry state: its subscription, when it may push, and its last push. Owned by
+/// <see cref="ClientInstances"/>.
+/// <para>1. Two subscription requests, or two pushes, must be at least the push interval apart.</para>
+/// <para>2. The first push after a subscription request may come at once.</para>
+/// <para>3. A subscription request may come at once after an error that calls for one.</para>
 /// </summary>
-/// <remarks>
-/// <para>Owned by <see cref="ClientInstances"/>. 1. Between two requests for subscriptions, and between two pushes, the
-/// interval passes; the first push behind a request may come at once, and a request at once behind an error that asks
-/// for it.</para>
-/// </remarks>
 internal sealed class ClientInstance(Uuid id)
 {
     private Instant? _lastGet;
@@ -26,29 +25,28 @@ internal sealed class ClientInstance(Uuid id)
 
     public ClientSubscription Subscription { get; private set; } = new(0, []);
 
-    /// <summary>By which the client names what it was told; another for other metrics or another interval.</summary>
+    /// <summary>Identifies the subscription in pushes; it changes with the metrics or the interval.</summary>
     public int SubscriptionId { get; private set; }
 
-    /// <summary>It said that it would push no more.</summary>
+    /// <summary>True once the client has sent its terminating push.</summary>
     public bool IsTerminating { get; private set; }
 
-    /// <summary>When it was heard last.</summary>
-    public Instant LastHeard { get; private set; }
+    /// <summary>The time of the client's last telemetry request.</summary>
+    public Instant LastActive { get; private set; }
 
-    /// <summary>How long it is remembered without a word of it.</summary>
+    /// <summary>How long the client may be idle before it is evicted.</summary>
     public long MostSilenceMs =>
         Math.Max(ClientInstances.LeastSilenceMs, (long)ClientInstances.SilentIntervals * Subscription.IntervalMs);
 
-    /// <summary>When it pushed <see cref="Samples"/>.</summary>
+    /// <summary>When the client pushed <see cref="Samples"/>.</summary>
     public Instant? PushedAt { get; private set; }
 
     public IReadOnlyList<MetricSample> Samples { get; private set; } = [];
 
-    /// <summary>Of the samples together.</summary>
+    /// <summary>The total weight of <see cref="Samples"/>.</summary>
     public long Weight { get; private set; }
 
-    /// <summary>The subscriptions are others than before: a client that now has to ask again may do so at
-    /// once.</summary>
+    /// <summary>Sets the subscription. If it changed, the client may request it again at once.</summary>
     public void Subscribe(ClientFacts client, ClientSubscription subscription)
     {
         Client = client;
@@ -65,7 +63,7 @@ internal sealed class ClientInstance(Uuid id)
 
     public ErrorCode Get(Instant now)
     {
-        LastHeard = now;
+        LastActive = now;
         var last = _lastGet > _lastPush || _lastPush is null ? _lastGet : _lastPush;
         if (HasPassed(last, now))
             _lastGet = now;
@@ -74,13 +72,13 @@ internal sealed class ClientInstance(Uuid id)
         return _lastError = ErrorCode.None;
     }
 
-    /// <summary>Whether a push may come now; what it holds is another question.</summary>
+    /// <summary>Checks the timing and subscription id of a push; its payload is validated separately.</summary>
     public ErrorCode BeginPush(Instant now, int subscriptionId, bool isTerminating)
     {
-        LastHeard = now;
+        LastActive = now;
         if (IsTerminating)
             return _lastError = ErrorCode.InvalidRequest;
-        var isFirst = _lastGet is { } asked && (_lastPush is not { } pushed || asked > pushed);
+        var isFirst = _lastGet is { } requested && (_lastPush is not { } pushed || requested > pushed);
         if (isFirst || HasPassed(_lastPush, now))
             _lastPush = now;
         else if (!isTerminating)
@@ -91,7 +89,7 @@ internal sealed class ClientInstance(Uuid id)
         return _lastError = ErrorCode.None;
     }
 
-    /// <summary>The push that began was found wrong.</summary>
+    /// <summary>Records the error of the current push.</summary>
     public ErrorCode Fail(ErrorCode error) => _lastError = error;
 
     public void Keep(IReadOnlyList<MetricSample> samples, Instant now)

@@ -10,17 +10,16 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Telemetry;
 
 /// <summary>
-/// The clients that were heard of their metrics (KIP-714), with what each pushed last. Pure; the caller serialises.
+/// The clients that use telemetry (KIP-714), each with its last push. Pure; owned by the telemetry handlers, which
+/// serialise the calls. Nothing is durable: after a restart clients request their subscriptions again.
+/// <para>1. At most <see cref="MostInstances"/> clients and <see cref="MostWeight"/> of samples are kept; the least
+/// recently active client is evicted first.</para>
+/// <para>2. Client-supplied strings are truncated to <see cref="ClientFacts.MostCharacters"/>.</para>
+/// <para>3. A client idle for <see cref="SilentIntervals"/> push intervals, and at least <see cref="LeastSilenceMs"/>,
+/// is evicted on the next request from any client.</para>
+/// <para>4. A push may decompress to at most <see cref="Expansion"/> times the maximum push size.</para>
 /// </summary>
-/// <remarks>
-/// <para>Owned by the handlers of telemetry. Nothing of it is durable: after a restart clients ask again. 1. At most
-/// <see cref="MostInstances"/> clients and samples of <see cref="MostWeight"/> are kept: the client that was heard
-/// least lately goes first. 2. Of a client's own texts <see cref="ClientFacts.MostCharacters"/> are kept. 3. Who was
-/// not heard for <see cref="SilentIntervals"/> of its intervals, and <see cref="LeastSilenceMs"/> at least, is
-/// forgotten when another comes. 4. A push decompresses to <see cref="Expansion"/> times the largest push at
-/// most.</para>
-/// </remarks>
-internal sealed class ClientInstances(IRandomness randomness, int mostBytes)
+internal sealed class ClientInstances(IRandomness randomness, int maxBytes)
 {
     public const int MostInstances = 10_000;
     public const long MostWeight = 50_000_000;
@@ -29,20 +28,20 @@ internal sealed class ClientInstances(IRandomness randomness, int mostBytes)
     public const int LeastSilenceMs = 300_000;
     public const int Expansion = 4;
 
-    /// <summary>In the order in which clients are to prefer them.</summary>
+    /// <summary>The accepted compression types, in order of preference.</summary>
     private static readonly CompressionType[] Accepted =
         [CompressionType.Zstd, CompressionType.Lz4, CompressionType.Gzip, CompressionType.Snappy];
 
     private readonly Dictionary<Uuid, LinkedListNode<ClientInstance>> _instances = [];
 
-    /// <summary>Those that were heard least lately first.</summary>
-    private readonly LinkedList<ClientInstance> _byHeard = new();
+    /// <summary>The clients, least recently active first.</summary>
+    private readonly LinkedList<ClientInstance> _byActivity = new();
     private ConfigsImage _configs = ConfigsImage.Empty;
     private ClientSubscriptions _subscriptions = new(ConfigsImage.Empty);
     private long _weight;
 
-    /// <summary>All that are known, in no order.</summary>
-    public ImmutableArray<ClientInstance> All => [.. _byHeard];
+    /// <summary>All known clients, in no particular order.</summary>
+    public ImmutableArray<ClientInstance> All => [.. _byActivity];
 
     public GetTelemetrySubscriptionsResponse Get(
         GetTelemetrySubscriptionsRequest request, ClientFacts client, ConfigsImage configs, Instant now)
@@ -57,7 +56,7 @@ internal sealed class ClientInstances(IRandomness randomness, int mostBytes)
             SubscriptionId = instance.SubscriptionId,
             AcceptedCompressionTypes = [.. Accepted.Select(type => (sbyte)type)],
             PushIntervalMs = instance.Subscription.IntervalMs,
-            TelemetryMaxBytes = mostBytes,
+            TelemetryMaxBytes = maxBytes,
             DeltaTemporality = true,
             RequestedMetrics = [.. instance.Subscription.Metrics],
         };
@@ -73,11 +72,11 @@ internal sealed class ClientInstances(IRandomness randomness, int mostBytes)
         var type = (CompressionType)request.CompressionType;
         if (type != CompressionType.None && !Accepted.Contains(type))
             return instance.Fail(ErrorCode.UnsupportedCompressionType);
-        if (request.Metrics.Length > mostBytes)
+        if (request.Metrics.Length > maxBytes)
             return instance.Fail(ErrorCode.TelemetryTooLarge);
         if (request.Metrics.IsEmpty)
             return ErrorCode.None;
-        var result = Codec.TryDecompress(type, request.Metrics.Span, mostBytes * Expansion, out var content);
+        var result = Codec.TryDecompress(type, request.Metrics.Span, maxBytes * Expansion, out var content);
         if (result != DecompressResult.Ok)
         {
             return instance.Fail(result == DecompressResult.TooLarge
@@ -106,14 +105,14 @@ internal sealed class ClientInstances(IRandomness randomness, int mostBytes)
             (_configs, _subscriptions) = (configs, new ClientSubscriptions(configs));
         if (_instances.TryGetValue(id, out var node))
         {
-            _byHeard.Remove(node);
-            _byHeard.AddLast(node);
+            _byActivity.Remove(node);
+            _byActivity.AddLast(node);
         }
         else
         {
             if (_instances.Count >= MostInstances)
                 RemoveFirst();
-            _instances[id] = node = _byHeard.AddLast(new ClientInstance(id));
+            _instances[id] = node = _byActivity.AddLast(new ClientInstance(id));
         }
 
         node.Value.Subscribe(client, _subscriptions.For(id, client));
@@ -129,20 +128,18 @@ internal sealed class ClientInstances(IRandomness randomness, int mostBytes)
             RemoveFirst();
     }
 
-    /// <summary>
-    /// Those that are silent for too long, as far as they were heard before all that are not.
-    /// </summary>
+    /// <summary>Evicts idle clients from the head of the list, stopping at the first that has not expired.</summary>
     private void Forget(Instant now)
     {
-        while (_byHeard.First?.Value is { } first && first.LastHeard + first.MostSilenceMs <= now)
+        while (_byActivity.First?.Value is { } first && first.LastActive + first.MostSilenceMs <= now)
             RemoveFirst();
     }
 
     private void RemoveFirst()
     {
-        var first = _byHeard.First!.Value;
+        var first = _byActivity.First!.Value;
         _weight -= first.Weight;
         _instances.Remove(first.Id);
-        _byHeard.RemoveFirst();
+        _byActivity.RemoveFirst();
     }
 }

@@ -5,9 +5,9 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Telemetry;
 
-/// <summary>What a client shall push, and how often.</summary>
-/// <param name="IntervalMs">The shortest that any subscription wants of it.</param>
-/// <param name="Metrics">Prefixes of names; the empty one is all, none is nothing.</param>
+/// <summary>The metrics that a client must push, and how often.</summary>
+/// <param name="IntervalMs">The shortest interval of the matching subscriptions.</param>
+/// <param name="Metrics">Metric name prefixes; an empty prefix selects all metrics, an empty list none.</param>
 internal sealed record ClientSubscription(int IntervalMs, ImmutableArray<string> Metrics);
 
 /// <summary>The subscriptions to client metrics, read from the cluster's settings. Immutable.</summary>
@@ -21,7 +21,7 @@ internal sealed class ClientSubscriptions
     {
         foreach (var ((type, _), own) in configs.Resources)
         {
-            // What Kafka stored may hold patterns that are none here.
+            // Configs that Kafka stored may have patterns that are invalid here; such subscriptions are skipped.
             if (type != ConfigResource.ClientMetrics
                 || !ClientMatch.TryParse(own.GetValueOrDefault(ClientMetricsConfigs.Match, ""), out var match)
                 || !int.TryParse(
@@ -44,12 +44,13 @@ internal sealed class ClientSubscriptions
             "client_source_address" => client.Address,
             _ => $"{client.Port}",
         };
-        var meant = _subscriptions.FindAll(subscription => subscription.Match.Holds(ValueOf));
-        if (meant.Count == 0)
+        var matching = _subscriptions.FindAll(subscription => subscription.Match.Holds(ValueOf));
+        if (matching.Count == 0)
             return new ClientSubscription(ClientMetricsConfigs.DefaultIntervalMs, []);
-        var metrics = meant.SelectMany(subscription => subscription.Metrics).Distinct().Order(StringComparer.Ordinal);
+        var metrics = matching.SelectMany(subscription => subscription.Metrics)
+            .Distinct().Order(StringComparer.Ordinal);
         return new ClientSubscription(
-            meant.Min(subscription => subscription.IntervalMs),
+            matching.Min(subscription => subscription.IntervalMs),
             metrics.Contains(All) ? [""] : [.. metrics]);
     }
 }

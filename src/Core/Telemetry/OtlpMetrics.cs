@@ -5,31 +5,30 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Telemetry;
 
 /// <summary>
-/// Reads what clients push: OpenTelemetry's MetricsData, of which gauges and sums are taken, the kinds that KIP-714
-/// has.
+/// Parses the OpenTelemetry MetricsData that clients push. Only gauges and sums, the kinds in KIP-714, are read.
 /// </summary>
 internal static class OtlpMetrics
 {
     private const long NanosecondsAMillisecond = 1_000_000;
     private const ulong Delta = 1;
-    private const int MostAttributes = 32;
+    private const int MaxAttributes = 32;
 
-    /// <summary>The first <paramref name="most"/> samples.</summary>
-    /// <exception cref="MalformedFrameException">The bytes are no MetricsData.</exception>
-    public static List<MetricSample> Read(ReadOnlySpan<byte> data, int most)
+    /// <summary>Reads the first <paramref name="maxSamples"/> samples.</summary>
+    /// <exception cref="MalformedFrameException">The bytes are not a MetricsData message.</exception>
+    public static List<MetricSample> Read(ReadOnlySpan<byte> data, int maxSamples)
     {
         var samples = new List<MetricSample>();
         var reader = new ProtobufReader(data);
         while (reader.MoveNext())
         {
             if (reader.Field == 1)
-                ReadResource(reader.Bytes, samples, most);
+                ReadResource(reader.Bytes, samples, maxSamples);
         }
 
         return samples;
     }
 
-    private static void ReadResource(ReadOnlySpan<byte> resource, List<MetricSample> samples, int most)
+    private static void ReadResource(ReadOnlySpan<byte> resource, List<MetricSample> samples, int maxSamples)
     {
         var reader = new ProtobufReader(resource);
         while (reader.MoveNext())
@@ -40,12 +39,12 @@ internal static class OtlpMetrics
             while (scope.MoveNext())
             {
                 if (scope.Field == 2)
-                    ReadMetric(scope.Bytes, samples, most);
+                    ReadMetric(scope.Bytes, samples, maxSamples);
             }
         }
     }
 
-    private static void ReadMetric(ReadOnlySpan<byte> metric, List<MetricSample> samples, int most)
+    private static void ReadMetric(ReadOnlySpan<byte> metric, List<MetricSample> samples, int maxSamples)
     {
         const int Gauge = 5, Sum = 7;
         string name = "", unit = "";
@@ -74,7 +73,7 @@ internal static class OtlpMetrics
         var points = new ProtobufReader(data);
         while (points.MoveNext())
         {
-            if (points.Field == 1 && samples.Count < most)
+            if (points.Field == 1 && samples.Count < maxSamples)
                 samples.Add(ReadPoint(points.Bytes, name, unit, isDelta));
         }
     }
@@ -98,7 +97,7 @@ internal static class OtlpMetrics
                 case 6:
                     value = (long)reader.Number;
                     break;
-                case 7 when attributes.Count < MostAttributes:
+                case 7 when attributes.Count < MaxAttributes:
                     attributes.Add(ReadAttribute(reader.Bytes));
                     break;
             }

@@ -4,25 +4,25 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Telemetry;
 
-/// <summary>Reads the fields of one protobuf message, without copying. What is nested is read by another.</summary>
-/// <exception cref="MalformedFrameException">The bytes are no such message.</exception>
+/// <summary>Reads the fields of one protobuf message without copying. A nested message needs its own reader.</summary>
+/// <exception cref="MalformedFrameException">The bytes are not a protobuf message.</exception>
 internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
 {
     private const int Varint = 0;
     private const int Fixed64 = 1;
     private const int Length = 2;
     private const int Fixed32 = 5;
-    private const int MostVarintBytes = 10;
+    private const int MaxVarintBytes = 10;
 
     private ReadOnlySpan<byte> _rest = message;
 
-    /// <summary>Of the field that <see cref="MoveNext"/> came to.</summary>
+    /// <summary>The current field's number.</summary>
     public int Field { get; private set; }
 
-    /// <summary>Its value where it is a number: as it stands, be it whole or the bits of a double.</summary>
+    /// <summary>The current field's raw numeric value: an integer or the bits of a double.</summary>
     public ulong Number { get; private set; }
 
-    /// <summary>Its value where it is a text, bytes or a message; empty otherwise.</summary>
+    /// <summary>The current field's value if it is a string, bytes or a message; otherwise empty.</summary>
     public ReadOnlySpan<byte> Bytes { get; private set; }
 
     public readonly string Text => Encoding.UTF8.GetString(Bytes);
@@ -61,7 +61,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     private ulong ReadVarint()
     {
         ulong value = 0;
-        for (var i = 0; i < MostVarintBytes; i++)
+        for (var i = 0; i < MaxVarintBytes; i++)
         {
             var next = Take(1)[0];
             value |= (ulong)(next & 0x7f) << (7 * i);
@@ -75,7 +75,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     private ReadOnlySpan<byte> Take(ulong count)
     {
         if (count > (ulong)_rest.Length)
-            throw new MalformedFrameException($"{count} bytes are wanted, {_rest.Length} are left.");
+            throw new MalformedFrameException($"A field needs {count} bytes, but only {_rest.Length} remain.");
         var taken = _rest[..(int)count];
         _rest = _rest[(int)count..];
         return taken;

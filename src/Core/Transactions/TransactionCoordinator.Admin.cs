@@ -4,10 +4,10 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Transactions;
 
-// What administrators ask.
+// Admin APIs: describe and list transactions.
 internal sealed partial class TransactionCoordinator
 {
-    /// <summary>All transactional ids as they are now.</summary>
+    /// <summary>The current state of every transactional id.</summary>
     public List<TransactionState> States() => [.. _states.All];
 
     public DescribeTransactionsResponse.TransactionStateData Describe(string transactionalId)
@@ -40,9 +40,9 @@ internal sealed partial class TransactionCoordinator
         };
     }
 
-    /// <summary>The transactions that the filters leave; none of them means all.</summary>
-    /// <param name="request">Its pattern is not looked at: that takes time.</param>
-    /// <param name="now">The time, to tell how long a transaction lasts.</param>
+    /// <summary>The transactions that pass the request's filters; an empty filter passes all.</summary>
+    /// <param name="request">The request. Its id pattern is not applied here, because matching is slow.</param>
+    /// <param name="now">The current time, for the duration filter.</param>
     public IEnumerable<ListTransactionsResponse.TransactionStateData> List(
         ListTransactionsRequest request, Instant now) =>
         from state in _states.All

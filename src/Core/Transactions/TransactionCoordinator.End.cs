@@ -5,14 +5,14 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Transactions;
 
-// How a transaction ends.
+// Committing and aborting transactions.
 internal sealed partial class TransactionCoordinator
 {
     /// <summary>
-    /// Decides a transaction's end, as its producer asks. From version 5 of EndTxn the epoch goes up with it, an abort
-    /// is legal where nothing is open, and whoever asks again with the former epoch gets the same answer (KIP-890).
+    /// Handles EndTxn. From version 5 it also bumps the producer epoch, an abort is valid without an open transaction,
+    /// and a retry with the previous epoch gets the same response (KIP-890).
     /// </summary>
-    /// <returns>False, with nothing decided, where it takes a new producer id and there is none.</returns>
+    /// <returns>False, with no change, if a new producer id is needed and none was supplied.</returns>
     public bool EndTransaction(
         EndTxnRequest request, EndTxnResponse response, bool raisesEpoch, long newProducerId, Instant now,
         Effects effects)
@@ -53,7 +53,8 @@ internal sealed partial class TransactionCoordinator
             return ErrorCode.ProducerFenced;
         if (state.IsEnding)
         {
-            // With epochs the producer of this one can't be the one that ends: it has the next one already.
+            // With epoch bumps, the epoch was already raised when the end was prepared, so a request that is not a
+            // retry cannot come from the producer that ended the transaction.
             return raisesEpoch && !isRepeated ? ErrorCode.ProducerFenced
                 : state.Status == Prepared(request.Committed) ? ErrorCode.ConcurrentTransactions
                 : ErrorCode.InvalidTxnState;
@@ -65,18 +66,20 @@ internal sealed partial class TransactionCoordinator
         return isLegal ? ErrorCode.None : ErrorCode.InvalidTxnState;
     }
 
-    /// <summary>The end of this epoch is decided already; the producer was given the next one, or a new id.</summary>
+    /// <summary>Whether this retries an end that is already decided and gave the producer a new epoch or id.</summary>
     private static bool IsRepeated(TransactionState state, EndTxnRequest request) =>
         (state.IsEnding || state.Status is TransactionStatus.CompleteCommit or TransactionStatus.CompleteAbort)
         && ((state.ProducerId == request.ProducerId && state.ProducerEpoch == request.ProducerEpoch + 1)
             || (state.PreviousProducerId == request.ProducerId && state.ProducerEpoch == 0
                 && request.ProducerEpoch == short.MaxValue - 1));
 
-    /// <summary>Ends what a producer left open; the epoch goes up, so that it is fenced.</summary>
+    /// <summary>Aborts a producer's open transaction and bumps the epoch to fence the producer.</summary>
     private void Abort(TransactionState state, Instant now, Effects effects) =>
         Prepare(state, isCommit: false, raisesEpoch: true, NoProducerId, now, effects);
 
-    /// <summary>Where there are no partitions there are no markers: the transaction is complete at once.</summary>
+    /// <summary>
+    /// Stores the prepare record. A transaction without partitions needs no markers and completes at once.
+    /// </summary>
     private TransactionState Prepare(
         TransactionState state, bool isCommit, bool raisesEpoch, long nextProducerId, Instant now, Effects effects)
     {

@@ -3,14 +3,14 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Transactions;
 
-// What is due: markers of decided ends, the end of transactions that take too long and of ids that nobody uses.
+// Background work: sending markers, aborting timed-out transactions and expiring unused transactional ids.
 internal sealed partial class TransactionCoordinator
 {
-    /// <summary>Does what is due and says when to call again; at once when there is more to do.</summary>
+    /// <summary>Does the work that is due and returns when to call again, which is now if more may remain.</summary>
     public Instant Expire(Instant now, Effects effects)
     {
         SendMarkers(effects);
-        while (HasRoom(effects)
+        while (HasBatchCapacity(effects)
             && _deadlines.TryPeek(out var id, out var due) && due <= now)
         {
             _deadlines.Dequeue();
@@ -52,12 +52,12 @@ internal sealed partial class TransactionCoordinator
             _nextCheck = now + settings.ExpirationCheckIntervalMs;
         }
 
-        while (HasRoom(effects) && _unused.TryDequeue(out var id))
+        while (HasBatchCapacity(effects) && _unused.TryDequeue(out var id))
             if (_states.Find(id) is { } state && IsUnused(state, now))
                 TransactionRecords.Delete(effects, id);
     }
 
-    private bool HasRoom(Effects effects) =>
+    private bool HasBatchCapacity(Effects effects) =>
         effects.RecordCount < settings.MaxExpiredRecords && effects.RecordBytes < settings.MaxExpiredBytes;
 
     private bool IsUnused(TransactionState state, Instant now) =>

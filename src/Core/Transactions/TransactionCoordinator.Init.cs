@@ -5,7 +5,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Transactions;
 
-// Who owns a transactional id.
+// InitProducerId: ownership of a transactional id.
 internal sealed partial class TransactionCoordinator
 {
     public int IdCount => _states.All.Count;
@@ -13,16 +13,17 @@ internal sealed partial class TransactionCoordinator
     public string? LimitReached => IdCount < settings.MaxIds ? null : "transaction.coordinator.max.ids";
 
     /// <summary>
-    /// Gives the id to whoever asks, with a higher epoch than all before, and aborts what is open. A request that names
-    /// a producer goes on only if nobody else came meanwhile; asked again it gets the same answer (KIP-360).
+    /// Gives the transactional id to the requester with a higher epoch, aborting any open transaction. A request that
+    /// names a producer succeeds only if no other producer took the id meanwhile; a retry gets the same response
+    /// (KIP-360).
     /// </summary>
-    /// <param name="request">Whose transactional id is not empty; it names a producer id with an epoch, or
-    /// none.</param>
-    /// <param name="response">Is filled in.</param>
-    /// <param name="newProducerId">One that nobody has; -1 as long as there is none.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="effects">What is to be done.</param>
-    /// <returns>False, with nothing decided, where it takes a new producer id and there is none.</returns>
+    /// <param name="request">The request, with a non-empty transactional id and optionally a producer id and
+    /// epoch.</param>
+    /// <param name="response">The response to fill in.</param>
+    /// <param name="newProducerId">An unused producer id; -1 if none has been allocated yet.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="effects">Receives the records to append.</param>
+    /// <returns>False, with no change, if a new producer id is needed and none was supplied.</returns>
     public bool InitProducerId(
         InitProducerIdRequest request, InitProducerIdResponse response, long newProducerId, Instant now,
         Effects effects)
@@ -36,7 +37,7 @@ internal sealed partial class TransactionCoordinator
             return Refuse(response, ErrorCode.PolicyViolation);
         if (state is null)
             return TryBegin(request, response, newProducerId, now, effects);
-        if (isNamed && !MayGoOn(state, expected))
+        if (isNamed && !MayResume(state, expected))
             return Refuse(response, ErrorCode.ProducerFenced);
         if (isNamed && state.IsOngoing && expected.Epoch != state.ProducerEpoch && expected.Epoch != LastEpoch(state))
             return Refuse(response, ErrorCode.ProducerFenced);
@@ -92,9 +93,10 @@ internal sealed partial class TransactionCoordinator
     }
 
     /// <summary>
-    /// One that has the producer id, or had it before it was used up: it may not have heard of the new one.
+    /// Whether the requester has the current producer id, or the previous one with its epochs exhausted; it may have
+    /// missed the response with the new id.
     /// </summary>
-    private static bool MayGoOn(TransactionState state, ProducerIdAndEpoch expected) =>
+    private static bool MayResume(TransactionState state, ProducerIdAndEpoch expected) =>
         expected.Id == state.ProducerId
         || (expected.Id == state.PreviousProducerId && expected.Epoch >= short.MaxValue - 1);
 

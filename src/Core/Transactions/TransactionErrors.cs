@@ -4,10 +4,10 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Transactions;
 
-/// <summary>Turns answers into refusals.</summary>
+/// <summary>Turns the transaction coordinator's responses into errors.</summary>
 internal static class TransactionErrors
 {
-    /// <summary>Makes a response say that the request failed.</summary>
+    /// <summary>Sets the error on a response.</summary>
     public static void Fail(IMessage response, ErrorCode error)
     {
         switch (response)
@@ -28,7 +28,7 @@ internal static class TransactionErrors
                         partition.PartitionErrorCode = error;
                 break;
             default:
-                throw new ArgumentException($"{response.GetType().Name} is no answer of a transaction coordinator.");
+                throw new ArgumentException($"{response.GetType().Name} is not a transaction coordinator response.");
         }
     }
 }

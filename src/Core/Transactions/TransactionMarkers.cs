@@ -4,8 +4,8 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Transactions;
 
 /// <summary>
-/// A transaction's end is decided: its marker is to be written to every partition, and the coordinator told when all of
-/// them are on stable storage.
+/// Requests that a decided transaction's marker be written to each of its partitions. The shell notifies the
+/// coordinator when all markers are durable.
 /// </summary>
 internal sealed record TransactionMarkers(
     string TransactionalId, ProducerIdAndEpoch Producer, bool IsCommit, IReadOnlyList<TopicPartition> Partitions)

@@ -21,7 +21,7 @@ internal static class TransactionRecords
     public static void Delete(Effects effects, string transactionalId) =>
         effects.Append(TransactionLog, new TransactionLogKey { TransactionalId = transactionalId }, 0, null);
 
-    /// <summary>The transactional id that a record is of; null for types of records that nobody knows.</summary>
+    /// <summary>Reads a record's transactional id; null for an unknown record type.</summary>
     public static string? ReadKey(ReadOnlyMemory<byte> key, StringCache strings)
     {
         if (key.Length < sizeof(short) || BinaryPrimitives.ReadInt16BigEndian(key.Span) != TransactionLog)
@@ -30,7 +30,7 @@ internal static class TransactionRecords
         return reader.Struct<TransactionLogKey>(0).TransactionalId;
     }
 
-    /// <exception cref="MalformedFrameException">The bytes or their version are not specified.</exception>
+    /// <exception cref="MalformedFrameException">The value is malformed or its version is unknown.</exception>
     public static TransactionState ReadValue(string id, ReadOnlyMemory<byte> bytes, StringCache strings)
     {
         var reader = new WireReader(MemoryMarshal.AsMemory(bytes), strings);

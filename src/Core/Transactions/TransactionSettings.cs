@@ -1,12 +1,12 @@
 namespace Millrace.Core.Transactions;
 
-/// <summary>What an operator may set about transactions; the names and defaults are Kafka's.</summary>
+/// <summary>The transaction coordinator's settings, with Kafka's names and defaults.</summary>
 internal sealed record TransactionSettings
 {
-    /// <summary>transaction.max.timeout.ms: the longest that a producer may ask for.</summary>
+    /// <summary>transaction.max.timeout.ms: the longest transaction timeout that a producer may request.</summary>
     public int MaxTimeoutMs { get; init; } = 900_000;
 
-    /// <summary>transactional.id.expiration.ms: after so long without a transaction an id is forgotten.</summary>
+    /// <summary>transactional.id.expiration.ms: how long an unused transactional id is kept.</summary>
     public long IdExpirationMs { get; init; } = 604_800_000;
 
     /// <summary>transaction.coordinator.max.ids, which Kafka does not have.</summary>
@@ -15,10 +15,14 @@ internal sealed record TransactionSettings
     /// <summary>transaction.remove.expired.transaction.cleanup.interval.ms</summary>
     public long ExpirationCheckIntervalMs { get; init; } = 3_600_000;
 
-    /// <summary>Records after which one <see cref="TransactionCoordinator.Expire"/> leaves the rest to the
-    /// next.</summary>
+    /// <summary>
+    /// The record limit of one <see cref="TransactionCoordinator.Expire"/> call; the next call continues.
+    /// </summary>
     public int MaxExpiredRecords { get; init; } = 1_000;
 
-    /// <summary>Bytes of keys and values after which it does so; the last record may exceed them.</summary>
+    /// <summary>
+    /// The limit on key and value bytes of one <see cref="TransactionCoordinator.Expire"/> call; the last record may
+    /// exceed it.
+    /// </summary>
     public int MaxExpiredBytes { get; init; } = 500_000;
 }

@@ -2,7 +2,7 @@ using Millrace.Core.Model;
 
 namespace Millrace.Core.Transactions;
 
-/// <summary>Where a transaction stands; the values are those in the log.</summary>
+/// <summary>The status of a transaction, with the values stored in the log.</summary>
 internal enum TransactionStatus : sbyte
 {
     Empty = 0,
@@ -16,8 +16,8 @@ internal enum TransactionStatus : sbyte
 }
 
 /// <summary>
-/// A transactional id, as its last record in __transaction_state tells: who may use it and what its transaction is
-/// about. Ids and epochs that are not set are -1 (KIP-98, KIP-890).
+/// The state of a transactional id, from its last record in __transaction_state: its producer and its current
+/// transaction. Unset ids and epochs are -1 (KIP-98, KIP-890).
 /// </summary>
 internal sealed record TransactionState
 {
@@ -25,10 +25,10 @@ internal sealed record TransactionState
 
     public required long ProducerId { get; init; }
 
-    /// <summary>The producer id of the transaction before, if that was another one.</summary>
+    /// <summary>The previous producer id, if it has changed.</summary>
     public required long PreviousProducerId { get; init; }
 
-    /// <summary>The producer id that the client was given for the time after this transaction.</summary>
+    /// <summary>The producer id that the client will use after this transaction.</summary>
     public required long NextProducerId { get; init; }
 
     public required short ProducerEpoch { get; init; }
@@ -39,7 +39,7 @@ internal sealed record TransactionState
 
     public required TransactionStatus Status { get; init; }
 
-    /// <summary>Where the transaction has records, which need its marker.</summary>
+    /// <summary>The partitions in the transaction, each of which needs a marker.</summary>
     public required IReadOnlyList<TopicPartition> Partitions { get; init; }
 
     public required Instant UpdatedAt { get; init; }
@@ -47,24 +47,24 @@ internal sealed record TransactionState
     /// <summary>When the last transaction began; null while there was none.</summary>
     public required Instant? StartedAt { get; init; }
 
-    /// <summary>The transaction.version by which the client works: 2 raises the epoch with every transaction.</summary>
+    /// <summary>The transaction.version that the client uses; 2 bumps the epoch with every transaction.</summary>
     public required short ClientTransactionVersion { get; init; }
 
-    /// <summary>Who may use the id.</summary>
+    /// <summary>The producer that owns the transactional id.</summary>
     public ProducerIdAndEpoch Producer => new(ProducerId, ProducerEpoch);
 
-    /// <summary>The end is decided, but not everybody knows it yet.</summary>
+    /// <summary>True if the outcome is decided but the markers are not all written yet.</summary>
     public bool IsEnding => Status is TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort;
 
     public bool IsOngoing => Status == TransactionStatus.Ongoing;
 
-    /// <summary>The last epoch that a producer may have: the one above is for the marker that fences it.</summary>
+    /// <summary>True at the last usable epoch; the one above is reserved for the marker that fences it.</summary>
     public bool IsEpochExhausted => ProducerEpoch >= short.MaxValue - 1;
 
     /// <summary>When an open transaction is aborted.</summary>
     public Instant Deadline => IsOngoing && StartedAt is { } start ? start + TimeoutMs : Instant.Never;
 
-    /// <summary>The transaction with more partitions, begun if it was not yet.</summary>
+    /// <summary>Adds partitions, starting the transaction if needed.</summary>
     public TransactionState Add(IEnumerable<TopicPartition> partitions, short clientVersion, Instant now) => this with
     {
         Status = TransactionStatus.Ongoing,
@@ -75,8 +75,8 @@ internal sealed record TransactionState
     };
 
     /// <summary>
-    /// The end is decided. A raised epoch, which the markers have already, fences what is late; where it is the last,
-    /// the producer goes on with <paramref name="nextProducerId"/>.
+    /// Decides the outcome. A bumped epoch, which the markers carry, fences late writes; if the epochs are exhausted,
+    /// the producer continues with <paramref name="nextProducerId"/>.
     /// </summary>
     public TransactionState Prepare(bool isCommit, bool raisesEpoch, long nextProducerId, Instant now) => this with
     {
@@ -89,7 +89,7 @@ internal sealed record TransactionState
             raisesEpoch ? TransactionCoordinator.EpochsVersion : ClientTransactionVersion,
     };
 
-    /// <summary>All markers are on stable storage.</summary>
+    /// <summary>Completes the transaction once all its markers are durable.</summary>
     public TransactionState Complete(Instant now)
     {
         var complete = this with
@@ -109,7 +109,7 @@ internal sealed record TransactionState
         };
     }
 
-    /// <summary>No transaction, and a producer that begins anew with this id and epoch.</summary>
+    /// <summary>Resets the state to Empty, for a producer with this id and epoch.</summary>
     public TransactionState Initialize(long producerId, short epoch, int timeoutMs, Instant now) => this with
     {
         ProducerId = producerId,

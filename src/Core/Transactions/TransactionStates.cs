@@ -3,8 +3,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Transactions;
 
 /// <summary>
-/// The transactional ids that fall to one partition of __transaction_state. Only <see cref="Replay"/> changes them;
-/// a record replaces what the one before said of its id.
+/// The transactional ids in one partition of __transaction_state. Only <see cref="Replay"/> changes them; each record
+/// replaces its id's previous state.
 /// </summary>
 internal sealed class TransactionStates
 {
@@ -16,8 +16,7 @@ internal sealed class TransactionStates
     public TransactionState? Find(string transactionalId) => _states.GetValueOrDefault(transactionalId);
 
     /// <summary>
-    /// Applies one record, and gives the id that it is of; null for types of records that nobody knows, which are
-    /// passed over.
+    /// Applies one record and returns its transactional id. Unknown record types are skipped and return null.
     /// </summary>
     /// <exception cref="MalformedFrameException">The record does not follow its specification.</exception>
     public string? Replay(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value)

@@ -4,8 +4,7 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Core.Controller.Admin;
 
 /// <summary>
-/// What a request to elect leaders (KIP-460) comes to where each partition has one replica, which leads it: no election
-/// is ever needed.
+/// Handles ElectLeaders (KIP-460). Each partition has one replica, which is its leader, so no election is ever needed.
 /// </summary>
 internal static class Elections
 {
@@ -17,8 +16,8 @@ internal static class Elections
         var isKnown = request.ElectionType is Preferred or Unclean;
         var response = new ElectLeadersResponse { ErrorCode = isKnown ? ErrorCode.None : ErrorCode.InvalidRequest };
 
-        // Of all partitions only those are told that had an election.
-        if (request.TopicPartitions is not { } asked)
+        // A request for all partitions lists only those that had an election, which is none.
+        if (request.TopicPartitions is not { } requested)
         {
             if (isKnown)
             {
@@ -29,7 +28,7 @@ internal static class Elections
             return response;
         }
 
-        foreach (var topic in asked)
+        foreach (var topic in requested)
         {
             var result = new ElectLeadersResponse.ReplicaElectionResult { Topic = topic.Topic };
             response.ReplicaElectionResults.Add(result);
@@ -40,7 +39,7 @@ internal static class Elections
                     ? new Verdict(ErrorCode.InvalidRequest, $"Election type {request.ElectionType} is unknown.")
                     : partition < 0 || partition >= present
                     ? new Verdict(ErrorCode.UnknownTopicOrPartition, "There is no such partition.")
-                    : new Verdict(ErrorCode.ElectionNotNeeded, "The only replica leads the partition.");
+                    : new Verdict(ErrorCode.ElectionNotNeeded, "The only replica is already the leader.");
                 result.PartitionResult.Add(new()
                 {
                     PartitionId = partition,

@@ -5,17 +5,19 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller.Admin;
 
 /// <summary>
-/// What a request to change the cluster's feature levels (KIP-584) comes to: all of it or nothing. The form of the
-/// metadata log stays as it is, since what it holds can't be told in an older one.
+/// Handles UpdateFeatures (KIP-584), all or nothing. metadata.version cannot be downgraded, because an older format
+/// cannot represent the log's contents.
 /// </summary>
 internal static class FeatureUpdates
 {
-    /// <summary>The form of the quorum's log, which no record has: 0, whose voters are configured.</summary>
+    /// <summary>
+    /// The quorum's feature, which has no metadata record. It is always 0: statically configured voters.
+    /// </summary>
     private const string KRaftVersion = "kraft.version";
 
-    private const short MostKRaftVersion = 1;
+    private const short MaxKRaftVersion = 1;
 
-    /// <summary>How a lower level is meant.</summary>
+    /// <summary>Whether the update is an upgrade or a downgrade.</summary>
     private enum UpgradeType : sbyte
     {
         Upgrade = 1,
@@ -35,7 +37,7 @@ internal static class FeatureUpdates
                 return new UpdateFeaturesResponse
                 {
                     ErrorCode = ErrorCode.InvalidUpdateVersion,
-                    ErrorMessage = $"The level of {update.Feature} can't become {update.MaxVersionLevel}: {problem}.",
+                    ErrorMessage = $"Cannot set {update.Feature} to level {update.MaxVersionLevel}: {problem}.",
                 };
             }
 
@@ -60,25 +62,25 @@ internal static class FeatureUpdates
     {
         var level = update.MaxVersionLevel;
         if (!Enum.IsDefined(type))
-            return "the type of the upgrade is unknown";
+            return "the upgrade type is unknown";
         if (update.Feature == KRaftVersion)
         {
-            return level is < 0 or > MostKRaftVersion ? "it is not supported"
-                : level > 0 && !validateOnly ? "the voters of a single node are configured"
+            return level is < 0 or > MaxKRaftVersion ? "the level is not supported"
+                : level > 0 && !validateOnly ? "a single node has a static voter set"
                 : null;
         }
 
-        if (!FeaturesImage.OfNewCluster.Levels.TryGetValue(update.Feature, out var most))
-            return "no such feature is known";
-        if (level < 0 || level > most)
-            return $"0 to {most} are supported";
+        if (!FeaturesImage.OfNewCluster.Levels.TryGetValue(update.Feature, out var max))
+            return "the feature is unknown";
+        if (level < 0 || level > max)
+            return $"the supported levels are 0 to {max}";
         var current = image.Levels.GetValueOrDefault(update.Feature);
         if (level < current && type == UpgradeType.Upgrade)
-            return $"it is {current}, and a downgrade must be asked for as one";
+            return $"the current level is {current}, so this must be requested as a downgrade";
         if (level > current && type != UpgradeType.Upgrade)
-            return $"it is {current}, and that is no downgrade";
+            return $"the current level is {current}, so this is not a downgrade";
         return level < current && update.Feature == FeaturesImage.MetadataVersion
-            ? "the metadata would be lost"
+            ? "the downgrade would lose metadata"
             : null;
     }
 }

@@ -6,8 +6,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Controller.Admin;
 
-/// <summary>What a request to change client quotas (KIP-546) comes to. Each entity's changes are granted all or none.
-/// </summary>
+/// <summary>Handles AlterClientQuotas (KIP-546). Each entity's changes are applied all or nothing.</summary>
 internal static class QuotaChanges
 {
     public const string User = "user";
@@ -16,8 +15,8 @@ internal static class QuotaChanges
 
     private const double RoundingError = 1e-6;
 
-    /// <summary>By key the greatest value, and whether it may have a fraction; for clients and users.</summary>
-    private static readonly Dictionary<string, (double Most, bool IsWhole)> OfClients = new()
+    /// <summary>The quota keys of clients and users, each with its maximum and whether it must be an integer.</summary>
+    private static readonly Dictionary<string, (double Max, bool IsWhole)> OfClients = new()
     {
         ["producer_byte_rate"] = (long.MaxValue, true),
         ["consumer_byte_rate"] = (long.MaxValue, true),
@@ -25,7 +24,7 @@ internal static class QuotaChanges
         ["controller_mutation_rate"] = (double.MaxValue, false),
     };
 
-    private static readonly Dictionary<string, (double Most, bool IsWhole)> OfAddresses = new()
+    private static readonly Dictionary<string, (double Max, bool IsWhole)> OfAddresses = new()
     {
         ["connection_creation_rate"] = (int.MaxValue, true),
     };
@@ -34,10 +33,10 @@ internal static class QuotaChanges
         AlterClientQuotasRequest request, ClientQuotasImage image, List<IMessage> records)
     {
         var response = new AlterClientQuotasResponse();
-        var answers = new Dictionary<QuotaEntity, AlterClientQuotasResponse.EntryData>();
+        var results = new Dictionary<QuotaEntity, AlterClientQuotasResponse.EntryData>();
         foreach (var entry in request.Entries)
         {
-            // Of a kind that is named twice the last name counts, as in Kafka.
+            // If an entity type is listed twice, the last name wins, as in Kafka.
             var parts = entry.Entity.GroupBy(part => part.EntityType).Select(
                 group => new ClientQuotaRecord.EntityData
                 {
@@ -46,24 +45,24 @@ internal static class QuotaChanges
                 }).ToList();
             var entity = new QuotaEntity(parts);
             var decided = new List<IMessage>();
-            var isRepeated = answers.TryGetValue(entity, out var answer);
-            if (answer is null)
+            var isRepeated = results.TryGetValue(entity, out var result);
+            if (result is null)
             {
-                answer = new() { ErrorMessage = null };
-                answer.Entity.AddRange(entity.Parts.Select(part => new AlterClientQuotasResponse.EntityData
+                result = new() { ErrorMessage = null };
+                result.Entity.AddRange(entity.Parts.Select(part => new AlterClientQuotasResponse.EntityData
                 {
                     EntityType = part.Type,
                     EntityName = part.Name,
                 }));
-                answers.Add(entity, answer);
-                response.Entries.Add(answer);
+                results.Add(entity, result);
+                response.Entries.Add(result);
             }
 
             var problem = isRepeated ? "The entity is named more than once in the request."
                 : EntityProblem(entity, out var keys)
                 ?? Alter(entity, parts, entry.Ops, keys, image, decided);
             if (problem is not null)
-                (answer.ErrorCode, answer.ErrorMessage) = (ErrorCode.InvalidRequest, problem);
+                (result.ErrorCode, result.ErrorMessage) = (ErrorCode.InvalidRequest, problem);
             else if (!request.ValidateOnly)
                 records.AddRange(decided);
         }
@@ -71,7 +70,7 @@ internal static class QuotaChanges
         return response;
     }
 
-    private static string? EntityProblem(QuotaEntity entity, out Dictionary<string, (double Most, bool IsWhole)> keys)
+    private static string? EntityProblem(QuotaEntity entity, out Dictionary<string, (double Max, bool IsWhole)> keys)
     {
         var kinds = entity.Parts.Select(part => part.Type).ToList();
         keys = kinds.Contains(Ip) ? OfAddresses : OfClients;
@@ -82,16 +81,16 @@ internal static class QuotaChanges
         if (entity.Parts.Any(part => part.Name?.Length == 0))
             return "The name of an entity is empty.";
         if (kinds.Contains(Ip) && kinds.Count > 1)
-            return "An address has quotas only by itself.";
+            return "An ip entity cannot be combined with a user or client-id.";
         return entity.Parts.Any(part =>
             part is { Type: Ip, Name: not null } && !IPAddress.TryParse(part.Name, out _))
-            ? "The ip is no address."
+            ? "The name of the ip entity is not a valid IP address."
             : null;
     }
 
     private static string? Alter(
         QuotaEntity entity, List<ClientQuotaRecord.EntityData> parts, List<AlterClientQuotasRequest.OpData> ops,
-        Dictionary<string, (double Most, bool IsWhole)> keys, ClientQuotasImage image, List<IMessage> records)
+        Dictionary<string, (double Max, bool IsWhole)> keys, ClientQuotasImage image, List<IMessage> records)
     {
         var present = image.Quotas.GetValueOrDefault(entity, ImmutableSortedDictionary<string, double>.Empty);
         foreach (var op in ops.GroupBy(op => op.Key).Select(group => group.Last()))
@@ -114,12 +113,12 @@ internal static class QuotaChanges
     }
 
     private static string? ValueProblem(
-        string key, double value, Dictionary<string, (double Most, bool IsWhole)> keys)
+        string key, double value, Dictionary<string, (double Max, bool IsWhole)> keys)
     {
         if (!keys.TryGetValue(key, out var bounds))
-            return $"'{key}' is no quota of such an entity.";
-        if (!(value > 0) || value > bounds.Most)
-            return $"{key} must be greater than 0 and at most {bounds.Most}.";
+            return $"'{key}' is not a valid quota for this entity type.";
+        if (!(value > 0) || value > bounds.Max)
+            return $"{key} must be greater than 0 and at most {bounds.Max}.";
         return bounds.IsWhole && Math.Abs(value - Math.Round(value)) > RoundingError
             ? $"{key} must be a whole number."
             : null;

@@ -3,7 +3,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Controller.Admin;
 
-/// <summary>Which quotas a DescribeClientQuotas asks for (KIP-546).</summary>
+/// <summary>Handles DescribeClientQuotas (KIP-546).</summary>
 internal static class QuotaFilter
 {
     private const sbyte Exact = 0;
@@ -53,10 +53,14 @@ internal static class QuotaFilter
             if (component.EntityType.Length == 0)
                 return new Verdict(ErrorCode.InvalidRequest, "The type of an entity is empty.");
             if (!kinds.Add(component.EntityType))
-                return new Verdict(ErrorCode.InvalidRequest, $"'{component.EntityType}' stands twice in the filter.");
+                return new Verdict(ErrorCode.InvalidRequest, $"'{component.EntityType}' appears twice in the filter.");
             var isNamed = component.Match is not null;
             if (component.MatchType is not (Exact or OfDefault or Any) || isNamed != (component.MatchType == Exact))
-                return new Verdict(ErrorCode.InvalidRequest, $"Match type {component.MatchType} does not go with it.");
+            {
+                return new Verdict(
+                    ErrorCode.InvalidRequest, $"Match type {component.MatchType} is invalid for this component.");
+            }
+
             if (component.EntityType is not (QuotaChanges.User or QuotaChanges.ClientId or QuotaChanges.Ip))
             {
                 return new Verdict(
@@ -65,11 +69,13 @@ internal static class QuotaFilter
         }
 
         return kinds.Contains(QuotaChanges.Ip) && kinds.Count > 1
-            ? new Verdict(ErrorCode.InvalidRequest, "An address has quotas only by itself.")
+            ? new Verdict(ErrorCode.InvalidRequest, "An ip entity cannot be combined with a user or client-id.")
             : null;
     }
 
-    /// <summary>Strictly, the entity is of the named kinds and no more.</summary>
+    /// <summary>
+    /// Whether the entity matches the filter; with a strict filter it must have no other entity types.
+    /// </summary>
     private static bool Matches(QuotaEntity entity, DescribeClientQuotasRequest request) =>
         (!request.Strict || entity.Parts.Length == request.Components.Count)
         && request.Components.All(component => entity.Parts.Any(part =>

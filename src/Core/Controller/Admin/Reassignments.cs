@@ -4,8 +4,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Core.Controller.Admin;
 
 /// <summary>
-/// What a request to move partitions (KIP-455) comes to where there is one broker: they may be assigned to where they
-/// are, and nothing is ever moving.
+/// Handles AlterPartitionReassignments (KIP-455) on a single broker: the only valid target is the current replica, so
+/// no reassignment is ever in progress.
 /// </summary>
 internal static class Reassignments
 {
@@ -19,15 +19,15 @@ internal static class Reassignments
         };
         foreach (var topic in request.Topics)
         {
-            var answer = new AlterPartitionReassignmentsResponse.ReassignableTopicResponse { Name = topic.Name };
-            response.Responses.Add(answer);
+            var result = new AlterPartitionReassignmentsResponse.ReassignableTopicResponse { Name = topic.Name };
+            response.Responses.Add(result);
             var present = image.Find(topic.Name)?.Partitions.Length ?? 0;
             foreach (var partition in topic.Partitions)
             {
                 var (error, message) = partition.PartitionIndex < 0 || partition.PartitionIndex >= present
                     ? new Verdict(ErrorCode.UnknownTopicOrPartition, "There is no such partition.")
-                    : Judge(partition.Replicas, nodeId);
-                answer.Partitions.Add(new()
+                    : Validate(partition.Replicas, nodeId);
+                result.Partitions.Add(new()
                 {
                     PartitionIndex = partition.PartitionIndex,
                     ErrorCode = error,
@@ -39,7 +39,7 @@ internal static class Reassignments
         return response;
     }
 
-    private static Verdict Judge(List<int>? replicas, int nodeId) => replicas switch
+    private static Verdict Validate(List<int>? replicas, int nodeId) => replicas switch
     {
         null => new Verdict(ErrorCode.NoReassignmentInProgress, null),
         [var only] when only == nodeId => Verdict.Good,

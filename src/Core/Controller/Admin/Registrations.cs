@@ -5,8 +5,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller.Admin;
 
 /// <summary>
-/// What requests to forget brokers and controllers come to: a cluster that Kafka left may know more than this node,
-/// which itself can't be taken out.
+/// Unregisters brokers and controllers. Metadata inherited from Kafka may list other nodes; this node cannot be
+/// unregistered.
 /// </summary>
 internal static class Registrations
 {
@@ -16,7 +16,7 @@ internal static class Registrations
         var isKnown = image.Brokers.TryGetValue(request.BrokerId, out var broker);
         var (error, message) = !isKnown
             ? new Verdict(ErrorCode.BrokerIdNotRegistered, $"Broker {request.BrokerId} is not registered.")
-            : Judge(request.BrokerId, nodeId);
+            : Validate(request.BrokerId, nodeId);
         if (error == ErrorCode.None)
         {
             records.Add(new UnregisterBrokerRecord
@@ -35,13 +35,13 @@ internal static class Registrations
         var (error, message) = !image.Controllers.ContainsKey(request.ControllerId)
             ? new Verdict(
                 ErrorCode.ControllerIdNotRegistered, $"Controller {request.ControllerId} is not registered.")
-            : Judge(request.ControllerId, nodeId);
+            : Validate(request.ControllerId, nodeId);
         if (error == ErrorCode.None)
             records.Add(new UnregisterControllerRecord { ControllerId = request.ControllerId });
         return new UnregisterControllerResponse { ErrorCode = error, ErrorMessage = message };
     }
 
-    private static Verdict Judge(int id, int nodeId) => id == nodeId
-        ? new Verdict(ErrorCode.InvalidRequest, "This node is all of the cluster that there is.")
+    private static Verdict Validate(int id, int nodeId) => id == nodeId
+        ? new Verdict(ErrorCode.InvalidRequest, "Cannot unregister the cluster's only node.")
         : Verdict.Good;
 }

@@ -7,15 +7,15 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Controller.Admin;
 
 /// <summary>
-/// What requests about SCRAM credentials come to (KIP-554). What is stored is what RFC 5802 lets a server keep: no
-/// password, and nothing that logs in.
+/// Alters and describes SCRAM credentials (KIP-554). Only the server-side values of RFC 5802 are stored: no password,
+/// and nothing sufficient to log in.
 /// </summary>
 internal static class ScramChanges
 {
     private const sbyte Sha256 = 1;
     private const sbyte Sha512 = 2;
-    private const int LeastIterations = 4096;
-    private const int MostIterations = 16384;
+    private const int MinIterations = 4096;
+    private const int MaxIterations = 16384;
 
     public static AlterUserScramCredentialsResponse Alter(
         AlterUserScramCredentialsRequest request, ScramImage image, List<IMessage> records)
@@ -58,10 +58,10 @@ internal static class ScramChanges
     {
         var response = new DescribeUserScramCredentialsResponse { ErrorMessage = "" };
         var stored = image.Credentials.Values.ToLookup(credential => credential.Name);
-        var asked = request.Users is { Count: > 0 } users
+        var requested = request.Users is { Count: > 0 } users
             ? users.Select(user => user.Name)
             : stored.Select(user => user.Key).Order(StringComparer.Ordinal);
-        foreach (var user in asked.GroupBy(name => name))
+        foreach (var user in requested.GroupBy(name => name))
         {
             var result = new DescribeUserScramCredentialsResponse.Result { User = user.Key, ErrorMessage = "" };
             if (user.Count() > 1)
@@ -99,10 +99,10 @@ internal static class ScramChanges
 
     private static Verdict? WhatIsWrong(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
         NameOrMechanismProblem(upsertion.Name, upsertion.Mechanism)
-        ?? (upsertion.Iterations is >= LeastIterations and <= MostIterations
+        ?? (upsertion.Iterations is >= MinIterations and <= MaxIterations
             ? null
             : new Verdict(ErrorCode.UnacceptableCredential,
-                $"The iterations must lie between {LeastIterations} and {MostIterations}."));
+                $"The iterations must lie between {MinIterations} and {MaxIterations}."));
 
     private static Verdict? NameOrMechanismProblem(string name, sbyte mechanism) =>
         name.Length == 0 ? new Verdict(ErrorCode.UnacceptableCredential, "The user's name is empty.")

@@ -5,7 +5,7 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Controller.Resources;
 
-/// <summary>The loggers of this broker: there is one, at one level. Nothing of them is recorded.</summary>
+/// <summary>This broker's loggers: a single root logger with a fixed level. Nothing is stored.</summary>
 internal sealed class BrokerLoggerResource(int nodeId) : ConfigurableResource
 {
     public const string Root = "root";
@@ -25,7 +25,7 @@ internal sealed class BrokerLoggerResource(int nodeId) : ConfigurableResource
         ? null
         : new Verdict(ErrorCode.InvalidConfig, $"The only logger is {Root}, and its level is {Level}.");
 
-    /// <summary>A logger whose level is deleted would take that of the root, which has none above it.</summary>
+    /// <summary>Rejects deleting the root logger's level, since it has no parent to inherit one from.</summary>
     public override Verdict? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
         own.ContainsKey(Root) ? null : new Verdict(ErrorCode.InvalidRequest, $"{Root} must have a level.");
 }

@@ -6,8 +6,8 @@ using Millrace.Protocol;
 namespace Millrace.Core.Controller.Resources;
 
 /// <summary>
-/// The settings of this broker, or with no name of all: those that give topics their defaults take effect at once, the
-/// others are given at the start. What is unknown here is kept, as Kafka keeps it.
+/// The dynamic configs of this broker, or the cluster-wide defaults if the name is empty. Topic defaults take effect at
+/// once; other settings must be given at startup. Unknown configs are stored, as in Kafka.
 /// </summary>
 internal sealed class BrokerResource(BrokerSettings settings) : ConfigurableResource
 {
@@ -33,7 +33,7 @@ internal sealed class BrokerResource(BrokerSettings settings) : ConfigurableReso
             && (BrokerConfigs.Find(config) is not null || !KafkaConfigs.IsDynamic(config)))
         {
             return new Verdict(ErrorCode.InvalidRequest,
-                $"{config} can't be changed while the broker runs: give it to the server at its start.");
+                $"{config} can't be changed while the broker runs: set it at startup instead.");
         }
 
         return definition?.WhatIsWrong(value) is { } problem

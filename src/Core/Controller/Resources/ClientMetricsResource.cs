@@ -4,7 +4,7 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Controller.Resources;
 
-/// <summary>Subscriptions to the metrics of clients (KIP-714), which exist by their settings.</summary>
+/// <summary>Client metrics subscriptions (KIP-714). A subscription exists as long as it has configs.</summary>
 internal sealed class ClientMetricsResource : ConfigurableResource
 {
     public override Verdict? NameProblem(string name, ClusterImage image) => name.Length == 0
@@ -28,7 +28,7 @@ internal sealed class ClientMetricsResource : ConfigurableResource
 
         return config == ClientMetricsConfigs.Match && !ClientMatch.TryParse(value, out _)
             ? new Verdict(ErrorCode.InvalidConfig,
-                $"'{value}' is no list of {string.Join("=, ", ClientMatch.Keys)}=PATTERN.")
+                $"'{value}' is not a list of {string.Join("=, ", ClientMatch.Keys)}=PATTERN.")
             : null;
     }
 }

@@ -3,26 +3,26 @@ using Millrace.Core.Configs;
 
 namespace Millrace.Core.Controller.Resources;
 
-/// <summary>What may be set for the resources of one kind, and how it is judged.</summary>
+/// <summary>The configs of one resource type, and their validation.</summary>
 internal abstract class ConfigurableResource
 {
-    /// <summary>Null where there is such a resource, or where it needs not be there.</summary>
+    /// <summary>Validates the resource name; null if the resource exists or need not exist.</summary>
     public abstract Verdict? NameProblem(string name, ClusterImage image);
 
-    /// <summary>What is set for the resource itself.</summary>
+    /// <summary>The configs that are set on the resource itself.</summary>
     public abstract ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image);
 
     public abstract ConfigDefinition? Find(string config);
 
-    /// <summary>The value that is in force when <paramref name="own"/> is set.</summary>
+    /// <summary>The effective value of a config, given the resource's <paramref name="own"/> configs.</summary>
     public virtual string InForce(
         ConfigDefinition config, ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
         own.GetValueOrDefault(config.Name) ?? config.Default ?? "";
 
-    /// <summary>Null where the resource may have the setting.</summary>
+    /// <summary>Validates one config value; null if it is valid.</summary>
     public abstract Verdict? WhatIsWrong(string config, string value);
 
-    /// <summary>Null where the settings, each legal, go together.</summary>
+    /// <summary>Validates individually valid configs against each other; null if they are consistent.</summary>
     public virtual Verdict? TogetherProblem(
         ImmutableSortedDictionary<string, string> own, ClusterImage image) => null;
 }

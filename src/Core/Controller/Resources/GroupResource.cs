@@ -4,7 +4,7 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Controller.Resources;
 
-/// <summary>The settings of groups, which need not be there (KIP-848).</summary>
+/// <summary>Group configs (KIP-848). The group need not exist.</summary>
 internal sealed class GroupResource(BrokerSettings settings) : ConfigurableResource
 {
     public override Verdict? NameProblem(string name, ClusterImage image) => name.Length == 0
@@ -29,7 +29,7 @@ internal sealed class GroupResource(BrokerSettings settings) : ConfigurableResou
             : null;
     }
 
-    /// <summary>A member must be heard more than once before it counts as gone.</summary>
+    /// <summary>Requires each heartbeat interval to be shorter than its session timeout.</summary>
     public override Verdict? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image)
     {
         foreach (var kind in (string[])["consumer", "share", "streams"])

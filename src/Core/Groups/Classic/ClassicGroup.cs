@@ -6,16 +6,14 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Core.Groups.Classic;
 
 /// <summary>
-/// A classic group: its members, their votes and the deadlines that run. Owned by <see cref="GroupCoordinator"/>, which
-/// decides; this type keeps the books.
+/// The state of a classic group: members, protocol votes and deadlines. <see cref="GroupCoordinator"/> owns it and
+/// makes the decisions.
+/// Only the group's last record is durable; <see cref="Adopt"/> applies it. Joining members and a generation that
+/// awaits its assignment are in memory only: a reload drops them and their clients rejoin.
+/// <para>1. Only <see cref="Adopt"/> enters Empty and Stable, so both states are backed by the log.</para>
+/// <para>2. Members stay in join order; the first is the leader until it leaves.</para>
+/// <para>3. A SyncGroup request waits only in CompletingRebalance.</para>
 /// </summary>
-/// <remarks>
-/// Durable is what the group's last record says; <see cref="Adopt"/> takes it over. Members that join and a generation
-/// that waits for its assignment are soft: after a reload they are gone and their clients start over.
-/// <para>1. Empty and Stable are entered by <see cref="Adopt"/> alone: what they show is in the log.</para>
-/// <para>2. Members keep the order in which they joined; the first is the leader until it leaves.</para>
-/// <para>3. Only in CompletingRebalance does a sync wait.</para>
-/// </remarks>
 internal sealed class ClassicGroup(string groupId) : Group(groupId)
 {
     private readonly Dictionary<string, int> _supporters = [];
@@ -43,31 +41,33 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
 
     public string? Leader { get; private set; }
 
-    /// <summary>When the stored state was entered; <see cref="Instant.Never"/> where old records do not say.</summary>
+    /// <summary>
+    /// When the stored state was entered; <see cref="Instant.Never"/> if an old record lacks the time.
+    /// </summary>
     public Instant StateSince { get; private set; } = Instant.Never;
 
     /// <summary>True once a record of the group is in the log.</summary>
     public bool IsStored { get; private set; }
 
-    /// <summary>Ids that were handed out and may join until the deadline (KIP-394).</summary>
+    /// <summary>Member ids issued but not yet used to join, each with its deadline (KIP-394).</summary>
     public Dictionary<string, Instant> Pending { get; } = [];
 
     /// <summary>When the rebalance stops waiting for members.</summary>
     public Instant JoinEnd { get; set; } = Instant.Never;
 
-    /// <summary>When members that owe a sync are removed.</summary>
+    /// <summary>When members that have not sent SyncGroup are removed.</summary>
     public Instant SyncEnd { get; set; } = Instant.Never;
 
-    /// <summary>Its members are to rejoin at once: it was a consumer group before.</summary>
+    /// <summary>True if the group was just downgraded from a consumer group and must rebalance at once.</summary>
     public bool MustRebalance { get; set; }
 
-    /// <summary>True while an empty group gathers its first members.</summary>
+    /// <summary>True during the initial rebalance delay of a group that was empty.</summary>
     public bool IsGathering { get; set; }
 
-    /// <summary>True when a member came since the gathering was last prolonged.</summary>
+    /// <summary>True if a member joined since the initial rebalance delay was last extended.</summary>
     public bool HasGathered { get; set; }
 
-    /// <summary>How much longer the gathering may be prolonged.</summary>
+    /// <summary>How much longer the initial rebalance delay may be extended.</summary>
     public int GatheringLeftMs { get; set; }
 
     public int AwaitingJoin { get; private set; }
@@ -98,7 +98,7 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
     public ClassicMember? FindStatic(string instanceId) =>
         _instances.TryGetValue(instanceId, out var memberId) ? _members[memberId] : null;
 
-    /// <summary>Whether the member is one, and the owner of the instance id if it names one.</summary>
+    /// <summary>Checks that the member exists and, if an instance id is given, that it owns that id.</summary>
     public ErrorCode Validate(string memberId, string? instanceId)
     {
         if (instanceId is null)
@@ -131,7 +131,7 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
         Enlist(member);
     }
 
-    /// <summary>Takes a member out; what it waits for is the caller's to answer.</summary>
+    /// <summary>Removes a member. The caller must respond to the member's parked requests.</summary>
     public void Remove(ClassicMember member)
     {
         Dismiss(member);
@@ -173,7 +173,9 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
         return join;
     }
 
-    /// <summary>Makes a member that joined the leader, the old one if possible; false when none joined.</summary>
+    /// <summary>
+    /// Elects a leader among the rejoined members, preferring the current one; false if none rejoined.
+    /// </summary>
     public bool ElectLeader()
     {
         if (Leader is not null && _members[Leader].Join is not null)
@@ -208,7 +210,7 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
         return winner;
     }
 
-    /// <summary>The record of the group as it stands, or of the next, empty generation.</summary>
+    /// <summary>Builds the metadata record for the group's current state.</summary>
     public GroupMetadataValue ToRecord(Instant now)
     {
         var value = new GroupMetadataValue
@@ -235,7 +237,7 @@ internal sealed class ClassicGroup(string groupId) : Group(groupId)
         return value;
     }
 
-    /// <summary>Becomes what the record says. Members that are here already keep their soft state.</summary>
+    /// <summary>Applies a stored group record. Existing members keep their in-memory state.</summary>
     public void Adopt(GroupMetadataValue value)
     {
         var former = _members;

@@ -4,13 +4,15 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Classic;
 
-/// <summary>A request of a member that waits for the others.</summary>
+/// <summary>A JoinGroup or SyncGroup request whose response waits for the other members.</summary>
 internal readonly record struct ParkedRequest(PendingReply Token, short ApiVersion);
 
-/// <summary>A protocol that a member supports, with its subscription or whatever the protocol says about it.</summary>
+/// <summary>
+/// A protocol that a member supports, with its protocol-specific metadata (a subscription, for consumers).
+/// </summary>
 internal readonly record struct MemberProtocol(string Name, byte[] Metadata);
 
-/// <summary>A member of a classic group. Owned by its <see cref="ClassicGroup"/>, which counts what waits.</summary>
+/// <summary>A member of a classic group. Owned by its <see cref="ClassicGroup"/>, which counts parked joins.</summary>
 internal sealed class ClassicMember(string memberId, string? instanceId)
 {
     private const long BytesPerProtocol = 64;
@@ -28,15 +30,17 @@ internal sealed class ClassicMember(string memberId, string? instanceId)
 
     public int RebalanceTimeoutMs { get; set; }
 
-    /// <summary>In the order of the member's preference.</summary>
+    /// <summary>The supported protocols, in the member's order of preference.</summary>
     public MemberProtocol[] Protocols { get; set; } = [];
 
     public byte[] Assignment { get; set; } = [];
 
-    /// <summary>True until its first join is answered: it cannot send heartbeats before.</summary>
+    /// <summary>
+    /// True until the member gets its first JoinGroup response; it cannot send heartbeats before that.
+    /// </summary>
     public bool IsNew { get; set; }
 
-    /// <summary>True from the answer to its join until its sync arrives.</summary>
+    /// <summary>True from the JoinGroup response until the member's SyncGroup request arrives.</summary>
     public bool OwesSync { get; set; }
 
     /// <summary>When the session ends, unless a heartbeat comes before.</summary>
@@ -46,13 +50,16 @@ internal sealed class ClassicMember(string memberId, string? instanceId)
 
     public ParkedRequest? Sync { get; set; }
 
-    /// <summary>Who waits for us cannot send heartbeats, so the session does not end; that of a new one may.</summary>
+    /// <summary>
+    /// When the member expires. A member with a parked request cannot send heartbeats, so it does not expire, except
+    /// for a new member waiting on its first join.
+    /// </summary>
     public Instant Deadline => (Join is not null && !IsNew) || Sync is not null ? Instant.Never : SessionEnd;
 
-    /// <summary>About what it takes in memory.</summary>
+    /// <summary>The member's approximate size in memory.</summary>
     public long Bytes => Group.BytesPerMember + Protocols.Sum(one => BytesOf(one.Name, one.Metadata.Length));
 
-    /// <summary>The same of a member with these protocols.</summary>
+    /// <summary>The approximate size in memory of a member with these protocols.</summary>
     public static long BytesOf(List<JoinGroupRequest.Protocol> protocols) =>
         Group.BytesPerMember + protocols.Sum(one => BytesOf(one.Name, one.Metadata.Length));
 
@@ -72,7 +79,7 @@ internal sealed class ClassicMember(string memberId, string? instanceId)
         return false;
     }
 
-    /// <summary>True when the member announced just these protocols, in this order, with these bytes.</summary>
+    /// <summary>True if the member announced exactly these protocols, in this order, with the same metadata.</summary>
     public bool Matches(List<JoinGroupRequest.Protocol> protocols)
     {
         if (protocols.Count != Protocols.Length)

@@ -3,15 +3,15 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups.Classic;
 
-/// <summary>What a consumer says in its metadata when it joins a classic group.</summary>
-/// <param name="Version">0 to 3.</param>
-/// <param name="Topics">In ordinal order.</param>
-/// <param name="Owned">What it owns, by names of topics; from version 1 on.</param>
-/// <param name="RackId">From version 3 on.</param>
+/// <summary>The subscription in a consumer's JoinGroup metadata.</summary>
+/// <param name="Version">The subscription's version, 0 to 3.</param>
+/// <param name="Topics">The subscribed topics, in ordinal order.</param>
+/// <param name="Owned">The partitions that the consumer owns; since version 1.</param>
+/// <param name="RackId">The consumer's rack; since version 3.</param>
 internal sealed record ClassicSubscription(
     short Version, ImmutableSortedSet<string> Topics, List<(string Topic, int Partition)> Owned, string? RackId);
 
-/// <summary>What consumers, as opposed to Connect workers and others, put into a member's metadata.</summary>
+/// <summary>Reads and writes the member metadata and assignments of the "consumer" protocol type.</summary>
 internal static class ConsumerProtocol
 {
     public const string Type = "consumer";
@@ -41,7 +41,7 @@ internal static class ConsumerProtocol
         return topics;
     }
 
-    /// <summary>A whole subscription; null when it can't be read.</summary>
+    /// <summary>Parses a whole subscription; null if it is malformed.</summary>
     public static ClassicSubscription? ReadSubscription(byte[] metadata)
     {
         try
@@ -66,8 +66,8 @@ internal static class ConsumerProtocol
     }
 
     /// <summary>
-    /// The partitions of an assignment, empty bytes being none; null when it can't be read or carries what only the
-    /// assignor that made it understands.
+    /// Parses an assignment; empty bytes mean no partitions. Null if it is malformed or has assignor-specific user
+    /// data.
     /// </summary>
     public static List<(string Topic, int Partition)>? ReadAssignment(byte[] assignment)
     {
@@ -86,7 +86,7 @@ internal static class ConsumerProtocol
         }
     }
 
-    /// <summary>An assignment in the version of the member's subscription, without data of an assignor.</summary>
+    /// <summary>Encodes an assignment in the version of the member's subscription, without user data.</summary>
     public static byte[] WriteAssignment(short version, IEnumerable<(string Topic, int Partition)> partitions)
     {
         using var writer = new WireWriter();
@@ -105,7 +105,7 @@ internal static class ConsumerProtocol
         return writer.Written.ToArray();
     }
 
-    /// <summary>An int16 version, then in all versions the topics; what follows does not matter here.</summary>
+    /// <summary>Reads only the topics of a subscription, which follow the int16 version in every version.</summary>
     private static void Read(byte[] subscription, HashSet<string> topics)
     {
         var reader = new WireReader(subscription);

@@ -7,17 +7,15 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Groups.Consumer;
 
-/// <summary>The topics that a regular expression matched, and in which state of the metadata.</summary>
+/// <summary>The topics that a regular expression matched, and when it was resolved.</summary>
 internal sealed record ResolvedRegex(ImmutableSortedSet<string> Topics, Instant ResolvedAt);
 
 /// <summary>
-/// A consumer group (KIP-848), some of whose members may speak the classic protocol. Served by
+/// A consumer group (KIP-848), some of whose members may use the classic protocol. Served by
 /// <see cref="ConsumerGroups"/>.
+/// <para>1. A partition has at most one holder: the member that is assigned it or has yet to revoke it.</para>
+/// <para>2. A resolved regular expression is kept as long as a member subscribes to it.</para>
 /// </summary>
-/// <remarks>
-/// <para>1. A partition has one holder: who is assigned it or has yet to give it up. 2. A regular expression is kept
-/// as long as a member subscribes to it.</para>
-/// </remarks>
 internal sealed class ConsumerGroup(string groupId)
     : ModernGroup<ConsumerMember, ImmutableSortedSet<TopicIdPartition>>(groupId)
 {
@@ -26,18 +24,18 @@ internal sealed class ConsumerGroup(string groupId)
 
     public override GroupType Type => GroupType.Consumer;
 
-    /// <summary>The topics for which the epoch's hash was looked at last.</summary>
+    /// <summary>The topics image against which the metadata hash was last checked.</summary>
     public TopicsImage? SeenTopics { get; set; }
 
-    /// <summary>When its regular expressions are to be matched.</summary>
+    /// <summary>When the group's regular expressions are next resolved.</summary>
     public Instant RegexDue { get; set; } = Instant.Never;
 
-    /// <summary>When they were matched last.</summary>
+    /// <summary>When the group's regular expressions were last resolved.</summary>
     public Instant RegexMatchedAt { get; set; } = new(0);
 
     public IReadOnlyDictionary<string, ResolvedRegex> Regexes => _regexes;
 
-    /// <summary>Who holds the partition, if anybody.</summary>
+    /// <summary>The id of the member that holds the partition, or null.</summary>
     public string? HolderOf(TopicIdPartition partition) => _holders.GetValueOrDefault(partition);
 
     public override void Put(ConsumerMember member)
@@ -54,7 +52,7 @@ internal sealed class ConsumerGroup(string groupId)
         base.Remove(memberId);
     }
 
-    /// <summary>Replay: the expression matched these topics, or is not kept any more.</summary>
+    /// <summary>Replay: stores the topics that the expression matched; null removes the expression.</summary>
     public void SetRegex(string regex, ResolvedRegex? resolved)
     {
         if (resolved is null)
@@ -68,8 +66,9 @@ internal sealed class ConsumerGroup(string groupId)
         || (_regexes.TryGetValue(member.SubscribedTopicRegex, out var resolved) && resolved.Topics.Contains(topic)));
 
     /// <summary>
-    /// Anybody commits to a group that nobody is in. Others must be members, and name an epoch at which they had the
-    /// partitions already (KIP-1251); members of the new protocol say it with an API that knows epochs.
+    /// Validates an offset commit. Any client may commit to an empty group without an epoch. Otherwise it must be a
+    /// member and give an epoch at which it already held the partitions (KIP-1251). Members of the consumer protocol
+    /// must use an API version that has member epochs.
     /// </summary>
     public ErrorCode ValidateCommit(
         string memberId, int epoch, short version, IEnumerable<TopicIdPartition> partitions)
@@ -88,7 +87,7 @@ internal sealed class ConsumerGroup(string groupId)
             : ErrorCode.IllegalGeneration;
     }
 
-    /// <summary>Who names a member must be that one, at its epoch.</summary>
+    /// <summary>Validates an offset fetch: if it names a member, that member must exist at the given epoch.</summary>
     public ErrorCode ValidateFetch(string? memberId, int epoch) =>
         memberId is null && epoch < 0 ? ErrorCode.None
         : Find(memberId ?? "") is not { } member ? ErrorCode.UnknownMemberId

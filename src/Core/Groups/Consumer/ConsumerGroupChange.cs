@@ -7,8 +7,8 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Core.Groups.Consumer;
 
 /// <summary>
-/// What one call makes of a consumer group: each step becomes a record, and what is read here is the group as it will
-/// be when the records are replayed. The group itself is left as it is.
+/// The changes that one call makes to a consumer group. Each step appends a record, and reads show the group as it will
+/// be after those records are replayed. The group itself is not modified.
 /// </summary>
 internal sealed class ConsumerGroupChange(ConsumerGroup group, Effects effects)
 {
@@ -27,7 +27,7 @@ internal sealed class ConsumerGroupChange(ConsumerGroup group, Effects effects)
 
     public Instant TargetSince { get; private set; } = group.TargetSince;
 
-    /// <summary>By their ids in ordinal order.</summary>
+    /// <summary>The members after the change, by id in ordinal order.</summary>
     public IEnumerable<ConsumerMember> Members =>
         group.Members.Where(member => !_members.ContainsKey(member.MemberId))
             .Concat(_members.Values.OfType<ConsumerMember>())
@@ -49,7 +49,7 @@ internal sealed class ConsumerGroupChange(ConsumerGroup group, Effects effects)
         member.SubscribedTopicNames.Contains(topic)
         || FindRegex(member.SubscribedTopicRegex)?.Topics.Contains(topic) == true;
 
-    /// <summary>All that a member subscribes to, by name and by pattern.</summary>
+    /// <summary>All topics that a member subscribes to, by name or by pattern.</summary>
     public ImmutableSortedSet<string> TopicsOf(ConsumerMember member) =>
         FindRegex(member.SubscribedTopicRegex) is { } resolved
             ? member.SubscribedTopicNames.Union(resolved.Topics)
@@ -112,7 +112,9 @@ internal sealed class ConsumerGroupChange(ConsumerGroup group, Effects effects)
         _regexes[regex] = resolved;
     }
 
-    /// <summary>Deletes all: what members have, what they are to have, themselves, last the group's epoch.</summary>
+    /// <summary>
+    /// Writes tombstones for the whole group: assignments, targets, members, and last the group epoch.
+    /// </summary>
     public void DeleteGroup()
     {
         var members = Members.ToList();

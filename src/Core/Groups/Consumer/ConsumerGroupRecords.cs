@@ -7,7 +7,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups.Consumer;
 
-/// <summary>The records of consumer groups, by the numbers of their types, to and from what they say.</summary>
+/// <summary>The record types of consumer groups, and conversions between records and state.</summary>
 internal static class ConsumerGroupRecords
 {
     public const short Epoch = 3;
@@ -24,7 +24,7 @@ internal static class ConsumerGroupRecords
     public static void OfGroup(Effects effects, short type, string groupId, IMessage? value) =>
         effects.Append(type, new ConsumerGroupMetadataKey { GroupId = groupId }, 0, value);
 
-    /// <summary>Appends a record of a member, or of a regular expression: their keys are alike.</summary>
+    /// <summary>Appends a record of a member or of a regular expression; both keys have the same layout.</summary>
     public static void OfMember(Effects effects, short type, string groupId, string memberId, IMessage? value) =>
         effects.Append(type, new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, 0, value);
 
@@ -49,7 +49,7 @@ internal static class ConsumerGroupRecords
         },
     };
 
-    /// <summary>The member as its new metadata record has it; its assignment stays.</summary>
+    /// <summary>Applies a metadata record to the member, keeping its assignment.</summary>
     public static ConsumerMember With(this ConsumerMember member, ConsumerGroupMemberMetadataValue value) =>
         member with
         {
@@ -78,7 +78,7 @@ internal static class ConsumerGroupRecords
         PartitionsPendingRevocation = ByTopic(member.PendingRevocation),
     };
 
-    /// <summary>The member as its new assignment record has it.</summary>
+    /// <summary>Applies an assignment record to the member.</summary>
     public static ConsumerMember With(this ConsumerMember member, ConsumerGroupCurrentMemberAssignmentValue value) =>
         member with
         {
@@ -112,7 +112,10 @@ internal static class ConsumerGroupRecords
                 AssignmentEpochs = [.. topic.Select(partition => partition.Value)],
             })];
 
-    /// <summary>Before Kafka 4.4 the epochs of partitions were not recorded: the member's counts.</summary>
+    /// <summary>
+    /// Reads assigned partitions. Records from before Kafka 4.4 have no per-partition epochs, so the member epoch is
+    /// used.
+    /// </summary>
     private static ImmutableSortedDictionary<TopicIdPartition, int> Partitions(
         List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> topics, int memberEpoch)
     {

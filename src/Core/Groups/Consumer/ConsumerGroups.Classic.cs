@@ -7,7 +7,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Consumer;
 
-// Members that speak the classic protocol in a consumer group: its epochs are their generations.
+// Classic-protocol members of a consumer group. Their generation id is the member epoch.
 internal sealed partial class ConsumerGroups
 {
     private const short FirstJoinWithRequiredId = 4;
@@ -57,8 +57,8 @@ internal sealed partial class ConsumerGroups
     }
 
     /// <summary>
-    /// The member rejoins when the group has another epoch, when it is to give partitions up, and when what it waits
-    /// for is free.
+    /// Handles a classic heartbeat. The member must rejoin when the group epoch is ahead of its own, when it has
+    /// partitions to revoke, or when the partitions it waits for have been released.
     /// </summary>
     public ErrorCode Heartbeat(ConsumerGroup group, HeartbeatRequest request, Instant now)
     {
@@ -75,7 +75,9 @@ internal sealed partial class ConsumerGroups
         return ErrorCode.RebalanceInProgress;
     }
 
-    /// <summary>Members of both protocols leave this way, and administrators remove them by instance ids.</summary>
+    /// <summary>
+    /// Handles LeaveGroup for members of either protocol. Admin clients remove members by instance id.
+    /// </summary>
     public List<LeaveGroupResponse.MemberResponse> Leave(
         ConsumerGroup group, List<LeaveGroupRequest.MemberIdentity> members, Instant now, Effects effects)
     {
@@ -169,7 +171,7 @@ internal sealed partial class ConsumerGroups
             protocol => classic.TrueForAll(member => member.Protocols.Any(other => other.Name == protocol.Name)));
     }
 
-    /// <summary>Finds the member or makes one; a static one takes the place of its former incarnation.</summary>
+    /// <summary>Finds or creates the member; a static member replaces its previous incarnation.</summary>
     private static ErrorCode AdmitClassic(
         ConsumerGroupChange change, JoinGroupRequest request, string memberId, out ConsumerMember member)
     {
@@ -203,7 +205,7 @@ internal sealed partial class ConsumerGroups
             !member.Assigned.ContainsKey(partition)
             && group.HolderOf(partition) is { } holder && holder != member.MemberId);
 
-    /// <summary>What the member may own, as consumers of the classic protocol read it.</summary>
+    /// <summary>Encodes the member's assigned partitions for the classic consumer protocol.</summary>
     private byte[] AssignmentOf(ConsumerMember member)
     {
         var version = member.Classic is { Protocols: [var first, ..] }

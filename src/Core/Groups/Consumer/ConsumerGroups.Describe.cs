@@ -4,7 +4,7 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Consumer;
 
-// What administrators ask.
+// ConsumerGroupDescribe.
 internal sealed partial class ConsumerGroups
 {
     private const sbyte ClassicMemberType = 0;
@@ -31,7 +31,7 @@ internal sealed partial class ConsumerGroups
         };
     }
 
-    /// <summary>What a member is to give up is told as its own as long as it may own it.</summary>
+    /// <summary>Describes a member. Partitions pending revocation are reported as still assigned to it.</summary>
     private ConsumerGroupDescribeResponse.Member Describe(ConsumerGroup group, ConsumerMember member) => new()
     {
         MemberId = member.MemberId,

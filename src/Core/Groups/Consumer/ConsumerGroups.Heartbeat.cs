@@ -8,14 +8,14 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Consumer;
 
-// Members of the new protocol: they join, keep up and leave by heartbeats.
+// ConsumerGroupHeartbeat: members of the consumer protocol join, reconcile and leave through heartbeats.
 internal sealed partial class ConsumerGroups
 {
     private const int JoinEpoch = 0;
     private const int AwayEpoch = ModernMember.AwayEpoch;
 
     /// <summary>
-    /// A heartbeat. With epoch 0 the member joins, with -1 it leaves, with -2 a static member goes for a while.
+    /// Handles a heartbeat. Member epoch 0 joins, -1 leaves, and -2 is a static member leaving temporarily.
     /// </summary>
     public void Heartbeat(
         ConsumerGroupHeartbeatRequest request, in RequestContext context, PendingReply reply, Instant now,
@@ -49,12 +49,13 @@ internal sealed partial class ConsumerGroups
             : version > 0 && string.IsNullOrWhiteSpace(request.MemberId) ? "The member id is empty."
             : request.InstanceId is { } instance && string.IsNullOrWhiteSpace(instance) ? "The instance id is empty."
             : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "The rack id is empty."
-            : request.MemberEpoch < AwayEpoch ? $"The member epoch {request.MemberEpoch} means nothing."
-            : request is { MemberEpoch: AwayEpoch, InstanceId: null } ? "Only static members go for a while."
+            : request.MemberEpoch < AwayEpoch ? $"Member epoch {request.MemberEpoch} is invalid."
+            : request is { MemberEpoch: AwayEpoch, InstanceId: null } ? "Member epoch -2 requires an instance id."
             : request.MemberEpoch != JoinEpoch ? null
-            : request.RebalanceTimeoutMs < 0 ? "Who joins must say its rebalance timeout."
-            : request.TopicPartitions is not { Count: 0 } ? "Who joins must say that it owns no partitions."
-            : request is { SubscribedTopicNames: null, SubscribedTopicRegex: null } ? "Who joins must subscribe."
+            : request.RebalanceTimeoutMs < 0 ? "A joining member must set its rebalance timeout."
+            : request.TopicPartitions is not { Count: 0 } ? "A joining member must send an empty partition list."
+            : request is { SubscribedTopicNames: null, SubscribedTopicRegex: null }
+                ? "A joining member must subscribe to topics or to a regular expression."
             : null;
         if (problem is not null)
             return new Verdict(ErrorCode.InvalidRequest, problem);
@@ -71,7 +72,7 @@ internal sealed partial class ConsumerGroups
             return NoGroup(request.GroupId);
         var memberId = request.MemberId.Length > 0 ? request.MemberId : ids.Next();
         if (change.Find(memberId) is null && change.Members.Count() >= settings.ConsumerMaxSize)
-            return new Verdict(ErrorCode.GroupMaxSizeReached, "The group has all the members that it may have.");
+            return new Verdict(ErrorCode.GroupMaxSizeReached, "The group has reached group.consumer.max.size.");
         var owned = request.TopicPartitions?.SelectMany(topic => topic.Partitions.Select(
             partition => new TopicIdPartition(topic.TopicId, partition))).ToHashSet();
         var error = Admit(change, memberId, request, owned, out var former);
@@ -100,13 +101,15 @@ internal sealed partial class ConsumerGroups
         return null;
     }
 
-    /// <summary>Who says everything, as after a failure, does not know what it was told.</summary>
+    /// <summary>
+    /// True if the request sets every field, as after a failure. Such a member may have missed its assignment.
+    /// </summary>
     private static bool IsFull(ConsumerGroupHeartbeatRequest request) =>
         request.RebalanceTimeoutMs >= 0 && request.TopicPartitions is not null
         && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null);
 
     /// <summary>
-    /// The group; one that is not there yet for who joins. A classic group becomes a consumer group then, if it may.
+    /// Finds the group, or creates it for a joining member. A classic group is upgraded, if that is allowed.
     /// </summary>
     private ConsumerGroupChange? FindOrBegin(string groupId, bool mayBegin, Instant now, Effects effects)
     {
@@ -123,7 +126,9 @@ internal sealed partial class ConsumerGroups
         }
     }
 
-    /// <summary>Finds the member, or makes one of who joins; <paramref name="member"/> is it as it was.</summary>
+    /// <summary>
+    /// Finds the member, or creates a joining one; <paramref name="member"/> is its state before this request.
+    /// </summary>
     private static ErrorCode Admit(
         ConsumerGroupChange change, string memberId, ConsumerGroupHeartbeatRequest request,
         HashSet<TopicIdPartition>? owned, out ConsumerMember member)
@@ -152,7 +157,7 @@ internal sealed partial class ConsumerGroups
             present, request.MemberEpoch, () => owned?.All(present.Assigned.ContainsKey) == true);
     }
 
-    /// <summary>A static member that went for a while gives all that it has to its next incarnation.</summary>
+    /// <summary>Transfers the assignment of a static member that left temporarily to its next incarnation.</summary>
     private static ErrorCode Replace(
         ConsumerGroupChange change, ConsumerMember owner, bool isJoining, string memberId, out ConsumerMember member)
     {
@@ -177,7 +182,7 @@ internal sealed partial class ConsumerGroups
         return heir;
     }
 
-    /// <summary>The member as the request describes it; what it leaves out stays.</summary>
+    /// <summary>Applies the request's fields to the member; omitted fields keep their values.</summary>
     private static ConsumerMember Described(
         ConsumerMember member, ConsumerGroupHeartbeatRequest request, in RequestContext context) => member with
         {
@@ -217,7 +222,10 @@ internal sealed partial class ConsumerGroups
         return null;
     }
 
-    /// <summary>It keeps what it was assigned until its session ends; what it was to give up it has given up.</summary>
+    /// <summary>
+    /// Handles a static member's temporary leave. It keeps its assignment until its session expires; pending
+    /// revocations count as done.
+    /// </summary>
     private static void GoAway(ConsumerGroupChange change, ConsumerMember member)
     {
         change.PutAssignment(member with
@@ -236,9 +244,9 @@ internal sealed partial class ConsumerGroups
     private static string Explain(ErrorCode error) => error switch
     {
         ErrorCode.UnknownMemberId => "The group has no such member.",
-        ErrorCode.FencedMemberEpoch => "The member is not at this epoch: it must join again.",
-        ErrorCode.FencedInstanceId => "The instance id is that of another member.",
-        ErrorCode.UnreleasedInstanceId => "The instance id is that of another member, which is there.",
+        ErrorCode.FencedMemberEpoch => "The member epoch is fenced. The member must rejoin the group.",
+        ErrorCode.FencedInstanceId => "The instance id belongs to another member.",
+        ErrorCode.UnreleasedInstanceId => "The instance id is still in use by another member.",
         _ => error.ToString(),
     };
 

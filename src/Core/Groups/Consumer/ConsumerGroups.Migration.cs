@@ -7,13 +7,13 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Consumer;
 
-// A classic group that a member of the new protocol joins becomes a consumer group, and one that only classic members
-// are left in becomes a classic one.
+// Online migration. A classic group is upgraded when a member of the consumer protocol joins it. A consumer group is
+// downgraded when only classic members remain.
 internal sealed partial class ConsumerGroups
 {
     /// <summary>
-    /// The classic group as a consumer group, with its generation as epoch and its assignment as target; null if it
-    /// may not become one.
+    /// Upgrades a classic group: its generation becomes the epoch and its assignment the target. Null if the group
+    /// cannot be upgraded.
     /// </summary>
     private ConsumerGroupChange? FromClassic(ClassicGroup classic, Instant now, Effects effects)
     {
@@ -48,7 +48,9 @@ internal sealed partial class ConsumerGroups
         return change;
     }
 
-    /// <summary>Null when what the member said or was assigned is no consumer's.</summary>
+    /// <summary>
+    /// Converts a classic member; null if its subscription or assignment is not in the consumer format.
+    /// </summary>
     private ConsumerMember? FromClassic(ClassicGroup group, ClassicMember member)
     {
         var metadata = member.MetadataOf(group.Protocol);
@@ -75,7 +77,7 @@ internal sealed partial class ConsumerGroups
         };
     }
 
-    /// <summary>Whether the last members of the new protocol go while classic ones stay.</summary>
+    /// <summary>Whether the last consumer-protocol members are leaving and the rest may form a classic group.</summary>
     private bool BecomesClassic(ConsumerGroupChange change, List<ConsumerMember> gone)
     {
         var left = change.Members.Where(member => !gone.Exists(other => other.MemberId == member.MemberId)).ToList();
@@ -84,7 +86,9 @@ internal sealed partial class ConsumerGroups
             && gone.Exists(member => member.Classic is null);
     }
 
-    /// <summary>The group goes on as a classic one, whose members keep what they have and rejoin at once.</summary>
+    /// <summary>
+    /// Downgrades the group to a classic one, whose members keep their partitions and rejoin at once.
+    /// </summary>
     private void TurnClassic(ConsumerGroupChange change, List<ConsumerMember> gone, Instant now, Effects effects)
     {
         var left = change.Members.Where(member => !gone.Exists(other => other.MemberId == member.MemberId)).ToList();
@@ -114,6 +118,6 @@ internal sealed partial class ConsumerGroups
         });
         classic.MustRebalance = true;
         table.Draft(classic);
-        table.Arm(classic, now + 1); // it is the group when this call's records are replayed
+        table.Arm(classic, now + 1); // the draft becomes the group when this call's records are replayed
     }
 }

@@ -6,12 +6,13 @@ using Millrace.Protocol;
 
 namespace Millrace.Core.Groups.Consumer;
 
-// Subscriptions by regular expression. They are matched in a call of their own, when no member waits for it.
+// Subscriptions by regular expression. They are resolved in a separate call, so that no heartbeat waits for that.
 internal sealed partial class ConsumerGroups
 {
     /// <summary>
-    /// A member subscribes to another expression. The answer is an error for one that is none;
-    /// <paramref name="isKnown"/> says that its topics, or that there are none any more, are known already.
+    /// Handles a change of the member's regular expression; returns an error if it is invalid.
+    /// <paramref name="isKnown"/> is true if the new topics are already known: the expression was resolved before, or
+    /// the member removed it.
     /// </summary>
     private Verdict? UpdateRegex(
         ConsumerGroupChange change, ConsumerMember former, ConsumerMember member, Instant now, out bool isKnown)
@@ -28,8 +29,8 @@ internal sealed partial class ConsumerGroups
         else if (regex.Length > 0)
         {
             if (!TopicPattern.TryParse(regex, out _, out var problem))
-                return new Verdict(ErrorCode.InvalidRegularExpression, $"The regular expression is bad: {problem}");
-            AskForRegexes(change.Group, now);
+                return new Verdict(ErrorCode.InvalidRegularExpression, $"Invalid regular expression: {problem}");
+            ScheduleRegexes(change.Group, now);
         }
         else
         {
@@ -42,7 +43,7 @@ internal sealed partial class ConsumerGroups
         return null;
     }
 
-    /// <summary>Expressions to which nobody subscribes any more are dropped.</summary>
+    /// <summary>Drops the expressions that no remaining member subscribes to.</summary>
     private static void DropRegexes(ConsumerGroupChange change, IEnumerable<ConsumerMember> gone)
     {
         var wanted = change.Members.Select(member => member.SubscribedTopicRegex).ToHashSet();
@@ -51,8 +52,8 @@ internal sealed partial class ConsumerGroups
                 change.SetRegex(regex, null);
     }
 
-    /// <summary>Has the group's expressions matched, not in this call and not too often.</summary>
-    private void AskForRegexes(ConsumerGroup group, Instant now)
+    /// <summary>Schedules the group's expressions to be resolved in a later call, at most once per interval.</summary>
+    private void ScheduleRegexes(ConsumerGroup group, Instant now)
     {
         var next = group.RegexMatchedAt + RegexIntervalMs;
         group.RegexDue = Instant.Min(group.RegexDue, next > now ? next : now + 1);
@@ -60,8 +61,8 @@ internal sealed partial class ConsumerGroups
     }
 
     /// <summary>
-    /// Finds the topics of all expressions anew. A group epoch begins if one has others than before, or has its first:
-    /// its members have a part of them to get, even where the group has none but those it had.
+    /// Resolves all expressions again. Bumps the group epoch if an expression is resolved for the first time or its
+    /// topics changed: its members then need partitions, even if the group as a whole has the same topics.
     /// </summary>
     private void MatchRegexes(ConsumerGroup group, Instant now, Effects effects)
     {

@@ -9,17 +9,18 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Consumer;
 
 /// <summary>
-/// Serves the consumer groups of a shard: what a <see cref="GroupCoordinator"/> is asked about them comes here.
+/// Serves the consumer groups of a shard for its <see cref="GroupCoordinator"/>.
+/// One heartbeat does all the work: it records changes to the member, bumps the group epoch, computes the target
+/// assignment when due, and reconciles the member one step towards it.
+/// <para>1. Only <see cref="Replay"/> changes durable state; a call writes its changes as records through a
+/// <see cref="ConsumerGroupChange"/>.</para>
+/// <para>2. A response waits until the records it depends on are committed.</para>
 /// </summary>
-/// <remarks>
-/// <para>A heartbeat of a member does all: it tells a change of the member, begins a new group epoch, has the target
-/// assignment computed when it is due, and moves the member a step towards it. 1. What is durable changes by
-/// <see cref="Replay"/> alone; a call says it in records by a <see cref="ConsumerGroupChange"/>. 2. An answer waits
-/// for the records that it was made from.</para>
-/// </remarks>
 internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings settings, IMemberIds ids)
 {
-    /// <summary>How long after a match of regular expressions the next may be; Kafka fixes it.</summary>
+    /// <summary>
+    /// The minimum interval between two resolutions of a group's regular expressions; fixed in Kafka.
+    /// </summary>
     private const long RegexIntervalMs = 10_000;
 
     private static readonly ImmutableSortedSet<TopicIdPartition> NoPartitions = [];
@@ -28,7 +29,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
 
     private TopicsImage Topics => table.Image.Topics;
 
-    /// <summary>Applies one record of a consumer group. True if the group ended by it.</summary>
+    /// <summary>Applies one record of a consumer group. Returns true if the record deletes the group.</summary>
     /// <exception cref="MalformedFrameException">The record does not follow its specification.</exception>
     public bool Replay(short type, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value)
     {
@@ -66,7 +67,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
         return false;
     }
 
-    /// <summary>Begins service after the log was replayed: every member gets a full session.</summary>
+    /// <summary>Starts serving after the log is replayed; every member gets a full session timeout.</summary>
     public void Start(Instant now)
     {
         foreach (var group in table.Groups.OfType<ConsumerGroup>())
@@ -78,18 +79,20 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
                     BeginRebalance(group, member, now);
             }
 
-            AskForRegexes(group, now);
+            ScheduleRegexes(group, now);
         }
     }
 
-    /// <summary>Topics or settings changed: patterns are matched again, all else the next heartbeats see to.</summary>
+    /// <summary>
+    /// Schedules patterns to be resolved again after a metadata change; heartbeats pick up other changes.
+    /// </summary>
     public void OnMetadata(Instant now)
     {
         foreach (var group in table.Groups.OfType<ConsumerGroup>().Where(group => group.Regexes.Count > 0))
-            AskForRegexes(group, now);
+            ScheduleRegexes(group, now);
     }
 
-    /// <summary>Does what is due in a group: sessions and rebalances that ended, patterns to match.</summary>
+    /// <summary>Removes members whose session or rebalance timed out, or else resolves patterns that are due.</summary>
     public void Expire(ConsumerGroup group, Instant now, Effects effects)
     {
         var expired = group.Expired(now);
@@ -145,7 +148,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
         table.Arm(group, end);
     }
 
-    /// <summary>Begins a group epoch if something changed that counts for the assignment.</summary>
+    /// <summary>Bumps the group epoch if an input of the assignment changed.</summary>
     private void UpdateEpoch(ConsumerGroupChange change, bool hasChanged)
     {
         if (!hasChanged && ReferenceEquals(change.Group.SeenTopics, Topics))
@@ -164,7 +167,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
         return topics;
     }
 
-    /// <summary>Computes the target assignment for the group's epoch, unless the last one is too young.</summary>
+    /// <summary>Computes the target assignment for the group epoch, at most once per assignment interval.</summary>
     private void UpdateTarget(ConsumerGroupChange change, Instant now)
     {
         var interval = Setting("consumer.assignment.interval.ms", change.Group.GroupId);
@@ -195,7 +198,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
         change.SetTargetEpoch(change.Epoch, now);
     }
 
-    /// <summary>The assignor that most members want, or else the first that the broker has.</summary>
+    /// <summary>The assignor that most members request, or else the broker's first.</summary>
     private IPartitionAssignor AssignorOf(ConsumerGroupChange change) =>
         settings.Assignor(PreferredAssignor(change.Members))!;
 
@@ -204,7 +207,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
             .OrderByDescending(votes => votes.Count()).ThenBy(votes => votes.Key, StringComparer.Ordinal)
             .FirstOrDefault()?.Key ?? settings.ConsumerAssignors[0].Name;
 
-    /// <summary>Moves a member a step, and watches that it does its part.</summary>
+    /// <summary>Reconciles a member by one step and starts or clears its rebalance timeout.</summary>
     private ConsumerMember Reconcile(
         ConsumerGroupChange change, ConsumerMember member, HashSet<TopicIdPartition>? owned, Instant now)
     {
@@ -225,8 +228,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
     }
 
     /// <summary>
-    /// Takes members out, which begins a group epoch. If only members of the classic protocol are left, the group
-    /// becomes a classic one again.
+    /// Removes members and bumps the group epoch. If only classic members remain, downgrades the group instead.
     /// </summary>
     private void Remove(ConsumerGroupChange change, List<ConsumerMember> members, Instant now, Effects effects)
     {

@@ -4,35 +4,35 @@ using Millrace.Core.Groups.Modern;
 
 namespace Millrace.Core.Groups.Consumer;
 
-/// <summary>A member of a consumer group, as its records have it.</summary>
+/// <summary>The stored state of a consumer group member.</summary>
 internal sealed record ConsumerMember(string MemberId) : ModernMember(MemberId)
 {
-    /// <summary>The pattern whose topics it subscribes to, besides those that it names; "" if none.</summary>
+    /// <summary>The pattern that the member subscribes to in addition to named topics; "" if none.</summary>
     public string SubscribedTopicRegex { get; init; } = "";
 
-    /// <summary>The assignor that it wants; null leaves it to the broker.</summary>
+    /// <summary>The assignor that the member requests; null lets the broker choose.</summary>
     public string? ServerAssignor { get; init; }
 
-    /// <summary>Set while the member speaks the classic protocol.</summary>
+    /// <summary>Set while the member uses the classic protocol.</summary>
     public ClassicProtocols? Classic { get; init; }
 
-    /// <summary>What it may own, each partition with the epoch at which it got it (KIP-1251).</summary>
+    /// <summary>The assigned partitions, each with the epoch at which it was assigned (KIP-1251).</summary>
     public ImmutableSortedDictionary<TopicIdPartition, int> Assigned { get; init; } = Nothing;
 
-    /// <summary>What it is to give up and may still own.</summary>
+    /// <summary>The partitions that the member must revoke and may still own.</summary>
     public ImmutableSortedDictionary<TopicIdPartition, int> PendingRevocation { get; init; } = Nothing;
 
     public static ImmutableSortedDictionary<TopicIdPartition, int> Nothing { get; } =
         ImmutableSortedDictionary<TopicIdPartition, int>.Empty;
 
-    /// <summary>All that no other member may get.</summary>
+    /// <summary>The partitions that no other member may be given: assigned or pending revocation.</summary>
     public IEnumerable<TopicIdPartition> Held => Assigned.Keys.Concat(PendingRevocation.Keys);
 
-    /// <summary>The epoch at which it got a partition that it holds.</summary>
+    /// <summary>Whether the member holds the partition, and the epoch at which it was assigned.</summary>
     public bool Holds(TopicIdPartition partition, out int epoch) =>
         Assigned.TryGetValue(partition, out epoch) || PendingRevocation.TryGetValue(partition, out epoch);
 
-    /// <summary>Whether its metadata record would be the same.</summary>
+    /// <summary>Whether both members have the same metadata record.</summary>
     public bool IsDescribedAs(ConsumerMember other) =>
         InstanceId == other.InstanceId && RackId == other.RackId && ClientId == other.ClientId
         && ClientHost == other.ClientHost && RebalanceTimeoutMs == other.RebalanceTimeoutMs
@@ -42,13 +42,13 @@ internal sealed record ConsumerMember(string MemberId) : ModernMember(MemberId)
         SubscribedTopicRegex == other.SubscribedTopicRegex
         && SubscribedTopicNames.SetEquals(other.SubscribedTopicNames);
 
-    /// <summary>Whether its assignment record would be the same.</summary>
+    /// <summary>Whether both members have the same assignment record.</summary>
     public bool IsAssignedAs(ConsumerMember other) =>
         Epoch == other.Epoch && PreviousEpoch == other.PreviousEpoch && State == other.State
         && Assigned.SequenceEqual(other.Assigned) && PendingRevocation.SequenceEqual(other.PendingRevocation);
 }
 
-/// <summary>What a member said that speaks the classic protocol.</summary>
+/// <summary>The session timeout and protocols that a classic member sent in JoinGroup.</summary>
 internal sealed record ClassicProtocols(int SessionTimeoutMs, MemberProtocol[] Protocols)
 {
     public bool Equals(ClassicProtocols? other) =>

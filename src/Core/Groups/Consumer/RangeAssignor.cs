@@ -5,9 +5,9 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Consumer;
 
 /// <summary>
-/// Each member gets a range of each topic that it subscribes to. The partitions of one number of topics with the same
-/// subscribers and as many partitions go to one member. Static members come first, by their instance ids, so that who
-/// comes back gets the same.
+/// Gives each member a contiguous range of each subscribed topic. Topics with the same subscribers and partition count
+/// are co-partitioned. Static members come first, ordered by instance id, so that a returning member gets the same
+/// partitions.
 /// </summary>
 internal sealed class RangeAssignor : IPartitionAssignor
 {

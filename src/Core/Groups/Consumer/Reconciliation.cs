@@ -3,18 +3,18 @@ using Millrace.Core.Groups.Modern;
 namespace Millrace.Core.Groups.Consumer;
 
 /// <summary>
-/// A member's next step towards the target assignment (KIP-848): give up what it is not to have, then take what is
-/// free.
+/// A member's next step towards the target assignment (KIP-848): revoke the partitions outside its target, then take
+/// those that other members have released.
 /// </summary>
-/// <param name="change">The group as it is, which tells who holds what.</param>
-/// <param name="isSubscribed">Whether the member subscribes to a topic: of others it gets nothing.</param>
-/// <param name="owned">What the member says that it owns; null if it says nothing.</param>
+/// <param name="change">The group's current state, including the holder of each partition.</param>
+/// <param name="isSubscribed">Whether the member subscribes to a partition's topic; it gets no others.</param>
+/// <param name="owned">The partitions that the member reports as owned; null if not reported.</param>
 internal sealed class Reconciliation(
     ConsumerGroupChange change, Func<TopicIdPartition, bool> isSubscribed, HashSet<TopicIdPartition>? owned)
 {
     private readonly HashSet<TopicIdPartition>? _owned = owned;
 
-    /// <summary>The member after the step; it may be the same.</summary>
+    /// <summary>Returns the member after the step, possibly unchanged.</summary>
     public ConsumerMember Next(ConsumerMember member)
     {
         switch (member.State)
@@ -31,7 +31,7 @@ internal sealed class Reconciliation(
         }
     }
 
-    /// <summary>While it gives up it may lose topics, by a change of its subscription.</summary>
+    /// <summary>Also revokes the partitions of topics that the member unsubscribed from while revoking.</summary>
     private ConsumerMember GiveUpMore(ConsumerMember member)
     {
         var unwanted = member.Assigned.Where(partition => !isSubscribed(partition.Key)).ToList();
@@ -79,6 +79,8 @@ internal sealed class Reconciliation(
         };
     }
 
-    /// <summary>Who does not say what it owns may own it all.</summary>
+    /// <summary>
+    /// Whether the member owns any of the partitions; assumed true if it did not report what it owns.
+    /// </summary>
     private bool Owns(IEnumerable<TopicIdPartition> partitions) => _owned is null || partitions.Any(_owned.Contains);
 }

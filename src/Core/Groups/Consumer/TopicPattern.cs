@@ -7,20 +7,17 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Groups.Consumer;
 
 /// <summary>
-/// A regular expression over names of topics, in the syntax of RE2J, which Kafka has: it matches whole names, in time
-/// linear in their length.
+/// A regular expression over topic names in RE2J syntax, as in Kafka. It matches whole names in linear time.
+/// <para>.NET's non-backtracking engine does the matching. RE2J syntax is translated to .NET's, and syntax that RE2J
+/// lacks is rejected. Of the scripts (<c>\p{Greek}</c>), only Latin (letters) and Common (digits and punctuation) occur
+/// in topic names; the others match nothing.</para>
 /// </summary>
-/// <remarks>
-/// .NET's non-backtracking engine does the matching. What RE2J writes differently is put into .NET's words; what it
-/// does not know is refused. Of scripts (<c>\p{Greek}</c>) only Latin's letters are in names of topics, and digits and
-/// punctuation, which are Common; others match nothing.
-/// </remarks>
 internal sealed class TopicPattern
 {
-    private const int MostRepetitions = 1000;
-    private const int MostNodes = 10 * MostRepetitions; // the engine counts five for a repetition
+    private const int MaxRepetitions = 1000;
+    private const int MaxNodes = 10 * MaxRepetitions; // the engine counts five for a repetition
 
-    /// <summary>Groups in groups.</summary>
+    /// <summary>The maximum nesting depth of groups.</summary>
     public const int MaxDepth = 250;
 
     private static readonly Dictionary<string, string> PosixClasses = new()
@@ -52,7 +49,7 @@ internal sealed class TopicPattern
 
     public bool Matches(string topic) => _translated.Matches(topic);
 
-    /// <summary>False, with what is wrong, when RE2J would not compile the text or the engine can't.</summary>
+    /// <summary>Returns false, with the reason, if RE2J or .NET's engine cannot compile the text.</summary>
     public static bool TryParse(
         string text, [NotNullWhen(true)] out TopicPattern? pattern, [NotNullWhen(false)] out string? problem)
     {
@@ -61,13 +58,13 @@ internal sealed class TopicPattern
         problem = LinearPattern.WhatIsTooLong(text) ?? translation.Run();
         if (problem is not null)
             return false;
-        if (!LinearPattern.TryParse(text, translation.Result, MostNodes, out var translated, out problem))
+        if (!LinearPattern.TryParse(text, translation.Result, MaxNodes, out var translated, out problem))
             return false;
         pattern = new TopicPattern(translated);
         return true;
     }
 
-    /// <summary>One pass over the text.</summary>
+    /// <summary>Translates RE2J syntax to .NET syntax in one pass.</summary>
     private sealed class Translation(string text)
     {
         private readonly StringBuilder _result = new();
@@ -76,7 +73,7 @@ internal sealed class TopicPattern
 
         public string Result => _result.ToString();
 
-        /// <summary>What is wrong with the text; null if it is translated.</summary>
+        /// <summary>Translates the text; returns the syntax error, or null on success.</summary>
         public string? Run()
         {
             while (_at < text.Length)
@@ -103,11 +100,13 @@ internal sealed class TopicPattern
             return null;
         }
 
-        /// <summary>Groups: plain, without a number, with a name, with flags. All else is .NET's alone.</summary>
+        /// <summary>
+        /// Translates a plain, non-capturing, named or flag group. Other kinds are .NET-only and rejected.
+        /// </summary>
         private string? Open()
         {
             if (++_depth > MaxDepth)
-                return $"more than {MaxDepth} groups are in each other";
+                return $"groups are nested more than {MaxDepth} deep";
             if (!text.AsSpan(_at).StartsWith("(?"))
                 return Copy();
             var rest = text.AsSpan(_at + 2);
@@ -116,12 +115,12 @@ internal sealed class TopicPattern
             var end = _at + 2;
             var flags = new StringBuilder();
             for (; end < text.Length && text[end] is 'i' or 'm' or 's' or 'U' or '-'; end++)
-                if (text[end] != 'U') // greediness changes nothing in a match of the whole
+                if (text[end] != 'U') // greediness does not affect a match of the whole name
                     flags.Append(text[end]);
             if (end == text.Length || text[end] is not (':' or ')'))
-                return "this kind of group is not known";
+                return "unsupported group syntax";
             var kept = flags.ToString().TrimEnd('-');
-            if (text[end] == ')') // flags alone are no group
+            if (text[end] == ')') // flags alone do not open a group
                 _depth--;
             _result.Append(kept.Length == 0 && text[end] == ')' ? "(?:)" : $"(?{kept}{text[end]}");
             _at = end + 1;
@@ -138,13 +137,13 @@ internal sealed class TopicPattern
         {
             var end = text.IndexOf('>', start);
             if (end <= start || !text.AsSpan(start, end - start).ContainsOnlyWord())
-                return "the name of a group is not one";
-            _result.Append("(?:"); // nobody asks for the group by its name
+                return "invalid group name";
+            _result.Append("(?:"); // the group's name is never used
             _at = end + 1;
             return null;
         }
 
-        /// <summary>A count in braces; braces that are none stand for themselves.</summary>
+        /// <summary>Translates a repetition count; braces that do not form one are literals.</summary>
         private string? Repetition()
         {
             var least = Digits(_at + 1);
@@ -153,10 +152,10 @@ internal sealed class TopicPattern
             var end = _at + 1 + least.Length + most.Length + (hasComma ? 1 : 0);
             if (least.Length == 0 || !text.AsSpan(end).StartsWith("}"))
                 return Literal('{');
-            var isCounted = int.TryParse(least, out var from) && from <= MostRepetitions
-                && (most.Length == 0 || (int.TryParse(most, out var to) && to <= MostRepetitions && to >= from));
+            var isCounted = int.TryParse(least, out var from) && from <= MaxRepetitions
+                && (most.Length == 0 || (int.TryParse(most, out var to) && to <= MaxRepetitions && to >= from));
             if (!isCounted)
-                return "a repetition has no such count";
+                return "invalid repetition count";
             _result.Append(text, _at, end + 1 - _at);
             _at = end + 1;
             return null;
@@ -188,7 +187,7 @@ internal sealed class TopicPattern
                     return problem;
             }
 
-            return _at == text.Length ? "a class of characters has no end" : Copy();
+            return _at == text.Length ? "unterminated character class" : Copy();
         }
 
         private string? Literal(char character)
@@ -204,7 +203,7 @@ internal sealed class TopicPattern
             if (end < 0)
                 return Literal('[');
             if (!PosixClasses.TryGetValue(text[(_at + 2)..end], out var characters))
-                return "there is no such class of characters";
+                return "unknown POSIX character class";
             _result.Append(characters);
             _at = end + 2;
             return null;
@@ -213,7 +212,7 @@ internal sealed class TopicPattern
         private string? Escape(bool inClass)
         {
             if (_at + 1 == text.Length)
-                return "an escape has no character";
+                return "trailing backslash";
             var character = text[_at + 1];
             switch (character)
             {
@@ -231,7 +230,7 @@ internal sealed class TopicPattern
                 case '0':
                     break;
                 case var _ when char.IsAsciiLetterOrDigit(character):
-                    return $@"\{character} means nothing";
+                    return $@"invalid escape sequence \{character}";
             }
 
             _result.Append('\\').Append(character);
@@ -246,7 +245,7 @@ internal sealed class TopicPattern
             if (start < text.Length && text[start] == '{')
                 (start, end) = (start + 1, text.IndexOf('}', start));
             if (end <= start || end > text.Length)
-                return "a category has no name";
+                return "missing Unicode category name";
             var name = text[start..end];
             _at = text.AsSpan(end).StartsWith("}") && text[start - 1] == '{' ? end + 1 : end;
             var isNegated = kind == 'P' ^ name.StartsWith('^');
@@ -254,16 +253,18 @@ internal sealed class TopicPattern
             if (name.Length <= 2)
                 _result.Append(isNegated ? @"\P{" : @"\p{").Append(name).Append('}');
             else if (!Scripts.Contains(name))
-                return $"there is no script {name}";
+                return $"unknown Unicode script {name}";
             else if (inClass && isNegated)
-                return $"a class of characters can't be without the script {name}";
+                return $"the script {name} cannot be negated inside a character class";
             else
                 _result.Append(inClass ? "" : isNegated ? "[^" : "[").Append(CharactersOf(name))
                     .Append(inClass ? "" : "]");
             return null;
         }
 
-        /// <summary>Those of the script that can be in a topic's name, or one that can't.</summary>
+        /// <summary>
+        /// The script's characters that can occur in a topic name; if there are none, one that never matches.
+        /// </summary>
         private static string CharactersOf(string script) => script switch
         {
             "Latin" => "A-Za-z",
@@ -278,7 +279,7 @@ internal sealed class TopicPattern
             if (end < 0 || !int.TryParse(
                 text.AsSpan(_at + 3, end - _at - 3), NumberStyles.AllowHexSpecifier, null, out var point)
                 || point is < 0 or > 0xFFFF)
-                return "there is no such character";
+                return "invalid code point";
             _result.Append($@"\u{point:X4}");
             _at = end + 1;
             return null;

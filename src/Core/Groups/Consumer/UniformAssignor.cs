@@ -5,8 +5,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Consumer;
 
 /// <summary>
-/// Spreads the partitions so that no member could give one to another that subscribes to it and has two fewer; apart
-/// from that, members keep what they have. With equal subscriptions the numbers differ by one at most.
+/// Balances partitions until no member could hand one to a subscriber that has at least two fewer; otherwise the
+/// assignment is sticky. With equal subscriptions, partition counts differ by at most one.
 /// </summary>
 internal sealed class UniformAssignor : IPartitionAssignor
 {
@@ -24,7 +24,9 @@ internal sealed class UniformAssignor : IPartitionAssignor
         return shares.ToDictionary(share => share.Member.MemberId, share => share.Partitions.ToImmutableSortedSet());
     }
 
-    /// <summary>Everybody keeps what there is and what it subscribes to; the rest is free, in order.</summary>
+    /// <summary>
+    /// Lets members keep the partitions that still exist and are subscribed; returns the rest, sorted.
+    /// </summary>
     private static SortedSet<TopicIdPartition> Keep(
         List<Share> shares, IReadOnlyDictionary<Uuid, int> partitions)
     {
@@ -40,7 +42,8 @@ internal sealed class UniformAssignor : IPartitionAssignor
     }
 
     /// <summary>
-    /// All subscribe to the same: who has too many gives up its last, who has too few takes the first.
+    /// Balances equal subscriptions: members over quota release their last partitions, and members under quota take the
+    /// first free ones.
     /// </summary>
     private static void Even(List<Share> shares, SortedSet<TopicIdPartition> free)
     {
@@ -70,8 +73,9 @@ internal sealed class UniformAssignor : IPartitionAssignor
     }
 
     /// <summary>
-    /// Each free partition goes to the subscriber that has least, those with few subscribers first. Then partitions
-    /// move from who has more to who has two fewer; each move makes the numbers more even, so that it comes to an end.
+    /// Balances unequal subscriptions. Each free partition goes to the least loaded subscriber, topics with few
+    /// subscribers first. Partitions then move to subscribers that have at least two fewer; every move improves the
+    /// balance, so the loop terminates.
     /// </summary>
     private static void Spread(List<Share> shares, SortedSet<TopicIdPartition> free)
     {
@@ -102,7 +106,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
         return true;
     }
 
-    /// <summary>What a member is to have so far.</summary>
+    /// <summary>A member's assignment under construction.</summary>
     private sealed class Share(AssignedMember member)
     {
         public AssignedMember Member { get; } = member;

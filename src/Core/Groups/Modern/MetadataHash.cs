@@ -3,18 +3,16 @@ using Millrace.Core.Controller;
 namespace Millrace.Core.Groups.Modern;
 
 /// <summary>
-/// Tells whether the topics of a group are still what they were: their ids, names and numbers of partitions (KIP-1101).
+/// Hashes the ids, names and partition counts of a group's topics, to detect changes (KIP-1101).
+/// <para>The hash is FNV-1a where Kafka uses XXH3; it is only compared with the group's previous hash. A group loaded
+/// from Kafka's data therefore gets one extra epoch, with the same assignment.</para>
 /// </summary>
-/// <remarks>
-/// FNV-1a, where Kafka takes XXH3: the value is compared with the group's former one and nothing else. A group that
-/// comes from Kafka therefore begins one epoch more, in which its assignment stays.
-/// </remarks>
 internal static class MetadataHash
 {
     private const ulong Basis = 14695981039346656037;
     private const ulong Prime = 1099511628211;
 
-    /// <summary>0 if none of the topics exists. The names come in ordinal order, each once.</summary>
+    /// <summary>Hashes the topics, which must be distinct and in ordinal order; 0 if none of them exists.</summary>
     public static long Of(IEnumerable<string> topics, TopicsImage image)
     {
         var hash = 0UL;

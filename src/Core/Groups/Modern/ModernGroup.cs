@@ -4,24 +4,23 @@ using Millrace.Protocol;
 namespace Millrace.Core.Groups.Modern;
 
 /// <summary>
-/// A group whose assignment the broker computes (KIP-848, 932, 1071): its members, its epoch, the target assignment
-/// and the deadlines that run. Owned by the <see cref="GroupTable"/>; who serves the kind decides, this type keeps the
-/// books.
+/// The state of a group with broker-side assignment (KIP-848, 932, 1071): members, epochs, target assignment and
+/// deadlines. The <see cref="GroupTable"/> owns it; the handler of its type makes the decisions.
+/// <para>There are three epochs. The group epoch rises with each change of members, subscriptions or topics. The target
+/// assignment is computed for one group epoch. Each member epoch converges on that one independently, through
+/// heartbeats.</para>
+/// <para>1. Only replay changes members, epochs and targets.</para>
+/// <para>2. Deadlines are in memory only: after a reload every member gets a full session timeout.</para>
+/// <para>3. An instance id belongs to one member.</para>
+/// <para>4. The target epoch never exceeds the group epoch.</para>
 /// </summary>
-/// <typeparam name="TMember">What the records tell of a member.</typeparam>
-/// <typeparam name="TTarget">What a member is to have; immutable.</typeparam>
-/// <remarks>
-/// <para>Three epochs. The group's goes up with each change of members, subscriptions and topics. The target
-/// assignment is computed for one of them. Each member moves to that one on its own, in its heartbeats.</para>
-/// <para>1. Members, epochs and targets change by replay alone. 2. Deadlines are soft: after a reload every member
-/// gets a full session. 3. An instance id is that of one member. 4. The target's epoch is never above the group's.
-/// </para>
-/// </remarks>
+/// <typeparam name="TMember">A member's stored state.</typeparam>
+/// <typeparam name="TTarget">A member's target assignment; immutable.</typeparam>
 internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(groupId)
     where TMember : ModernMember
     where TTarget : class
 {
-    /// <summary>The epoch of a group of which no record says another.</summary>
+    /// <summary>The epoch of a group that has no epoch record yet.</summary>
     public const int FirstEpoch = 1;
 
     private readonly Dictionary<string, TMember> _members = [];
@@ -32,13 +31,13 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
     /// <summary>The group epoch.</summary>
     public int Epoch { get; private set; } = FirstEpoch;
 
-    /// <summary>Of the subscribed topics as they were when the epoch began; 0 if there were none.</summary>
+    /// <summary>The hash of the subscribed topics at the start of the epoch; 0 if there were none.</summary>
     public long MetadataHash { get; private set; }
 
     /// <summary>The group epoch for which the target assignment was computed.</summary>
     public int TargetEpoch { get; private set; } = FirstEpoch;
 
-    /// <summary>When it was computed; the beginning of time where no record says.</summary>
+    /// <summary>When the target assignment was computed; 0 if not recorded.</summary>
     public Instant TargetSince { get; private set; } = new(0);
 
     public override string ProtocolType => TypeName;
@@ -49,7 +48,7 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
 
     public int Count => _members.Count;
 
-    /// <summary>In no order that would outlive a reload.</summary>
+    /// <summary>The members, in an order that may change on reload.</summary>
     public IEnumerable<TMember> Members => _members.Values;
 
     public override string StateName =>
@@ -66,13 +65,13 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
     public override long BytesOf(string memberId, string? instanceId) =>
         (Find(memberId) ?? (instanceId is null ? null : FindStatic(instanceId))) is null ? 0 : BytesPerMember;
 
-    /// <summary>What the member is to have; null if nothing was computed for it.</summary>
+    /// <summary>The member's target assignment; null if none was computed.</summary>
     public TTarget? FindTarget(string memberId) => _targets.GetValueOrDefault(memberId);
 
-    /// <summary>Whom records of the target assignment name, be they members or not.</summary>
+    /// <summary>The ids that have a target assignment record, including those that are not members.</summary>
     public IEnumerable<string> Targeted => _targets.Keys;
 
-    /// <summary>Replay: the member is so.</summary>
+    /// <summary>Replay: adds or replaces a member.</summary>
     public virtual void Put(TMember member)
     {
         if (_members.GetValueOrDefault(member.MemberId)?.InstanceId is { } former && former != member.InstanceId)
@@ -82,7 +81,7 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
             _instances[instanceId] = member.MemberId;
     }
 
-    /// <summary>Replay: the member is gone, with its deadlines.</summary>
+    /// <summary>Replay: removes a member and its deadlines.</summary>
     public virtual void Remove(string memberId)
     {
         if (_members.Remove(memberId, out var member) && member.InstanceId is { } instanceId)
@@ -90,13 +89,13 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
         _deadlines.Remove(memberId);
     }
 
-    /// <summary>Replay: the group's epoch, and the hash of the topics that it knows.</summary>
+    /// <summary>Replay: sets the group epoch and the metadata hash.</summary>
     public void SetEpoch(int epoch, long metadataHash) => (Epoch, MetadataHash) = (epoch, metadataHash);
 
-    /// <summary>Replay: the target assignment is that of this epoch.</summary>
+    /// <summary>Replay: sets the epoch and time of the target assignment.</summary>
     public void SetTargetEpoch(int epoch, Instant since) => (TargetEpoch, TargetSince) = (epoch, since);
 
-    /// <summary>Replay: what the member is to have, or that nothing is told of it any more.</summary>
+    /// <summary>Replay: sets a member's target assignment; null removes it.</summary>
     public void SetTarget(string memberId, TTarget? target)
     {
         if (target is null)
@@ -106,33 +105,33 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
     }
 
     /// <summary>
-    /// Whether a member may go on from the epoch that it names. It may be behind by the one answer that it did not
-    /// get: then <paramref name="hasOnlyOfItsOwn"/> tells whether all that it has is assigned to it.
+    /// Validates the epoch that a member sends. The previous epoch is accepted, since the member may have missed one
+    /// response, if <paramref name="ownsOnlyAssigned"/> confirms that it owns nothing outside its assignment.
     /// </summary>
-    public static ErrorCode ValidateEpoch(TMember member, int epoch, Func<bool> hasOnlyOfItsOwn) =>
+    public static ErrorCode ValidateEpoch(TMember member, int epoch, Func<bool> ownsOnlyAssigned) =>
         epoch == member.Epoch || epoch == 0 ? ErrorCode.None
-        : epoch < member.Epoch && epoch == member.PreviousEpoch && hasOnlyOfItsOwn() ? ErrorCode.None
+        : epoch < member.Epoch && epoch == member.PreviousEpoch && ownsOnlyAssigned() ? ErrorCode.None
         : ErrorCode.FencedMemberEpoch;
 
-    /// <summary>Who holds the instance id must be this member.</summary>
+    /// <summary>Checks that the instance id belongs to this member.</summary>
     public ErrorCode ValidateInstance(string instanceId, string memberId) =>
         !_instances.TryGetValue(instanceId, out var owner) ? ErrorCode.UnknownMemberId
         : owner != memberId ? ErrorCode.FencedInstanceId
         : ErrorCode.None;
 
-    /// <summary>Whether a new target assignment is to be computed: at most one in an interval.</summary>
+    /// <summary>Whether a new target assignment is due; at most one is computed per interval.</summary>
     public bool IsAssignmentDue(int epoch, long intervalMs, Instant now) =>
         epoch > TargetEpoch && TargetSince + intervalMs <= now;
 
-    /// <summary>The member was heard; it is to be heard again by then.</summary>
+    /// <summary>Sets the deadline for the member's next heartbeat.</summary>
     public void RenewSession(string memberId, Instant end) => _deadlines[memberId] =
         _deadlines.GetValueOrDefault(memberId, Deadlines.None) with { Session = end };
 
-    /// <summary>The member is to have done by then what it was told: give partitions up, rejoin, sync.</summary>
+    /// <summary>Sets the deadline by which the member must revoke partitions, rejoin or sync.</summary>
     public void BeginRebalance(string memberId, Instant end) => _deadlines[memberId] =
         _deadlines.GetValueOrDefault(memberId, Deadlines.None) with { Rebalance = end };
 
-    /// <summary>The member did what it was told.</summary>
+    /// <summary>Clears the member's rebalance deadline.</summary>
     public void EndRebalance(string memberId)
     {
         if (_deadlines.TryGetValue(memberId, out var running))
@@ -142,7 +141,7 @@ internal abstract class ModernGroup<TMember, TTarget>(string groupId) : Group(gr
     public bool IsRebalancing(string memberId) =>
         _deadlines.TryGetValue(memberId, out var running) && running.Rebalance != Instant.Never;
 
-    /// <summary>Members whose time is over, by their ids in ordinal order.</summary>
+    /// <summary>The members whose session or rebalance timed out, by id in ordinal order.</summary>
     public List<TMember> Expired(Instant now) =>
         [.. _members.Values.Where(member =>
                 _deadlines.TryGetValue(member.MemberId, out var running) && running.First <= now)

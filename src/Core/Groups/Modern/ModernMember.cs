@@ -2,26 +2,26 @@ using System.Collections.Immutable;
 
 namespace Millrace.Core.Groups.Modern;
 
-/// <summary>Where a member is on its way to the target assignment.</summary>
+/// <summary>A member's reconciliation state.</summary>
 internal enum MemberState
 {
-    /// <summary>It has what it is to have at its epoch.</summary>
+    /// <summary>The member has its whole target assignment for its epoch.</summary>
     Stable,
 
-    /// <summary>It must give up partitions before it gets a new epoch.</summary>
+    /// <summary>The member must revoke partitions before it gets a new epoch.</summary>
     UnrevokedPartitions,
 
-    /// <summary>It has its epoch, but others have not given up yet all that it is to have.</summary>
+    /// <summary>The member has the new epoch but waits for other members to release partitions of its target.</summary>
     UnreleasedPartitions,
 }
 
 /// <summary>
-/// A member of a group whose assignment the broker computes, as its records have it. Immutable: what a request changes
-/// is a new value, which becomes the group's when its records are replayed.
+/// The stored state of a member of a group with broker-side assignment. Immutable: a request produces a new value,
+/// which takes effect when its records are replayed.
 /// </summary>
 internal abstract record ModernMember(string MemberId)
 {
-    /// <summary>The epoch of a static member that is away for a while.</summary>
+    /// <summary>The epoch of a static member that has left temporarily.</summary>
     public const int AwayEpoch = -2;
 
     /// <summary>Set for static members (KIP-345).</summary>
@@ -33,10 +33,10 @@ internal abstract record ModernMember(string MemberId)
 
     public string ClientHost { get; init; } = "";
 
-    /// <summary>How long it may take to give partitions up.</summary>
+    /// <summary>How long the member may take to revoke partitions.</summary>
     public int RebalanceTimeoutMs { get; init; } = -1;
 
-    /// <summary>In ordinal order.</summary>
+    /// <summary>The topics subscribed by name, in ordinal order.</summary>
     public ImmutableSortedSet<string> SubscribedTopicNames { get; init; } = NoNames;
 
     public int Epoch { get; init; }
@@ -45,10 +45,10 @@ internal abstract record ModernMember(string MemberId)
 
     public MemberState State { get; init; }
 
-    /// <summary>No names, with the order that sets of names have.</summary>
+    /// <summary>The empty set of names, with ordinal ordering.</summary>
     public static ImmutableSortedSet<string> NoNames { get; } =
         ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>Whether it has all of a target assignment.</summary>
+    /// <summary>Whether the member has its whole target assignment for that epoch.</summary>
     public bool IsReconciledTo(int targetEpoch) => State == MemberState.Stable && Epoch == targetEpoch;
 }

@@ -2,7 +2,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups.Modern;
 
-/// <summary>A partition by its topic's id, which no later topic of the same name has.</summary>
+/// <summary>A partition identified by topic id, which distinguishes it from a re-created topic's.</summary>
 internal readonly record struct TopicIdPartition(Uuid TopicId, int Partition) : IComparable<TopicIdPartition>
 {
     public int CompareTo(TopicIdPartition other)

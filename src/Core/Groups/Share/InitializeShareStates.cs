@@ -4,8 +4,8 @@ using Millrace.Core.Coordinators;
 namespace Millrace.Core.Groups.Share;
 
 /// <summary>
-/// The share coordinator is to begin states, at no offset; <see cref="ShareGroups.CompleteInitialize"/> is to be told
-/// which of them it did.
+/// Requests that the share coordinator initialize share-partition states without a start offset. The shell reports the
+/// initialized ones to <see cref="ShareGroups.CompleteInitialize"/>.
 /// </summary>
 internal sealed record InitializeShareStates(string GroupId, int StateEpoch, ImmutableArray<SharedTopic> Topics)
     : CoordinatorMessage;

@@ -7,28 +7,26 @@ using Millrace.Core.Model;
 namespace Millrace.Core.Groups.Share;
 
 /// <summary>
-/// A share group (KIP-932): members that get records of the same partitions. Served by <see cref="ShareGroups"/>.
+/// A share group (KIP-932), whose members consume from the same partitions. Served by <see cref="ShareGroups"/>.
+/// <para>1. Only partitions whose state the share coordinator has initialized are assigned.</para>
+/// <para>2. Members never wait for each other: each gets its target assignment with its next heartbeat.</para>
 /// </summary>
-/// <remarks>
-/// <para>1. Only partitions whose state the share coordinator has begun are assigned. 2. Nobody waits for another: a
-/// member has what it is to have from its next heartbeat on.</para>
-/// </remarks>
 internal sealed class ShareGroup(string groupId)
     : ModernGroup<ShareMember, ImmutableSortedSet<TopicIdPartition>>(groupId)
 {
     public override GroupType Type => GroupType.Share;
 
-    /// <summary>What it has is taken as it is: there is nothing to settle.</summary>
+    /// <summary>Empty or Stable; share groups have no reconciliation phase.</summary>
     public override string StateName => IsEmpty ? "Empty" : "Stable";
 
-    /// <summary>What the share coordinator keeps for the group.</summary>
+    /// <summary>The partitions for which the share coordinator keeps this group's state.</summary>
     public SharedTopics Topics { get; set; } = SharedTopics.None;
 
-    /// <summary>The topics for which the epoch's hash was looked at last.</summary>
+    /// <summary>The topics image against which the metadata hash was last checked.</summary>
     public TopicsImage? SeenTopics { get; set; }
 
-    /// <summary>When the share coordinator was asked last to begin states; who asks then has to wait.</summary>
-    public Instant AskedAt { get; set; } = new(0);
+    /// <summary>When state initialization was last requested; used to delay retries.</summary>
+    public Instant InitializeRequestedAt { get; set; } = new(0);
 
     public override void Delete(Effects effects)
     {

@@ -8,8 +8,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Share;
 
 /// <summary>
-/// What one call makes of a share group: each step becomes a record, and what is read here is the group as it will be
-/// when the records are replayed. The group itself is left as it is.
+/// The changes that one call makes to a share group. Each step appends a record, and reads show the group as it will be
+/// after those records are replayed. The group itself is not modified.
 /// </summary>
 internal sealed class ShareGroupChange(ShareGroup group, Effects effects)
 {
@@ -28,7 +28,7 @@ internal sealed class ShareGroupChange(ShareGroup group, Effects effects)
 
     public SharedTopics Topics { get; private set; } = group.Topics;
 
-    /// <summary>By their ids in ordinal order.</summary>
+    /// <summary>The members after the change, by id in ordinal order.</summary>
     public IEnumerable<ShareMember> Members =>
         group.Members.Where(member => !_members.ContainsKey(member.MemberId))
             .Concat(_members.Values.OfType<ShareMember>())

@@ -6,7 +6,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups.Share;
 
-/// <summary>The records of share groups, by the numbers of their types, to and from what they say.</summary>
+/// <summary>The record types of share groups, and conversions between records and state.</summary>
 internal static class ShareGroupRecords
 {
     public const short Member = 10;
@@ -32,7 +32,7 @@ internal static class ShareGroupRecords
         SubscribedTopicNames = [.. member.SubscribedTopicNames],
     };
 
-    /// <summary>The member as its new metadata record has it; its assignment stays.</summary>
+    /// <summary>Applies a metadata record to the member, keeping its assignment.</summary>
     public static ShareMember With(this ShareMember member, ShareGroupMemberMetadataValue value) => member with
     {
         RackId = value.RackId,
@@ -53,7 +53,7 @@ internal static class ShareGroupRecords
             })],
     };
 
-    /// <summary>The member as its new assignment record has it; its metadata stay.</summary>
+    /// <summary>Applies an assignment record to the member, keeping its metadata.</summary>
     public static ShareMember With(this ShareMember member, ShareGroupCurrentMemberAssignmentValue value) =>
         member with
         {

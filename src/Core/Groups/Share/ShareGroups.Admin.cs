@@ -6,7 +6,7 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Groups.Share;
 
-// What administrators ask, and the states that the share coordinator begins and deletes for them.
+// Admin operations, and tracking of the states that the share coordinator initializes and deletes for them.
 internal sealed partial class ShareGroups
 {
     public ShareGroupDescribeResponse.DescribedGroup Describe(string groupId)
@@ -29,10 +29,12 @@ internal sealed partial class ShareGroups
         };
     }
 
-    /// <summary>What the share coordinator keeps for the group; nothing for one that is not there.</summary>
+    /// <summary>
+    /// The partitions for which the share coordinator keeps the group's state; none for an unknown group.
+    /// </summary>
     public SharedTopics TopicsOf(string groupId) => table.Find<ShareGroup>(groupId)?.Topics ?? SharedTopics.None;
 
-    /// <summary>Whether the group's states may be changed: nobody may be in it.</summary>
+    /// <summary>Checks that the group's states may be changed, which requires an empty group.</summary>
     public ErrorCode MayChange(string groupId, bool mayBegin) =>
         groupId.Length == 0 ? ErrorCode.InvalidGroupId
         : mayBegin && table.RefusalOf(groupId) is { } refusal ? refusal.ErrorCode
@@ -41,7 +43,9 @@ internal sealed partial class ShareGroups
         : group.IsEmpty ? ErrorCode.None
         : ErrorCode.NonEmptyGroup;
 
-    /// <summary>Notes that states are to be begun, of a group that may be new; the state epoch to begin with.</summary>
+    /// <summary>
+    /// Records that states are being initialized, creating the group if needed; returns the state epoch.
+    /// </summary>
     public int BeginInitialize(string groupId, IReadOnlyList<SharedTopic> topics, Effects effects)
     {
         var group = table.Find<ShareGroup>(groupId);
@@ -52,7 +56,7 @@ internal sealed partial class ShareGroups
         return group.Epoch;
     }
 
-    /// <summary>The share coordinator has begun these states.</summary>
+    /// <summary>Records that the share coordinator has initialized these states.</summary>
     public void CompleteInitialize(string groupId, IReadOnlyList<SharedTopic> topics, Effects effects)
     {
         if (table.Find<ShareGroup>(groupId) is not { } group)
@@ -64,7 +68,7 @@ internal sealed partial class ShareGroups
     }
 
     /// <summary>
-    /// Notes that the states of the topics are to be deleted, of all if none is named; which partitions have some.
+    /// Records that the states of these topics (all topics if null) are being deleted; returns the affected partitions.
     /// </summary>
     public IReadOnlyList<SharedTopic> BeginDelete(string groupId, IReadOnlySet<Uuid>? topicIds, Effects effects)
     {
@@ -79,14 +83,14 @@ internal sealed partial class ShareGroups
         return deleted;
     }
 
-    /// <summary>The share coordinator has deleted the states of these topics.</summary>
+    /// <summary>Records that the share coordinator has deleted the states of these topics.</summary>
     public void CompleteDelete(string groupId, IEnumerable<Uuid> topicIds, Effects effects)
     {
         if (table.Find<ShareGroup>(groupId) is { } group)
             new ShareGroupChange(group, effects).SetTopics(group.Topics.Forget(topicIds));
     }
 
-    /// <summary>Deletes the group once the share coordinator has nothing of it.</summary>
+    /// <summary>Deletes the group. The share coordinator must have deleted its states first.</summary>
     public ErrorCode Delete(string groupId, Effects effects)
     {
         var error = MayChange(groupId, mayBegin: false);
@@ -95,7 +99,7 @@ internal sealed partial class ShareGroups
         return error;
     }
 
-    /// <summary>What was noted to be deleted has no partitions in the record: those of the topic are meant.</summary>
+    /// <summary>All partitions of a topic; the record of a topic being deleted lists none.</summary>
     private ImmutableSortedSet<int> All(Uuid topicId) =>
         [.. Enumerable.Range(0, Topics.Find(topicId)?.Partitions.Length ?? 0)];
 

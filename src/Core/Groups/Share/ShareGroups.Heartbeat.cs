@@ -8,16 +8,16 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Share;
 
-// Members join, keep up and leave by heartbeats.
+// ShareGroupHeartbeat: members join, get assignments and leave through heartbeats.
 internal sealed partial class ShareGroups
 {
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
 
-    /// <summary>How long the share coordinator has to begin states before it is asked again.</summary>
+    /// <summary>How long to wait for the share coordinator to initialize states before retrying.</summary>
     private const long InitializeRetryMs = 30_000;
 
-    /// <summary>A heartbeat; with epoch 0 it joins, with -1 it leaves.</summary>
+    /// <summary>Handles a heartbeat. Member epoch 0 joins and -1 leaves.</summary>
     public void Heartbeat(
         ShareGroupHeartbeatRequest request, in RequestContext context, PendingReply reply, Instant now,
         Effects effects)
@@ -50,9 +50,9 @@ internal sealed partial class ShareGroups
             return new Verdict(ErrorCode.InvalidRequest, null);
         var problem = string.IsNullOrWhiteSpace(request.GroupId) ? "The group id is empty."
             : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "The rack id is empty."
-            : request.MemberEpoch < LeaveEpoch ? $"The member epoch {request.MemberEpoch} means nothing."
+            : request.MemberEpoch < LeaveEpoch ? $"Member epoch {request.MemberEpoch} is invalid."
             : request is { MemberEpoch: JoinEpoch, SubscribedTopicNames: null or { Count: 0 } }
-                ? "Who joins must subscribe."
+                ? "A joining member must subscribe to at least one topic."
             : null;
         return problem is null ? null : new Verdict(ErrorCode.InvalidRequest, problem);
     }
@@ -70,10 +70,10 @@ internal sealed partial class ShareGroups
         if (present is null && !isJoining)
             return new Verdict(ErrorCode.UnknownMemberId, "The group has no such member.");
         if (present is null && group.Count >= settings.ShareMaxSize)
-            return new Verdict(ErrorCode.GroupMaxSizeReached, "The group has all the members that it may have.");
+            return new Verdict(ErrorCode.GroupMaxSizeReached, "The group has reached group.share.max.size.");
         if (present is not null
             && ShareGroup.ValidateEpoch(present, request.MemberEpoch, () => true) is var error and not ErrorCode.None)
-            return new Verdict(error, "The member is not at this epoch: it must join again.");
+            return new Verdict(error, "The member epoch is fenced. The member must rejoin the group.");
 
         var change = new ShareGroupChange(group, effects);
         var member = UpdateMember(change, present, request, context);
@@ -101,7 +101,7 @@ internal sealed partial class ShareGroups
         return null;
     }
 
-    /// <summary>The member as the request describes it; what it leaves out stays.</summary>
+    /// <summary>Applies the request's fields to the member; omitted fields keep their values.</summary>
     private static ShareMember UpdateMember(
         ShareGroupChange change, ShareMember? present, ShareGroupHeartbeatRequest request, in RequestContext context)
     {
@@ -124,7 +124,7 @@ internal sealed partial class ShareGroups
         return member;
     }
 
-    /// <summary>Begins a group epoch if something changed that counts for the assignment.</summary>
+    /// <summary>Bumps the group epoch if an input of the assignment changed.</summary>
     private void UpdateEpoch(ShareGroupChange change, bool isSubscriptionSame)
     {
         var hash = change.MetadataHash;
@@ -135,7 +135,7 @@ internal sealed partial class ShareGroups
             change.SetEpoch(change.Epoch + 1, hash);
     }
 
-    /// <summary>States were begun of partitions that nobody is to have yet.</summary>
+    /// <summary>Whether an initialized partition is missing from the target assignment.</summary>
     private bool HasUnassigned(ShareGroupChange change)
     {
         if (change.Epoch > change.TargetEpoch)
@@ -146,14 +146,14 @@ internal sealed partial class ShareGroups
             partition => !assigned.Contains(new TopicIdPartition(topic.TopicId, partition))));
     }
 
-    /// <summary>The subscribed topics with those partitions whose states were begun, in the order of names.</summary>
+    /// <summary>The subscribed topics with their initialized partitions, ordered by name.</summary>
     private IEnumerable<SharedTopic> Assignable(ShareGroupChange change) =>
         from name in change.SubscribedTopics
         let topic = Topics.Find(name)
         where topic is not null && change.Topics.Initialized.ContainsKey(topic.Id)
         select change.Topics.Initialized[topic.Id];
 
-    /// <summary>Computes the target assignment for the group's epoch, unless the last one is too young.</summary>
+    /// <summary>Computes the target assignment for the group epoch, at most once per assignment interval.</summary>
     private void UpdateTarget(ShareGroupChange change, Instant now)
     {
         var interval = Setting("share.assignment.interval.ms", change.Group.GroupId);
@@ -169,7 +169,7 @@ internal sealed partial class ShareGroups
         change.SetTargetEpoch(change.Epoch, now);
     }
 
-    /// <summary>A member has what it is to have at once.</summary>
+    /// <summary>Gives the member its whole target assignment at once.</summary>
     private static ShareMember Reconcile(ShareGroupChange change, ShareMember member)
     {
         if (member.Epoch == change.TargetEpoch)
@@ -184,7 +184,7 @@ internal sealed partial class ShareGroups
         return next;
     }
 
-    /// <summary>Asks the share coordinator to begin the states of what is subscribed to and has none.</summary>
+    /// <summary>Requests initialization of the subscribed partitions that have no share state yet.</summary>
     private void Initialize(ShareGroupChange change, Instant now)
     {
         var missing = new List<SharedTopic>();
@@ -201,11 +201,11 @@ internal sealed partial class ShareGroups
         var known = change.Topics.Initializing;
         var isNew = missing.Exists(topic =>
             !topic.Partitions.IsSubsetOf(known.GetValueOrDefault(topic.TopicId)?.Partitions ?? []));
-        if (missing.Count == 0 || (!isNew && change.Group.AskedAt + InitializeRetryMs > now))
+        if (missing.Count == 0 || (!isNew && change.Group.InitializeRequestedAt + InitializeRetryMs > now))
             return;
         if (isNew)
             change.SetTopics(change.Topics.Initialize(missing));
-        change.Group.AskedAt = now;
+        change.Group.InitializeRequestedAt = now;
         change.Send(new InitializeShareStates(change.Group.GroupId, change.Epoch, [.. missing]));
     }
 

@@ -9,21 +9,20 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Share;
 
 /// <summary>
-/// Serves the share groups of a shard: what a <see cref="GroupCoordinator"/> is asked about them comes here.
+/// Serves the share groups of a shard for its <see cref="GroupCoordinator"/>.
+/// <para>1. Only <see cref="Replay"/> changes durable state; a call writes its changes as records through a
+/// <see cref="ShareGroupChange"/>.</para>
+/// <para>2. A response waits until the records it depends on are committed.</para>
+/// <para>3. State initialization is requested once its record is durable, and heartbeats retry it until it
+/// succeeds.</para>
 /// </summary>
-/// <remarks>
-/// <para>1. What is durable changes by <see cref="Replay"/> alone; a call says it in records by a
-/// <see cref="ShareGroupChange"/>. 2. An answer waits for the records that it was made from. 3. The share coordinator
-/// is asked to begin states once the record that says so is on stable storage, and again by the heartbeats as long as
-/// it has not.</para>
-/// </remarks>
 internal sealed partial class ShareGroups(GroupTable table, GroupSettings settings)
 {
     private readonly StringCache _strings = new();
 
     private TopicsImage Topics => table.Image.Topics;
 
-    /// <summary>Applies one record of a share group. True if the group ended by it.</summary>
+    /// <summary>Applies one record of a share group. Returns true if the record deletes the group.</summary>
     /// <exception cref="MalformedFrameException">The record does not follow its specification.</exception>
     public bool Replay(short type, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value)
     {
@@ -59,7 +58,7 @@ internal sealed partial class ShareGroups(GroupTable table, GroupSettings settin
         return false;
     }
 
-    /// <summary>Begins service after the log was replayed: every member gets a full session.</summary>
+    /// <summary>Starts serving after the log is replayed; every member gets a full session timeout.</summary>
     public void Start(Instant now)
     {
         foreach (var group in table.Groups.OfType<ShareGroup>())
@@ -67,7 +66,7 @@ internal sealed partial class ShareGroups(GroupTable table, GroupSettings settin
                 RenewSession(group, member.MemberId, now);
     }
 
-    /// <summary>Takes out members that were silent for too long.</summary>
+    /// <summary>Removes members whose session timed out.</summary>
     public void Expire(ShareGroup group, Instant now, Effects effects)
     {
         var expired = group.Expired(now);
@@ -113,7 +112,7 @@ internal sealed partial class ShareGroups(GroupTable table, GroupSettings settin
         table.Arm(group, end);
     }
 
-    /// <summary>Takes members out, which begins a group epoch.</summary>
+    /// <summary>Removes members and bumps the group epoch.</summary>
     private void Remove(ShareGroupChange change, IReadOnlyList<ShareMember> members)
     {
         foreach (var member in members)

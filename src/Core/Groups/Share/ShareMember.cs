@@ -3,9 +3,9 @@ using Millrace.Core.Groups.Modern;
 
 namespace Millrace.Core.Groups.Share;
 
-/// <summary>A member of a share group, as its records have it.</summary>
+/// <summary>The stored state of a share group member.</summary>
 internal sealed record ShareMember(string MemberId) : ModernMember(MemberId)
 {
-    /// <summary>Others may be assigned them too.</summary>
+    /// <summary>The assigned partitions, which other members may be assigned too.</summary>
     public ImmutableSortedSet<TopicIdPartition> Assigned { get; init; } = [];
 }

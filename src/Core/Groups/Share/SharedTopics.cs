@@ -4,7 +4,7 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Share;
 
 /// <summary>
-/// The partitions whose state the share coordinator is to begin, has begun, and is to delete; by topic id.
+/// A group's share-partition states that are initializing, initialized or being deleted, by topic id.
 /// </summary>
 internal sealed record SharedTopics(
     ImmutableDictionary<Uuid, SharedTopic> Initializing,
@@ -19,7 +19,7 @@ internal sealed record SharedTopics(
     public SharedTopics Initialize(IEnumerable<SharedTopic> topics) =>
         this with { Initializing = topics.Aggregate(Initializing, Add) };
 
-    /// <summary>The states were begun.</summary>
+    /// <summary>Moves the partitions from initializing to initialized.</summary>
     public SharedTopics Complete(IEnumerable<SharedTopic> topics)
     {
         var (initializing, initialized) = (Initializing, Initialized);
@@ -44,7 +44,7 @@ internal sealed record SharedTopics(
         all.Initialized.Remove(topic.TopicId),
         all.Deleting.SetItem(topic.TopicId, topic.Name)));
 
-    /// <summary>The states were deleted.</summary>
+    /// <summary>Drops the topics whose states have been deleted.</summary>
     public SharedTopics Forget(IEnumerable<Uuid> topicIds) => this with { Deleting = Deleting.RemoveRange(topicIds) };
 
     private static ImmutableDictionary<Uuid, SharedTopic> Add(

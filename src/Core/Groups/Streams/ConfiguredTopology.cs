@@ -4,25 +4,27 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Streams;
 
-/// <summary>A subtopology on the topics that exist: its number of tasks, its topics with their partitions.</summary>
+/// <summary>
+/// A subtopology resolved against the existing topics: its task count and its topics' partition counts.
+/// </summary>
 internal sealed record ConfiguredSubtopology(int Tasks, StreamsGroupTopologyValue.Subtopology Topics)
 {
     public bool IsStateful => Topics.StateChangelogTopics.Count > 0;
 }
 
-/// <summary>What a topology comes to with the topics as they are. Immutable.</summary>
-/// <param name="Epoch">The topology's.</param>
-/// <param name="Subtopologies">By their ids; empty where the sources do not let it be told.</param>
+/// <summary>A topology resolved against the existing topics. Immutable.</summary>
+/// <param name="Epoch">The topology epoch.</param>
+/// <param name="Subtopologies">The subtopologies by id; empty if they cannot be resolved from the topics.</param>
 internal sealed record ConfiguredTopology(
     int Epoch, ImmutableSortedDictionary<string, ConfiguredSubtopology> Subtopologies)
 {
-    /// <summary>Set when there can't be tasks yet.</summary>
+    /// <summary>The reason why tasks cannot be assigned yet, or null.</summary>
     public StreamsStatus? Problem { get; init; }
 
-    /// <summary>The problem in words, or why the topology can't be any application's.</summary>
+    /// <summary>The message for <see cref="Problem"/> or <see cref="Refusal"/>.</summary>
     public string Detail { get; init; } = "";
 
-    /// <summary>Set when the topology can't be any application's.</summary>
+    /// <summary>The error to return if the topology is invalid.</summary>
     public ErrorCode Refusal { get; init; }
 
     /// <summary>Internal topics that are to be created.</summary>

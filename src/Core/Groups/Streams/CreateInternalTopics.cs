@@ -3,6 +3,6 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Streams;
 
-/// <summary>The controller is to create the topics that an application needs for itself.</summary>
+/// <summary>Requests that the controller create a Streams application's internal topics.</summary>
 internal sealed record CreateInternalTopics(
     string GroupId, IReadOnlyList<CreateTopicsRequest.CreatableTopic> Topics) : CoordinatorMessage;

@@ -7,7 +7,7 @@ using TaskOffset = Millrace.Protocol.Messages.StreamsGroupHeartbeatRequest.TaskO
 
 namespace Millrace.Core.Groups.Streams;
 
-/// <summary>What a heartbeat of a streams member must keep, whatever its group is.</summary>
+/// <summary>Validation of StreamsGroupHeartbeat requests that does not depend on the group's state.</summary>
 internal static class HeartbeatRules
 {
     public static Verdict? Refusal(StreamsGroupHeartbeatRequest request)
@@ -21,15 +21,15 @@ internal static class HeartbeatRules
         return request.Topology?.Subtopologies.SelectMany(sub => sub.StateChangelogTopics)
             .FirstOrDefault(topic => topic.Partitions != 0) is not { } changelog ? null
             : new Verdict(ErrorCode.StreamsInvalidTopology,
-                $"The changelog {changelog.Name} can't have a number of partitions of its own.");
+                $"The changelog topic {changelog.Name} must not specify a partition count.");
     }
 
-    /// <summary>What the member has; null if it does not say.</summary>
+    /// <summary>The tasks that the member reports as owned; null if not reported.</summary>
     public static StreamsTasks? OwnedBy(StreamsGroupHeartbeatRequest request) => request.ActiveTasks is null ? null
         : new StreamsTasks(
             [.. Tasks(request.ActiveTasks)], [.. Tasks(request.StandbyTasks!)], [.. Tasks(request.WarmupTasks!)]);
 
-    /// <summary>Null when all the tasks exist.</summary>
+    /// <summary>Returns an error message if an owned task is not in the topology; otherwise null.</summary>
     public static string? WhatIsWrong(StreamsTasks owned, ConfiguredTopology configured)
     {
         foreach (var task in owned.Active.Concat(owned.Standby).Concat(owned.Warmup))
@@ -39,7 +39,7 @@ internal static class HeartbeatRules
     }
 
     /// <summary>
-    /// What the member says of its tasks' offsets; what it leaves out stays. Null if it says a thing twice.
+    /// Reads the task offsets that the member reports; omitted lists keep their values. Null if a task is listed twice.
     /// </summary>
     public static TaskOffsets? TryRead(StreamsGroupHeartbeatRequest request, TaskOffsets former)
     {
@@ -48,10 +48,10 @@ internal static class HeartbeatRules
         return offsets is null || ends is null ? null : new TaskOffsets(offsets, ends);
     }
 
-    private static Dictionary<TaskId, long>? TryRead(List<TaskOffset> told)
+    private static Dictionary<TaskId, long>? TryRead(List<TaskOffset> reported)
     {
         var offsets = new Dictionary<TaskId, long>();
-        foreach (var task in told)
+        foreach (var task in reported)
             if (!offsets.TryAdd(new TaskId(task.SubtopologyId, task.Partition), task.Offset))
                 return null;
         return offsets;
@@ -69,19 +69,19 @@ internal static class HeartbeatRules
             : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "The rack id is empty."
             : request.MemberEpoch == 0 ? WhatIsWrongWithJoin(request)
             : request is { MemberEpoch: ModernMember.AwayEpoch, InstanceId: null }
-                ? "Only static members go for a while."
-            : request.MemberEpoch < ModernMember.AwayEpoch ? $"The member epoch {request.MemberEpoch} means nothing."
+                ? "Member epoch -2 requires an instance id."
+            : request.MemberEpoch < ModernMember.AwayEpoch ? $"Member epoch {request.MemberEpoch} is invalid."
             : lists is not ((null, null, null) or (not null, not null, not null))
-                ? "Who tells tasks of one kind must tell those of all."
-            : request.Topology is not null ? "Only who joins tells the topology."
+                ? "Active, standby and warm-up tasks must be all set or all null."
+            : request.Topology is not null ? "Only a joining member may send the topology."
             : null;
     }
 
     private static string? WhatIsWrongWithJoin(StreamsGroupHeartbeatRequest request) =>
-        request.RebalanceTimeoutMs == -1 ? "Who joins must say its rebalance timeout."
+        request.RebalanceTimeoutMs == -1 ? "A joining member must set its rebalance timeout."
         : (request.ActiveTasks, request.StandbyTasks, request.WarmupTasks)
-            is not ({ Count: 0 }, { Count: 0 }, { Count: 0 }) ? "Who joins must say that it has no tasks."
-        : request.Topology is null ? "Who joins must tell the topology."
+            is not ({ Count: 0 }, { Count: 0 }, { Count: 0 }) ? "A joining member must send empty task lists."
+        : request.Topology is null ? "A joining member must send the topology."
         : null;
 
     private static string? IllegalTopic(StreamsGroupHeartbeatRequest.TopologyData topology)
@@ -90,9 +90,9 @@ internal static class HeartbeatRules
             .Concat(sub.RepartitionSourceTopics.Select(topic => topic.Name))
             .Concat(sub.StateChangelogTopics.Select(topic => topic.Name))).ToList();
         return names.FirstOrDefault(TopicName.IsInternal) is { } reserved
-            ? $"The topic {reserved} belongs to the cluster."
+            ? $"The topic {reserved} is internal to the cluster and cannot be used in a topology."
             : names.Select(TopicName.WhatIsWrong).FirstOrDefault(problem => problem is not null) is { } illegal
-                ? $"A topic has no legal name: {illegal}."
+                ? $"Invalid topic name: {illegal}."
                 : null;
     }
 }

@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Millrace.Core.Groups.Streams;
 
-/// <summary>Tasks that a member has; its active ones with the epoch at which it got each (KIP-1251).</summary>
+/// <summary>
+/// The tasks that a member holds; each active task with the epoch at which it was assigned (KIP-1251).
+/// </summary>
 internal sealed record HeldTasks(
     ImmutableSortedDictionary<TaskId, int> Active, ImmutableSortedSet<TaskId> Standby,
     ImmutableSortedSet<TaskId> Warmup)
@@ -11,11 +13,11 @@ internal sealed record HeldTasks(
 
     public bool IsEmpty => Active.IsEmpty && Standby.IsEmpty && Warmup.IsEmpty;
 
-    /// <summary>Whether any of them is among these, in the same role.</summary>
+    /// <summary>Whether any of the given tasks is held in the same role.</summary>
     public bool Overlaps(StreamsTasks tasks) =>
         Active.Keys.Any(tasks.Active.Contains) || Standby.Overlaps(tasks.Standby) || Warmup.Overlaps(tasks.Warmup);
 
-    /// <summary>Whether all of these are among them, in the same role.</summary>
+    /// <summary>Whether all the given tasks are held in the same role.</summary>
     public bool Includes(StreamsTasks tasks) =>
         tasks.Active.All(Active.ContainsKey) && Standby.IsSupersetOf(tasks.Standby)
         && Warmup.IsSupersetOf(tasks.Warmup);

@@ -3,18 +3,19 @@ using Millrace.Core.Groups.Modern;
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// A member's next step towards the target assignment (KIP-1071): give up what it is not to have, then take what is
-/// free. A task is run by one member at a time, and a process has it once, whatever for.
+/// A member's next step towards the target assignment (KIP-1071): revoke the tasks outside its target, then take those
+/// that other members have released. A task is active on one member at a time, and a process holds it in at most one
+/// role.
 /// </summary>
-/// <param name="group">Tells what the other members have.</param>
+/// <param name="group">The group, for the tasks that other members hold.</param>
 /// <param name="targetEpoch">The group epoch of the target assignment.</param>
-/// <param name="target">What the member is to have.</param>
-/// <param name="owned">What the member says that it has; null if it says nothing.</param>
-/// <param name="replacedId">The member whose place it takes in this call, if any.</param>
+/// <param name="target">The member's target assignment.</param>
+/// <param name="owned">The tasks that the member reports as owned; null if not reported.</param>
+/// <param name="replacedId">The id of the member that this one replaces in this call, if any.</param>
 internal sealed class Reconciliation(
     StreamsGroup group, int targetEpoch, StreamsTasks target, StreamsTasks? owned, string? replacedId)
 {
-    /// <summary>The member after the step; it may be the same.</summary>
+    /// <summary>Returns the member after the step, possibly unchanged.</summary>
     public StreamsMember Next(StreamsMember member) => member.State switch
     {
         MemberState.Stable when member.Epoch == targetEpoch => member,
@@ -35,8 +36,8 @@ internal sealed class Reconciliation(
             [.. wants.Warmup.Where(task => IsFreeToWarmUp(member, task))]);
         var isAllFree = free == wants;
 
-        // Its own copies of a task change their role in place: from active to standby, between standby and warmup at
-        // once, and to active when it is given that.
+        // A task that the member already holds changes role in place. Active to standby, and standby to or from
+        // warm-up, happen at once; promotion to active happens when the active task is granted.
         var standbyNow = free.Standby.Where(task => has.Active.ContainsKey(task) || has.Warmup.Contains(task));
         var warmupNow = free.Warmup.Where(has.Standby.Contains);
         var unwanted = new HeldTasks(
@@ -80,17 +81,17 @@ internal sealed class Reconciliation(
         !group.RunnersOf(task).Concat(group.StandbysOf(task)).Concat(group.WarmupsOf(task))
             .Any(other => IsNeighbour(member, other));
 
-    /// <summary>What it runs it need not catch up with.</summary>
+    /// <summary>Whether the member may warm the task up; it needs no warm-up for a task that it runs.</summary>
     private bool IsFreeToWarmUp(StreamsMember member, TaskId task) =>
         IsFreeToStandBy(member, task) && !member.Runs(task, out _);
 
     private bool IsOther(StreamsMember member, StreamsMember other) =>
         other.MemberId != member.MemberId && other.MemberId != replacedId;
 
-    /// <summary>Another member of the same process.</summary>
+    /// <summary>Whether the other is a different member of the same process.</summary>
     private bool IsNeighbour(StreamsMember member, StreamsMember other) =>
         IsOther(member, other) && other.ProcessId == member.ProcessId;
 
-    /// <summary>Who does not say what it has may have it all.</summary>
+    /// <summary>Whether the member may own any of the tasks; assumed true if it did not report what it owns.</summary>
     private bool MayOwn(HeldTasks tasks) => owned is null || tasks.Overlaps(owned);
 }

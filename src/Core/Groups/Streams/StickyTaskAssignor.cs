@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// Leaves tasks where they are as far as the balance of processes and their members allows it. Active tasks go first:
-/// to who runs them, to who has their state, to who has least to do. Standby tasks never go to a process that has the
-/// task already.
+/// Keeps tasks where they are as far as the balance of processes and members allows. Active tasks are assigned first:
+/// to their current owner, else to a member that has their state, else to the least loaded member. A standby task never
+/// goes to a process that already has the task.
 /// </summary>
 internal sealed class StickyTaskAssignor : ITaskAssignor
 {
@@ -34,7 +34,7 @@ internal sealed class StickyTaskAssignor : ITaskAssignor
     private static IEnumerable<TaskId> ByPartition(IEnumerable<TaskId> tasks) =>
         tasks.OrderBy(task => task.Partition).ThenBy(task => task.SubtopologyId, StringComparer.Ordinal);
 
-    /// <summary>How many tasks a member may have before the others have theirs; it falls as members are full.</summary>
+    /// <summary>The maximum number of tasks per member, recomputed as members fill up.</summary>
     private sealed class Quota(int tasks, int members)
     {
         private int _tasks = tasks;
@@ -156,7 +156,7 @@ internal sealed class StickyTaskAssignor : ITaskAssignor
             load => load.Member.MemberId,
             load => new StreamsTasks(load.Active.ToImmutable(), load.Standby.ToImmutable(), []));
 
-        /// <summary>Who ran the task, or had its state, and may have it as a standby task.</summary>
+        /// <summary>Finds a member that ran the task or has its state, and can take it as a standby task.</summary>
         private Load? FormerFor(TaskId task)
         {
             if (_formerActive.TryGetValue(task, out var active) && !active.Process.Tasks.Contains(task)
@@ -165,7 +165,9 @@ internal sealed class StickyTaskAssignor : ITaskAssignor
             return LeastLoadedFormer(task, mustBeNew: true) is { } standby && _quota.Allows(standby) ? standby : null;
         }
 
-        /// <summary>Of those that have state of the task, one whose process and itself have least to do.</summary>
+        /// <summary>
+        /// Finds the least loaded member, by process and own load, among those with state for the task.
+        /// </summary>
         private Load? LeastLoadedFormer(TaskId task, bool mustBeNew)
         {
             Load? best = null;
@@ -177,7 +179,9 @@ internal sealed class StickyTaskAssignor : ITaskAssignor
             return best;
         }
 
-        /// <summary>Standby tasks come before state that lies idle, and more state before less.</summary>
+        /// <summary>
+        /// Ranks the members with state for each task: standby holders first, then by highest offset.
+        /// </summary>
         private void FindFormerStandby()
         {
             var found = new Dictionary<TaskId, List<(Load Load, bool IsStandby, long Offset)>>();

@@ -9,14 +9,12 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// A streams group (KIP-1071): the members of an application, its topology, and who runs which tasks. Served by
+/// A streams group (KIP-1071): an application's members, topology and task assignment. Served by
 /// <see cref="StreamsGroups"/>.
+/// <para>1. An active task has at most one holder: the member that runs it or has yet to revoke it.</para>
+/// <para>2. The shutdown request, endpoint epoch, task offsets, initial delay and configured topology are in memory
+/// only; after a reload they are reported or computed again.</para>
 /// </summary>
-/// <remarks>
-/// <para>1. A task has one member that runs it or has yet to give it up. 2. What has no records (shutdown, endpoints,
-/// offsets of tasks, the delay of the first assignment, the configured topology) is soft: after a reload it is told or
-/// found anew.</para>
-/// </remarks>
 internal sealed class StreamsGroup(string groupId) : ModernGroup<StreamsMember, StreamsTasks>(groupId)
 {
     private const short FirstCommitWithEpochs = 9;
@@ -28,31 +26,31 @@ internal sealed class StreamsGroup(string groupId) : ModernGroup<StreamsMember, 
 
     public override GroupType Type => GroupType.Streams;
 
-    /// <summary>Null before its record was replayed.</summary>
+    /// <summary>The topology; null until its record is replayed.</summary>
     public StreamsTopology? Topology { get; private set; }
 
-    /// <summary>The epoch of the topology whose topics are all there as they must be; -1 if they are not.</summary>
+    /// <summary>The epoch of the topology whose topics all exist and are correctly partitioned; otherwise -1.</summary>
     public int ValidatedTopologyEpoch { get; private set; } = -1;
 
-    /// <summary>The settings for which the epoch's assignment is made.</summary>
+    /// <summary>The configs that this epoch's assignment is computed with.</summary>
     public ImmutableSortedDictionary<string, string> AssignmentConfigs { get; private set; } = StreamsMember.NoTags;
 
-    /// <summary>The group's epoch as it was recorded; what is not of use here is kept.</summary>
+    /// <summary>The last epoch record, kept so that fields this broker does not use are preserved.</summary>
     public StreamsGroupMetadataValue Recorded { get; private set; } = new();
 
-    /// <summary>The topology on the topics that exist; null until a member is heard.</summary>
+    /// <summary>The topology resolved against the existing topics; null until the first heartbeat.</summary>
     public ConfiguredTopology? Configured { get; set; }
 
-    /// <summary>The topics for which it was configured.</summary>
+    /// <summary>The topics image that <see cref="Configured"/> was resolved against.</summary>
     public TopicsImage? SeenTopics { get; set; }
 
-    /// <summary>Until then a new group waits for more members; never, if it does not.</summary>
+    /// <summary>When the initial rebalance delay ends; <see cref="Instant.Never"/> if none is running.</summary>
     public Instant InitialDelayEnd { get; set; } = Instant.Never;
 
-    /// <summary>The member that asked for the end of the whole application.</summary>
+    /// <summary>The member that requested a shutdown of the whole application.</summary>
     public string? ShutdownRequestedBy { get; set; }
 
-    /// <summary>It goes up with each change of what can be asked where.</summary>
+    /// <summary>Incremented whenever the mapping of interactive query endpoints to partitions changes.</summary>
     public int EndpointInformationEpoch { get; set; }
 
     public override string StateName =>
@@ -84,10 +82,10 @@ internal sealed class StreamsGroup(string groupId) : ModernGroup<StreamsMember, 
             ShutdownRequestedBy = null;
     }
 
-    /// <summary>Replay: the application is this one; null when its record was deleted.</summary>
+    /// <summary>Replay: sets the topology; null if its record was deleted.</summary>
     public void SetTopology(StreamsTopology? topology) => Topology = topology;
 
-    /// <summary>Replay: the group's epoch and what it was begun with.</summary>
+    /// <summary>Replay: sets the group epoch and the values recorded with it.</summary>
     public void SetEpoch(StreamsGroupMetadataValue value)
     {
         SetEpoch(value.Epoch, value.MetadataHash);
@@ -97,12 +95,12 @@ internal sealed class StreamsGroup(string groupId) : ModernGroup<StreamsMember, 
             config => KeyValuePair.Create(config.Key, config.Value)));
     }
 
-    /// <summary>Whether a topic is read by the members that there are.</summary>
+    /// <summary>Whether the group has members and its topology reads the topic.</summary>
     public bool IsSubscribedTo(string topic) => !IsEmpty && Topology?.ReaderOf(topic) is not null;
 
     /// <summary>
-    /// Anybody commits to a group that nobody is in. Others must be members, and name an epoch at which they ran the
-    /// tasks already (KIP-1251).
+    /// Validates an offset commit. Any client may commit to an empty group without an epoch. Otherwise it must be a
+    /// member and give an epoch at which it already ran the tasks (KIP-1251).
     /// </summary>
     public ErrorCode ValidateCommit(string memberId, int epoch, short version, IEnumerable<TopicPartition> partitions)
     {
@@ -118,7 +116,7 @@ internal sealed class StreamsGroup(string groupId) : ModernGroup<StreamsMember, 
             : ErrorCode.StaleMemberEpoch;
     }
 
-    /// <summary>Who names a member must be that one, at its epoch.</summary>
+    /// <summary>Validates an offset fetch: if it names a member, that member must exist at the given epoch.</summary>
     public ErrorCode ValidateFetch(string? memberId, int epoch) =>
         memberId is null && epoch < 0 ? ErrorCode.None
         : Find(memberId ?? "") is not { } member ? ErrorCode.UnknownMemberId

@@ -7,8 +7,8 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// What one call makes of a streams group: each step becomes a record, and what is read here is the group as it will be
-/// when the records are replayed. The group itself is left as it is.
+/// The changes that one call makes to a streams group. Each step appends a record, and reads show the group as it will
+/// be after those records are replayed. The group itself is not modified.
 /// </summary>
 internal sealed class StreamsGroupChange(StreamsGroup group, Effects effects)
 {
@@ -23,7 +23,7 @@ internal sealed class StreamsGroupChange(StreamsGroup group, Effects effects)
 
     public int TargetEpoch { get; private set; } = group.TargetEpoch;
 
-    /// <summary>By their ids in ordinal order.</summary>
+    /// <summary>The members after the change, by id in ordinal order.</summary>
     public IEnumerable<StreamsMember> Members =>
         group.Members.Where(member => !_members.ContainsKey(member.MemberId))
             .Concat(_members.Values.OfType<StreamsMember>())
@@ -68,7 +68,7 @@ internal sealed class StreamsGroupChange(StreamsGroup group, Effects effects)
         _targets[memberId] = target;
     }
 
-    /// <summary>Begins the next group epoch.</summary>
+    /// <summary>Bumps the group epoch.</summary>
     public void NextEpoch(
         long metadataHash, int validatedTopologyEpoch, ImmutableSortedDictionary<string, string> configs)
     {
@@ -88,7 +88,7 @@ internal sealed class StreamsGroupChange(StreamsGroup group, Effects effects)
         });
     }
 
-    /// <summary>The target assignment is that of the group's epoch.</summary>
+    /// <summary>Records that the target assignment is for the current group epoch.</summary>
     public void SetTargetEpoch(Instant since)
     {
         StreamsGroupRecords.OfGroup(effects, StreamsGroupRecords.TargetEpoch, group.GroupId,
@@ -99,7 +99,9 @@ internal sealed class StreamsGroupChange(StreamsGroup group, Effects effects)
         TargetEpoch = Epoch;
     }
 
-    /// <summary>Deletes all: what members have, what they are to have, themselves, last epoch and topology.</summary>
+    /// <summary>
+    /// Writes tombstones for the whole group: assignments, targets, members, and last epoch and topology.
+    /// </summary>
     public void DeleteGroup()
     {
         var members = Members.ToList();

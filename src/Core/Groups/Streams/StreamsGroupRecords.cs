@@ -8,7 +8,7 @@ using TargetTasks = Millrace.Protocol.Messages.StreamsGroupTargetAssignmentMembe
 
 namespace Millrace.Core.Groups.Streams;
 
-/// <summary>The records of streams groups, by the numbers of their types, to and from what they say.</summary>
+/// <summary>The record types of streams groups, and conversions between records and state.</summary>
 internal static class StreamsGroupRecords
 {
     public const short Epoch = 17;
@@ -42,7 +42,7 @@ internal static class StreamsGroupRecords
             tag => new StreamsGroupMemberMetadataValue.KeyValue { Key = tag.Key, Value = tag.Value })],
     };
 
-    /// <summary>The member as its new metadata record has it; its assignment stays.</summary>
+    /// <summary>Applies a metadata record to the member, keeping its assignment.</summary>
     public static StreamsMember With(this StreamsMember member, StreamsGroupMemberMetadataValue value) => member with
     {
         InstanceId = value.InstanceId,
@@ -71,7 +71,8 @@ internal static class StreamsGroupRecords
     };
 
     /// <summary>
-    /// The member as its new assignment record has it. One in a state that a later Kafka may know takes what is free.
+    /// Applies an assignment record to the member. An unknown state, as from a later Kafka version, is read as
+    /// UnreleasedPartitions, so the member takes whichever tasks are free.
     /// </summary>
     public static StreamsMember With(this StreamsMember member, StreamsGroupCurrentMemberAssignmentValue value) =>
         member with
@@ -119,7 +120,7 @@ internal static class StreamsGroupRecords
             SubtopologyId = sub.Key, Partitions = [.. sub.Select(task => task.Partition)],
         })];
 
-    /// <summary>Where no epochs of tasks were recorded the member's counts.</summary>
+    /// <summary>Reads active tasks; a task without a recorded epoch gets the member epoch.</summary>
     private static ImmutableSortedDictionary<TaskId, int> WithEpochs(List<CurrentTasks> subtopologies, int memberEpoch)
     {
         var tasks = HeldTasks.None.Active.ToBuilder();

@@ -5,7 +5,7 @@ using TopicInfo = Millrace.Protocol.Messages.StreamsGroupDescribeResponse.TopicI
 
 namespace Millrace.Core.Groups.Streams;
 
-// What administrators ask.
+// StreamsGroupDescribe.
 internal sealed partial class StreamsGroups
 {
     public StreamsGroupDescribeResponse.DescribedGroup Describe(string groupId)
@@ -30,7 +30,7 @@ internal sealed partial class StreamsGroups
         };
     }
 
-    /// <summary>With the numbers of partitions that were found, once all is there.</summary>
+    /// <summary>Describes the topology, with resolved partition counts once all its topics exist.</summary>
     private static StreamsGroupDescribeResponse.TopologyData Describe(
         StreamsTopology topology, ConfiguredTopology? configured)
     {

@@ -8,14 +8,14 @@ using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Groups.Streams;
 
-// Members join, keep up and leave by heartbeats.
+// StreamsGroupHeartbeat: members join, reconcile and leave through heartbeats.
 internal sealed partial class StreamsGroups
 {
     private const int JoinEpoch = 0;
     private const int AwayEpoch = ModernMember.AwayEpoch;
 
     /// <summary>
-    /// A heartbeat: with epoch 0 the member joins, with -1 it leaves, with -2 a static one goes for a while.
+    /// Handles a heartbeat. Member epoch 0 joins, -1 leaves, and -2 is a static member leaving temporarily.
     /// </summary>
     public void Heartbeat(
         StreamsGroupHeartbeatRequest request, in RequestContext context, PendingReply reply, Instant now,
@@ -70,9 +70,9 @@ internal sealed partial class StreamsGroups
         if (configured.IsReady && owned is not null && HeartbeatRules.WhatIsWrong(owned, configured) is { } problem)
             return new Verdict(ErrorCode.InvalidRequest, problem);
         if (HeartbeatRules.TryRead(request, group.OffsetsOf(member.MemberId)) is not { } offsets)
-            return new Verdict(ErrorCode.InvalidRequest, "An offset of a task is told twice.");
+            return new Verdict(ErrorCode.InvalidRequest, "The task offsets list a task twice.");
 
-        // From here on nothing is refused: what has no records may change.
+        // The request cannot be rejected after this point, so in-memory state may now change.
         (group.Configured, group.SeenTopics) = (configured, Topics);
         group.SetOffsets(member.MemberId, offsets);
         var configs = AssignmentConfigs(group.GroupId);
@@ -94,15 +94,15 @@ internal sealed partial class StreamsGroups
         if (configured.MissingTopics.Count > 0)
             effects.Send(new CreateInternalTopics(group.GroupId, configured.MissingTopics));
         if (isDelayed || isLate)
-            Tell(response, StreamsStatus.AssignmentDelayed, isDelayed
-                ? "The first assignment waits for more members."
-                : "The next assignment waits for the interval between two to end.");
-        Answer(change, request, response, former, next, replacedId);
-        TellOf(change, configured, configs, next, context.ApiVersion, response);
+            AddStatus(response, StreamsStatus.AssignmentDelayed, isDelayed
+                ? "The assignment is delayed until the initial rebalance delay ends."
+                : "The assignment is delayed until the assignment interval ends.");
+        FillResponse(change, request, response, former, next, replacedId);
+        AddStatuses(change, configured, configs, next, context.ApiVersion, response);
         return null;
     }
 
-    /// <summary>A member that is the first in the group has the assignment wait for others.</summary>
+    /// <summary>Starts the initial rebalance delay when the first member joins.</summary>
     private void BeginInitialDelay(StreamsGroup group, Instant now)
     {
         var delay = Setting("streams.initial.rebalance.delay.ms", group.GroupId);
@@ -112,7 +112,7 @@ internal sealed partial class StreamsGroups
         table.Arm(group, group.InitialDelayEnd);
     }
 
-    /// <summary>The group; a new one for who joins, in the place of a classic one without members.</summary>
+    /// <summary>Finds the group, or creates it for a joining member, replacing an empty classic group.</summary>
     private StreamsGroupChange? FindOrBegin(string groupId, bool mayBegin, Effects effects)
     {
         switch (table.Find(groupId))
@@ -129,7 +129,9 @@ internal sealed partial class StreamsGroups
         }
     }
 
-    /// <summary>Finds the member, or makes one of who joins; <paramref name="member"/> is it as it was.</summary>
+    /// <summary>
+    /// Finds the member, or creates a joining one; <paramref name="member"/> is its state before this request.
+    /// </summary>
     private ErrorCode Admit(
         StreamsGroupChange change, StreamsGroupHeartbeatRequest request, StreamsTasks? owned,
         out StreamsMember member, out string? replacedId)
@@ -158,7 +160,7 @@ internal sealed partial class StreamsGroups
             present, request.MemberEpoch, () => owned is not null && present.Assigned.Includes(owned));
     }
 
-    /// <summary>A static member that went for a while gives all that it has to its next incarnation.</summary>
+    /// <summary>Transfers the assignment of a static member that left temporarily to its next incarnation.</summary>
     private static ErrorCode Replace(
         StreamsGroupChange change, StreamsMember holder, string memberId, out StreamsMember member,
         out string? replacedId)
@@ -175,7 +177,7 @@ internal sealed partial class StreamsGroups
         return ErrorCode.None;
     }
 
-    /// <summary>The member as the request describes it; what it leaves out stays.</summary>
+    /// <summary>Applies the request's fields to the member; omitted fields keep their values.</summary>
     private static StreamsMember Described(
         StreamsMember member, StreamsGroupHeartbeatRequest request, in RequestContext context) => member with
         {
@@ -196,7 +198,7 @@ internal sealed partial class StreamsGroups
             ClientHost = context.ClientHost,
         };
 
-    /// <summary>The first member says what the application is; others must run the same, or an older one.</summary>
+    /// <summary>Stores the first member's topology; later members must send the same one or an older epoch.</summary>
     private static Verdict? UpdateTopology(
         StreamsGroupChange change, StreamsGroupHeartbeatRequest.TopologyData? requested)
     {
@@ -236,7 +238,10 @@ internal sealed partial class StreamsGroups
         return null;
     }
 
-    /// <summary>It keeps what it was assigned until its session ends; what it was to give up it has given up.</summary>
+    /// <summary>
+    /// Handles a static member's temporary leave. It keeps its assignment until its session expires; pending
+    /// revocations count as done.
+    /// </summary>
     private static void GoAway(StreamsGroupChange change, StreamsMember member)
     {
         var active = HeldTasks.None.Active.AddRange(
@@ -256,10 +261,10 @@ internal sealed partial class StreamsGroups
     private static string Explain(ErrorCode error) => error switch
     {
         ErrorCode.UnknownMemberId => "The group has no such member.",
-        ErrorCode.FencedMemberEpoch => "The member is not at this epoch: it must join again.",
-        ErrorCode.FencedInstanceId => "The instance id is that of another member.",
-        ErrorCode.UnreleasedInstanceId => "The instance id is that of a member which is there.",
-        ErrorCode.GroupMaxSizeReached => "The group has all the members that it may have.",
+        ErrorCode.FencedMemberEpoch => "The member epoch is fenced. The member must rejoin the group.",
+        ErrorCode.FencedInstanceId => "The instance id belongs to another member.",
+        ErrorCode.UnreleasedInstanceId => "The instance id is still in use by another member.",
+        ErrorCode.GroupMaxSizeReached => "The group has reached group.streams.max.size.",
         _ => error.ToString(),
     };
 }

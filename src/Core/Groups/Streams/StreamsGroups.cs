@@ -11,14 +11,13 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// Serves the streams groups of a shard: what a <see cref="GroupCoordinator"/> is asked about them comes here.
+/// Serves the streams groups of a shard for its <see cref="GroupCoordinator"/>.
+/// One heartbeat does all the work: it records changes to the member, resolves the topology against the topics, bumps
+/// the group epoch, computes the target assignment when due, and reconciles the member one step towards it.
+/// <para>1. Only <see cref="Replay"/> changes durable state; a call writes its changes as records through a
+/// <see cref="StreamsGroupChange"/>.</para>
+/// <para>2. A response waits until the records it depends on are committed.</para>
 /// </summary>
-/// <remarks>
-/// <para>A heartbeat of a member does all: it tells a change of the member, finds out what the topics let the topology
-/// be, begins a new group epoch, has the target assignment computed when it is due, and moves the member a step towards
-/// it. 1. What is durable changes by <see cref="Replay"/> alone; a call says it in records by a
-/// <see cref="StreamsGroupChange"/>. 2. An answer waits for the records that it was made from.</para>
-/// </remarks>
 internal sealed partial class StreamsGroups(GroupTable table, GroupSettings settings)
 {
     private const string StandbyReplicas = "num.standby.replicas";
@@ -29,7 +28,7 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
 
     private TopicsImage Topics => table.Image.Topics;
 
-    /// <summary>Applies one record of a streams group. True if the group ended by it.</summary>
+    /// <summary>Applies one record of a streams group. Returns true if the record deletes the group.</summary>
     /// <exception cref="MalformedFrameException">The record does not follow its specification.</exception>
     public bool Replay(short type, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value)
     {
@@ -64,7 +63,7 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
         return false;
     }
 
-    /// <summary>Begins service after the log was replayed: every member gets a full session.</summary>
+    /// <summary>Starts serving after the log is replayed; every member gets a full session timeout.</summary>
     public void Start(Instant now)
     {
         foreach (var group in table.Groups.OfType<StreamsGroup>())
@@ -76,7 +75,9 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
             }
     }
 
-    /// <summary>Does what is due in a group: sessions and rebalances that ended, the first assignment.</summary>
+    /// <summary>
+    /// Removes members whose session or rebalance timed out, or else ends the initial delay if it is due.
+    /// </summary>
     public void Expire(StreamsGroup group, Instant now, Effects effects)
     {
         var change = new StreamsGroupChange(group, effects);
@@ -151,7 +152,7 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
     }
 
     /// <summary>
-    /// Finds out what the topics let the topology be, when one of them has changed. The hash is that of the topics.
+    /// Resolves the topology again if one of its topics changed; <paramref name="hash"/> is their metadata hash.
     /// </summary>
     private ConfiguredTopology Configure(StreamsGroupChange change, StreamsTopology topology, out long hash)
     {
@@ -216,7 +217,7 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
         return next;
     }
 
-    /// <summary>Members go; a group that nobody is left in has its assignment at once.</summary>
+    /// <summary>Removes members and bumps the group epoch; a group left empty gets its target epoch at once.</summary>
     private static void Remove(StreamsGroupChange change, List<StreamsMember> members)
     {
         foreach (var member in members)

@@ -1,6 +1,6 @@
 namespace Millrace.Core.Groups.Streams;
 
-/// <summary>What a member is told besides its tasks, by Kafka's numbers.</summary>
+/// <summary>The status codes of a heartbeat response, with Kafka's numbers.</summary>
 internal enum StreamsStatus : sbyte
 {
     StaleTopology = 0,

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Millrace.Core.Groups.Streams;
 
-/// <summary>Tasks by what is done with them: run, kept up to date elsewhere, caught up before they are moved.</summary>
+/// <summary>Tasks by role: active, standby, or warming up before they are moved.</summary>
 internal sealed record StreamsTasks(
     ImmutableSortedSet<TaskId> Active, ImmutableSortedSet<TaskId> Standby, ImmutableSortedSet<TaskId> Warmup)
 {

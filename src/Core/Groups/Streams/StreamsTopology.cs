@@ -6,8 +6,7 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// What an application is made of: subtopologies, and the topics through which they are connected with the world and
-/// each other. Immutable. The ids of its subtopologies differ.
+/// An application's subtopologies, with their source and internal topics. Immutable. Subtopology ids are unique.
 /// </summary>
 internal sealed class StreamsTopology
 {
@@ -28,24 +27,24 @@ internal sealed class StreamsTopology
         _bytes = writer.Written.ToArray();
     }
 
-    /// <summary>As it is recorded.</summary>
+    /// <summary>The topology's record value.</summary>
     public StreamsGroupTopologyValue Value { get; }
 
     public int Epoch => Value.Epoch;
 
-    /// <summary>By their ids in ordinal order.</summary>
+    /// <summary>The subtopologies, by id in ordinal order.</summary>
     public IReadOnlyList<StreamsGroupTopologyValue.Subtopology> Subtopologies { get; }
 
-    /// <summary>All that must be there: sources, repartition topics, changelogs.</summary>
+    /// <summary>The topics that must exist: sources, repartition topics and changelogs.</summary>
     public ImmutableSortedSet<string> RequiredTopics { get; }
 
-    /// <summary>Whether they are the same, in whatever order the subtopologies were named.</summary>
+    /// <summary>Whether the topologies are equal, ignoring the order of subtopologies.</summary>
     public bool IsSameAs(StreamsTopology other) => _bytes.AsSpan().SequenceEqual(other._bytes);
 
     /// <summary>The subtopology that reads the topic; null if none does.</summary>
     public string? ReaderOf(string topic) => _subtopologiesBySource.GetValueOrDefault(topic);
 
-    /// <summary>All that a subtopology reads: topics of others, and repartition topics of the application.</summary>
+    /// <summary>The topics that a subtopology reads: external sources and repartition topics.</summary>
     public static IEnumerable<string> SourcesOf(StreamsGroupTopologyValue.Subtopology subtopology) =>
         subtopology.SourceTopics.Concat(subtopology.RepartitionSourceTopics.Select(topic => topic.Name));
 

@@ -1,7 +1,7 @@
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// How far a member's state of its tasks goes, as it said last: sums of changelog offsets, and of the changelogs' ends.
+/// The task progress that a member last reported: sums of changelog offsets and of changelog end offsets.
 /// </summary>
 internal sealed record TaskOffsets(
     IReadOnlyDictionary<TaskId, long> Offsets, IReadOnlyDictionary<TaskId, long> EndOffsets)

@@ -8,12 +8,12 @@ using TopicInfo = Millrace.Protocol.Messages.StreamsGroupTopologyValue.TopicInfo
 namespace Millrace.Core.Groups.Streams;
 
 /// <summary>
-/// Finds out how many partitions the internal topics of an application need, which of them are missing, and how many
-/// tasks there are (KIP-1071). Used once for one topology and one state of the topics.
+/// Computes the partition counts of an application's internal topics, which of them are missing, and the number of
+/// tasks (KIP-1071). Each instance is used once, for one topology and one topics image.
 /// </summary>
 internal sealed class TopologyConfiguration(StreamsTopology topology, TopicsImage topics)
 {
-    private const int MostNamed = 3;
+    private const int MaxListedTopics = 3;
 
     private readonly Dictionary<string, int> _decided = [];
 
@@ -33,8 +33,8 @@ internal sealed class TopologyConfiguration(StreamsTopology topology, TopicsImag
     }
 
     /// <summary>
-    /// A repartition topic without a number of its own gets that of the widest source of who writes it, which may be a
-    /// repartition topic too.
+    /// Sizes the repartition topics. One without an explicit partition count gets the largest count among the sources
+    /// of the subtopology that writes it; those may be repartition topics too.
     /// </summary>
     private ConfiguredTopology? DecideRepartitionTopics()
     {
@@ -62,7 +62,7 @@ internal sealed class TopologyConfiguration(StreamsTopology topology, TopicsImag
         }
         while (!isWhole && hasMoved);
         if (!isWhole)
-            return Refuse("The partitions of repartition topics can't be told: the topology may have a loop.");
+            return Refuse("Cannot size the repartition topics: the topology may have a loop.");
         if (topology.Subtopologies.SelectMany(sub => sub.RepartitionSourceTopics)
             .FirstOrDefault(topic => !counts.ContainsKey(topic.Name)) is { } unwritten)
             return Refuse($"The repartition topic {unwritten.Name} is read but never written.");
@@ -90,8 +90,8 @@ internal sealed class TopologyConfiguration(StreamsTopology topology, TopicsImag
     }
 
     /// <summary>
-    /// The topics must have as many partitions each. Repartition topics without a number of their own follow those that
-    /// have one, or else the widest of them.
+    /// Checks that co-partitioned topics have equal partition counts. Repartition topics without an explicit count
+    /// follow the topics that have one, or else the largest among them.
     /// </summary>
     private ConfiguredTopology? Copartition(List<string> sources, List<TopicInfo> repartitionTopics)
     {
@@ -104,14 +104,14 @@ internal sealed class TopologyConfiguration(StreamsTopology topology, TopicsImag
             : repartition.Select(CountOf).DefaultIfEmpty().Max();
         if (leading.Any(topic => CountOf(topic) != count))
             return Trouble(StreamsStatus.IncorrectlyPartitionedTopics,
-                "These topics must have as many partitions each: "
+                "These topics must have the same number of partitions: "
                 + string.Join(", ", leading.Select(topic => $"{topic} ({CountOf(topic)})")) + ".");
         foreach (var topic in repartition)
             _decided[topic] = count;
         return null;
     }
 
-    /// <summary>A changelog has a partition for each task.</summary>
+    /// <summary>Sizes each changelog to one partition per task.</summary>
     private ConfiguredTopology? DecideChangelogs()
     {
         foreach (var sub in topology.Subtopologies)
@@ -190,6 +190,6 @@ internal sealed class TopologyConfiguration(StreamsTopology topology, TopicsImag
         new(topology.Epoch, None) { Refusal = ErrorCode.StreamsInvalidTopology, Detail = detail };
 
     private static string Named(List<string> names) =>
-        string.Join(", ", names.Take(MostNamed))
-        + (names.Count > MostNamed ? $" and {names.Count - MostNamed} more" : "");
+        string.Join(", ", names.Take(MaxListedTopics))
+        + (names.Count > MaxListedTopics ? $" and {names.Count - MaxListedTopics} more" : "");
 }

@@ -90,7 +90,7 @@ public sealed class ActivationTests
     }
 
     [Theory]
-    [InlineData(new[] { 2, 3 }, "are on the brokers 2, 3")]
+    [InlineData(new[] { 2, 3 }, "its replicas are on brokers 2, 3")]
     [InlineData(new[] { 1, 2 }, "is not in sync for t-0")]
     public void RecordsThatAreElsewhereAreNotMissed(int[] replicas, string reason)
     {

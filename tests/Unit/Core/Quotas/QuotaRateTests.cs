@@ -69,7 +69,7 @@ public sealed class QuotaRateTests
     [Fact]
     public void NobodyWaitsLongerThanIsSaid()
     {
-        var rate = new QuotaRate(new QuotaWindows(11, 1000)) { Limit = 1, LongestWaitMs = 1000 };
+        var rate = new QuotaRate(new QuotaWindows(11, 1000)) { Limit = 1, MaxThrottleMs = 1000 };
         Assert.Equal(1000, rate.Add(500, _now));
     }
 }

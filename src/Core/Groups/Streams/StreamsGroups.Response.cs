@@ -6,7 +6,7 @@ using TopicPartition = Millrace.Protocol.Messages.StreamsGroupHeartbeatResponse.
 
 namespace Millrace.Core.Groups.Streams;
 
-// What a member is told in the answer to its heartbeat.
+// Builds the StreamsGroupHeartbeat response.
 internal sealed partial class StreamsGroups
 {
     /// <summary>Kafka's default of the internal setting group.streams.task.offset.interval.ms.</summary>
@@ -17,7 +17,7 @@ internal sealed partial class StreamsGroups
 
     private const short FirstWithMissingTags = 1;
 
-    private void Answer(
+    private void FillResponse(
         StreamsGroupChange change, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response,
         StreamsMember former, StreamsMember next, string? replacedId)
     {
@@ -46,27 +46,27 @@ internal sealed partial class StreamsGroups
                 .Select(member => PartitionsAt(member.UserEndpoint!.Value, member.Assigned, group.Configured!))];
     }
 
-    private static void TellOf(
+    private static void AddStatuses(
         StreamsGroupChange change, ConfiguredTopology configured, ImmutableSortedDictionary<string, string> configs,
         StreamsMember member, short version, StreamsGroupHeartbeatResponse response)
     {
         if (member.TopologyEpoch < change.Topology!.Epoch)
-            Tell(response, StreamsStatus.StaleTopology,
-                $"The member's topology is of epoch {member.TopologyEpoch}, the group's of {change.Topology.Epoch}.");
+            AddStatus(response, StreamsStatus.StaleTopology,
+                $"The member's topology epoch {member.TopologyEpoch} is behind the group's, {change.Topology.Epoch}.");
         if (configured.Problem is { } problem)
-            Tell(response, problem, configured.Detail);
+            AddStatus(response, problem, configured.Detail);
         if (change.Group.ShutdownRequestedBy is { } requester)
-            Tell(response, StreamsStatus.ShutdownApplication,
-                $"The member {requester} asked for the end of the whole application.");
+            AddStatus(response, StreamsStatus.ShutdownApplication,
+                $"Member {requester} requested a shutdown of the whole application.");
         if (version < FirstWithMissingTags || !configs.TryGetValue(RackAwareTags, out var wanted))
             return;
         var missing = ConfigText.Items(wanted).Where(tag => !member.ClientTags.ContainsKey(tag)).ToList();
         if (missing.Count > 0)
-            Tell(response, StreamsStatus.MissingClientTags,
-                $"The member lacks tags by which standby tasks are to be spread: {string.Join(", ", missing)}.");
+            AddStatus(response, StreamsStatus.MissingClientTags,
+                $"The member lacks client tags required for rack-aware assignment: {string.Join(", ", missing)}.");
     }
 
-    private static void Tell(StreamsGroupHeartbeatResponse response, StreamsStatus status, string detail) =>
+    private static void AddStatus(StreamsGroupHeartbeatResponse response, StreamsStatus status, string detail) =>
         response.Status!.Add(new() { StatusCode = (sbyte)status, StatusDetail = detail });
 
     private static List<TaskIds> Ids(IEnumerable<TaskId> tasks) =>
@@ -83,7 +83,7 @@ internal sealed partial class StreamsGroups
             StandbyPartitions = PartitionsOf(tasks.Standby.Union(tasks.Warmup), configured),
         };
 
-    /// <summary>What tasks read.</summary>
+    /// <summary>The source partitions that the tasks read.</summary>
     private List<TopicPartition> PartitionsOf(IEnumerable<TaskId> tasks, ConfiguredTopology configured)
     {
         var partitions = new List<TopicPartition>();
