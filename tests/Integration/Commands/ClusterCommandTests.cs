@@ -114,7 +114,7 @@ public sealed class ClusterCommandTests(Clusters clusters)
     {
         var cli = await On(kind);
         var (_, _, told) = await cli.Try("secret\n", "user set ann");
-        Assert.Equal(kind == Clusters.Millrace, told.Contains("No listener asks", StringComparison.Ordinal));
+        Assert.Equal(kind == Clusters.Millrace, told.Contains("No listener requires", StringComparison.Ordinal));
         Assert.Contains("ann", await cli.Run("user list"), StringComparison.Ordinal);
         await cli.Run("user delete ann");
         await cli.Run("quota set --user ann producer_byte_rate=1048576");
