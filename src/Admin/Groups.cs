@@ -24,10 +24,10 @@ public sealed class Groups
 
     public async Task<GroupDescription> DescribeAsync(string id, CancellationToken cancellation = default)
     {
-        foreach (var describe in new GroupQuestion[]
+        foreach (var describe in new GroupDescriber[]
         {
-            GroupQuestions.ConsumerAsync, GroupQuestions.ClassicAsync, GroupQuestions.ShareAsync,
-            GroupQuestions.StreamsAsync,
+            GroupRequests.ConsumerAsync, GroupRequests.ClassicAsync, GroupRequests.ShareAsync,
+            GroupRequests.StreamsAsync,
         })
         {
             try
@@ -82,7 +82,7 @@ public sealed class Groups
         var topics = plan.ToLookup(change => change.Partition.Topic);
         if (await TypeAsync(id, cancellation) == GroupType.Share)
         {
-            await GroupQuestions.AlterShareAsync(_router, id, topics, cancellation);
+            await GroupRequests.AlterShareAsync(_router, id, topics, cancellation);
             return;
         }
 
@@ -124,7 +124,7 @@ public sealed class Groups
         var topics = partitions.ToLookup(partition => partition.Topic);
         if (await TypeAsync(id, cancellation) == GroupType.Share)
         {
-            await GroupQuestions.DeleteShareAsync(_router, id, topics.Select(topic => topic.Key), cancellation);
+            await GroupRequests.DeleteShareAsync(_router, id, topics.Select(topic => topic.Key), cancellation);
             return;
         }
 
@@ -177,8 +177,8 @@ public sealed class Groups
         IReadOnlyCollection<TopicPartition> others, CancellationToken cancellation)
     {
         var committed = group?.Type == GroupType.Share
-            ? await GroupQuestions.ShareOffsetsAsync(_router, id, cancellation)
-            : await GroupQuestions.OffsetsAsync(_router, id, cancellation);
+            ? await GroupRequests.ShareOffsetsAsync(_router, id, cancellation)
+            : await GroupRequests.OffsetsAsync(_router, id, cancellation);
         var members = (group?.Members ?? [])
             .SelectMany(member => member.Assignment, (member, partition) => (Member: member, Partition: partition))
             .DistinctBy(pair => pair.Partition).ToDictionary(pair => pair.Partition, pair => pair.Member);

@@ -35,9 +35,9 @@ public sealed class ConnectorServer : IAsyncDisposable
             return RequestGuard.Refusal(context.Request, hostNames) is not { } refusal ? next(context)
                 : Results.Text(refusal, statusCode: StatusCodes.Status403Forbidden).ExecuteAsync(context);
         });
-        application.Map("/livez", () => Health.Answer(null));
-        application.Map("/readyz", () => Health.Answer(WhyNotReady(status())));
-        application.Map("/healthz", () => Health.Answer(WhyNotReady(status())));
+        application.Map("/livez", () => Health.Respond(null));
+        application.Map("/readyz", () => Health.Respond(WhyNotReady(status())));
+        application.Map("/healthz", () => Health.Respond(WhyNotReady(status())));
         application.MapGet("/metrics", async context =>
         {
             context.Response.ContentType = PrometheusText.ContentType;

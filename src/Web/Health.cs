@@ -22,12 +22,12 @@ internal static class Health
     /// </summary>
     public static Dictionary<string, RequestDelegate> Probes(Node node) => new(StringComparer.OrdinalIgnoreCase)
     {
-        ["/livez"] = async context => await Answer(await StalledAsync(node)).ExecuteAsync(context),
-        ["/readyz"] = context => Answer(node.Failure).ExecuteAsync(context),
-        ["/healthz"] = async context => await Answer(node.Failure ?? await StalledAsync(node)).ExecuteAsync(context),
+        ["/livez"] = async context => await Respond(await StalledAsync(node)).ExecuteAsync(context),
+        ["/readyz"] = context => Respond(node.Failure).ExecuteAsync(context),
+        ["/healthz"] = async context => await Respond(node.Failure ?? await StalledAsync(node)).ExecuteAsync(context),
     };
 
-    public static IResult Answer(string? problem) => problem is null
+    public static IResult Respond(string? problem) => problem is null
         ? Results.Text("ok")
         : Results.Text(problem, statusCode: StatusCodes.Status503ServiceUnavailable);
 

@@ -42,8 +42,8 @@ public sealed class StartingServer : IDisposable
         try
         {
             await using var application = WebServer.Build(address);
-            application.MapGet("/livez", () => Health.Answer(null));
-            application.MapFallback(() => Health.Answer("The broker is starting: log recovery is in progress."));
+            application.MapGet("/livez", () => Health.Respond(null));
+            application.MapFallback(() => Health.Respond("The broker is starting: log recovery is in progress."));
             await application.StartAsync(_isStarted.Token);
             await Task.Delay(Timeout.Infinite, _isStarted.Token);
         }

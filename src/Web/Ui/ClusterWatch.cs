@@ -23,7 +23,7 @@ internal sealed class ClusterWatch(KafkaCluster cluster) : IDisposable
     /// <summary>Records written per second to all topics, one entry for each recent sample.</summary>
     public IReadOnlyList<(long Taken, long PerSecond)> Rates { get; private set; } = [];
 
-    public async Task<ClusterView> LookAsync(CancellationToken cancellation)
+    public async Task<ClusterView> GetAsync(CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
         try

@@ -15,7 +15,7 @@ public sealed class GroupHistoryTests
         for (var look = 0; look < 2000; look++)
             _history.Add([Lag("a", 0, look), Lag("a", 1, 5)], Begin.AddSeconds(10 * look));
         var looks = _history.Of("a");
-        Assert.Equal(new GroupLook(19_990, 2004, 5), looks[^1]);
+        Assert.Equal(new LagSample(19_990, 2004, 5), looks[^1]);
         Assert.Equal(TimeSpan.FromHours(3).TotalSeconds, looks[^1].UnixSeconds - looks[0].UnixSeconds + 10);
     }
 

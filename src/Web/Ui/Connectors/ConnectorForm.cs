@@ -19,7 +19,7 @@ internal sealed partial class ConnectorForm
     public string Name { get; set; } = "";
 
     /// <summary>Whether to capture all tables, including those created later.</summary>
-    public bool TakesAll { get; set; }
+    public bool AllTables { get; set; }
 
     public HashSet<string> Tables { get; } = new(StringComparer.Ordinal);
 
@@ -51,7 +51,7 @@ internal sealed partial class ConnectorForm
             ["key.converter.schemas.enable"] = HasSchemas ? "true" : "false",
             ["value.converter.schemas.enable"] = HasSchemas ? "true" : "false",
         };
-        if (!TakesAll)
+        if (!AllTables)
             properties["table.include.list"] = string.Join(',', Tables.Order().Select(Expression));
         foreach (var (name, value) in Lines(More))
             properties[name] = value;

@@ -17,7 +17,7 @@ internal sealed class GroupHistory(Func<IReadOnlyList<GroupLag>> read) : IAsyncD
     private static readonly ILookup<string, GroupLag> None = Array.Empty<GroupLag>().ToLookup(lag => lag.GroupId);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, Queue<GroupLook>> _samples = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Queue<LagSample>> _samples = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stop = new();
     private volatile ILookup<string, GroupLag> _latest = None;
     private Task _sampling = Task.CompletedTask;
@@ -25,7 +25,7 @@ internal sealed class GroupHistory(Func<IReadOnlyList<GroupLag>> read) : IAsyncD
     public void Start() => _sampling = Task.Run(SampleLoopAsync);
 
     /// <summary>Returns a group's samples, oldest first; empty if the group has not committed yet.</summary>
-    public IReadOnlyList<GroupLook> Of(string group)
+    public IReadOnlyList<LagSample> Of(string group)
     {
         lock (_lock)
             return _samples.TryGetValue(group, out var samples) ? [.. samples] : [];
@@ -57,10 +57,10 @@ internal sealed class GroupHistory(Func<IReadOnlyList<GroupLag>> read) : IAsyncD
             foreach (var group in latest)
             {
                 if (!_samples.TryGetValue(group.Key, out var samples))
-                    _samples[group.Key] = samples = new Queue<GroupLook>();
+                    _samples[group.Key] = samples = new Queue<LagSample>();
                 while (samples.Count >= limit)
                     samples.Dequeue();
-                samples.Enqueue(new GroupLook(
+                samples.Enqueue(new LagSample(
                     now.ToUnixTimeSeconds(), group.Sum(lag => lag.Records ?? 0), group.Max(lag => lag.Seconds)));
             }
         }
@@ -79,4 +79,4 @@ internal sealed class GroupHistory(Func<IReadOnlyList<GroupLag>> read) : IAsyncD
 /// <param name="UnixSeconds">The time of the sample.</param>
 /// <param name="Records">The lag in records, summed over all partitions.</param>
 /// <param name="Seconds">The age of the oldest unread record; null if unknown.</param>
-internal readonly record struct GroupLook(long UnixSeconds, long Records, double? Seconds);
+internal readonly record struct LagSample(long UnixSeconds, long Records, double? Seconds);

@@ -64,7 +64,7 @@ internal sealed class RecordFeed : IDisposable
     public string? Problem { get; private set; }
 
     /// <summary>The first decoding error, which explains why some records are shown as bytes.</summary>
-    public string? Unopened { get; private set; }
+    public string? DecodeError { get; private set; }
 
     /// <summary>Names a field of the filter that no record has had.</summary>
     public string? Hint { get; private set; }
@@ -148,7 +148,7 @@ internal sealed class RecordFeed : IDisposable
     private bool Scan(ReadRecord record)
     {
         Scanned++;
-        Unopened ??= record.Unopened;
+        DecodeError ??= record.Unopened;
         var matches = _filter?.Matches(record, _search.Topic) != false;
         var hint = _filter?.Hint;
         if (Scanned % PageSize == 0 || hint != Hint)

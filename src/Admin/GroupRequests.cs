@@ -5,11 +5,11 @@ using Millrace.Protocol.Wire;
 namespace Millrace.Admin;
 
 /// <summary>Describes a group of one specific type; returns null if the group is not of that type.</summary>
-internal delegate Task<GroupDescription?> GroupQuestion(
+internal delegate Task<GroupDescription?> GroupDescriber(
     RequestRouter router, string id, CancellationToken cancellation);
 
 /// <summary>Requests to a group's coordinator. Kafka has separate APIs for each group type.</summary>
-internal static class GroupQuestions
+internal static class GroupRequests
 {
     public static async Task<GroupDescription?> ConsumerAsync(
         RequestRouter router, string id, CancellationToken cancellation)
