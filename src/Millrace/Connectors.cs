@@ -277,6 +277,8 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         {
             IsStored = connector.IsStored,
             Trace = state.Trace is null ? null : connector.Redact(state.Trace),
+            Findings = [.. state.Findings.Select(f =>
+                f with { Problem = connector.Redact(f.Problem), Cure = connector.Redact(f.Cure) })],
         };
     }
 }

@@ -13,6 +13,7 @@ internal static class TableRuleChecks
         IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> captured, TypeMapping types)
     {
         const string Tables = "table names have the form schema.table";
+        const string Overrides = "snapshot.select.statement.overrides";
         var capturedNames = captured.SelectMany(t => t.RuleNames);
         var typeNames = captured.SelectMany(t => t.Columns,
             (table, column) => table.RuleNames.Select(name => $"{name}.{types.NameOf(column.TypeOid)}"));
@@ -27,6 +28,10 @@ internal static class TableRuleChecks
             .. Unmatched("datatype.propagate.source.type", typeNames.SelectMany(names => names),
                     "type of a captured column", "type names have the form schema.table.type")
                 .Select(finding => finding with { Name = "pattern_without_type" }),
+            .. config.List(Overrides).Except(captured.Select(t => t.FullName)).Select(name => Hint(
+                $"'{name}' in {Overrides} is not a captured table, so its SELECT has no effect",
+                $"correct or remove it; {Tables} with their exact letter case, and a partition or child table that "
+                + "has its own topic needs its own SELECT")),
             .. filter.Keys.Rules.Where(rule => !usedKeys.Contains(rule)).Select(rule => Hint(
                 $"'{rule.Table}' in {RecordKeys.Property} sets the key of no captured table",
                 $"correct or remove it; {Tables}, the first entry that matches counts, and a partition that is "

@@ -127,7 +127,7 @@ public sealed class ConnectorJson
             default:
                 // GET /connectors/NAME returns these two, and users save its output.
                 if (key is not ("tasks" or "type"))
-                    Warn(line, $"{key} has no effect beside \"config\"; move it into that object");
+                    Warn(line, $"{Secrets.ShownKey(key)} has no effect beside \"config\"; move it into that object");
                 reader.Skip();
                 break;
         }
@@ -150,7 +150,8 @@ public sealed class ConnectorJson
         JsonTokenType.String => Text(ref reader),
         JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False => Encoding.UTF8.GetString(reader.ValueSpan),
         _ => throw _places.Error(reader.TokenStartIndex,
-            $"{key} must be text, a number, true, false or a list of these; write nested names with dots"),
+            $"{Secrets.ShownKey(key)} must be text, a number, true, false or a list of these; "
+            + "write nested names with dots"),
     };
 
     private string Text(ref Utf8JsonReader reader)

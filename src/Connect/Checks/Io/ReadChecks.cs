@@ -27,7 +27,7 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
         var read = new List<SnapshotTable>();
         foreach (var table in selected.Tables)
         {
-            if (isInitial && (chosen.Count == 0 || chosen.Any(c => c.IsMatch(table.FullName))))
+            if (isInitial && (chosen.Count == 0 || chosen.Any(c => table.RuleNames.Any(c.IsMatch))))
                 read.Add(new SnapshotTable(table, SnapshotSelect.Override(config, table)));
             else if (queued.Contains(table.FullName) || resync.Contains(table.FullName)
                 || covered?.Contains(table.Oid) == false || gaps.Exists(gap => gap.Concerns(table)))

@@ -56,6 +56,16 @@ public sealed class LeastPrivilegeTests(Servers servers)
     }
 
     [Fact]
+    public async Task APartitionThatIsReadThroughItsRootNeedsThePrivilege()
+    {
+        var scene = await CreateAsync("unread_partition", """
+            CREATE TABLE events (id int PRIMARY KEY) PARTITION BY RANGE (id);
+            CREATE TABLE low PARTITION OF events DEFAULT; GRANT SELECT ON events TO unread_partition
+            """, "snapshot.include.collection.list=public.events");
+        Assert.Contains("public.low", Assert.Single(await ErrorsAsync(scene)).Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task RowSecurityIsReportedOnlyIfItMayHideRows()
     {
         var scene = await CreateAsync("policies", """

@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Millrace.Shared;
 
@@ -38,6 +39,38 @@ public sealed class ColumnRuleTests(Servers servers)
             f => Assert.Matches("^pattern_without_table: 'audit' in schema.exclude.list ", f),
             f => Assert.Matches("^pattern_without_table: 'public.person' in message.key.columns ", f));
         Assert.DoesNotContain(found, f => f.Contains("pepper", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task AnOverrideForATableWithoutATopicIsAFinding()
+    {
+        const string Override = "snapshot.select.statement.overrides";
+        var database = await CapturedDatabase.CreateAsync(servers, "rules_override", Events,
+            $"{Override}=public.events,public.low", $"{Override}.public.events=SELECT id FROM events",
+            $"{Override}.public.low=SELECT * FROM low");
+
+        var found = Assert.Single(await database.PreflightAsync(), f => f.Name == "pattern_without_table");
+
+        Assert.StartsWith($"'public.events' in {Override} ", found.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AFindingQuotesAReferenceAndNotItsValue()
+    {
+        var cancellation = TestContext.Current.CancellationToken;
+        var database = await CapturedDatabase.CreateAsync(
+            servers, "rules_reference", People, "column.exclude.list=${env:SHOP_PASSWORD}");
+        await using var server = await MillraceServer.StartWithEnvironment(
+            "SHOP_PASSWORD=hunter2", "KAFKA_CONFIG_PROVIDERS_ENV_PARAM_ALLOWLIST_PATTERN=SHOP_.*");
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{server.Http}") };
+        using var created = await http.PostAsJsonAsync("/connectors", database.Properties, cancellation);
+        created.EnsureSuccessStatusCode();
+        await Poll.Until(() => server.Errors.Contains("streaming from", StringComparison.Ordinal), () => server.Errors);
+
+        var status = await http.GetStringAsync("/connectors/rules_reference/status", cancellation);
+
+        Assert.Contains("${env:SHOP_PASSWORD}", status, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", status + server.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
