@@ -11,7 +11,7 @@ namespace Millrace.Load;
 internal sealed class Capture : IDisposable
 {
     private const int RowsPerTransaction = 1000;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
     private readonly string _bootstrap;
     private readonly TopicPartition _topic;
     private readonly Func<ChildProcess> _process;
@@ -92,7 +92,8 @@ internal sealed class Capture : IDisposable
         var ids = new HashSet<long>();
         for (var twice = 0; ;)
         {
-            var record = _consumer.Consume(Patience) ?? throw new TimeoutException($"{ids.Count} of {rows} rows came");
+            var record = _consumer.Consume(WaitTimeout)
+                ?? throw new TimeoutException($"{ids.Count} of {rows} rows came");
             if (!record.IsPartitionEOF)
                 twice += ids.Add(SpeedTable.Id(record.Message.Key)) ? 0 : 1;
             else if (ids.Count(id => id > 3 * SpeedTable.Apart) == rows)
@@ -104,7 +105,7 @@ internal sealed class Capture : IDisposable
     {
         var reached = 0L;
         await Poll.Until(() => Task.FromResult((reached = End()) >= end),
-            () => $"{_topic} ends at {reached}, not {end}: {_process().Errors}", Patience);
+            () => $"{_topic} ends at {reached}, not {end}: {_process().Errors}", WaitTimeout);
         return reached;
     }
 
@@ -112,7 +113,7 @@ internal sealed class Capture : IDisposable
     {
         try
         {
-            return _consumer.QueryWatermarkOffsets(_topic, Patience).High.Value;
+            return _consumer.QueryWatermarkOffsets(_topic, WaitTimeout).High.Value;
         }
         catch (KafkaException)
         {

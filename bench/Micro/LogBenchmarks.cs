@@ -18,7 +18,7 @@ public class LogBenchmarks
 
     private readonly Instant _now = new(Batches.NowMs);
     private readonly OffsetIndex _index = new();
-    private readonly WireWriter _response = new() { MostSlices = 1 };
+    private readonly WireWriter _response = new() { MaxSlices = 1 };
     private string _directory = "";
     private PartitionLog? _appended;
     private PartitionLog? _read;

@@ -18,7 +18,7 @@ public sealed record ReadRecord(
     public string? ValueSchema { get; init; }
 
     /// <summary>Why a key or value that was written with a registry schema could not be decoded.</summary>
-    public string? Unopened { get; init; }
+    public string? DecodeError { get; init; }
 }
 
 /// <summary>The partition and offset of a produced record.</summary>

@@ -31,10 +31,10 @@ public sealed class RecordFilter
     public string? Hint => _fields?.Hint;
 
     /// <summary>The number of records on which the condition failed to evaluate. They do not match.</summary>
-    public long Unsuited { get; private set; }
+    public long ErrorCount { get; private set; }
 
     /// <summary>The first evaluation error.</summary>
-    public string? WhyUnsuited { get; private set; }
+    public string? FirstError { get; private set; }
 
     /// <exception cref="FormatException">The condition is invalid; the message gives the position.</exception>
     public static RecordFilter Parse(string text)
@@ -74,8 +74,8 @@ public sealed class RecordFilter
         }
         catch (Exception unsuited) when (unsuited is ExpressionException or InvalidOperationException)
         {
-            Unsuited++;
-            WhyUnsuited ??= $"{topic}-{record.Partition}, offset {record.Offset}: {unsuited.Message}";
+            ErrorCount++;
+            FirstError ??= $"{topic}-{record.Partition}, offset {record.Offset}: {unsuited.Message}";
             return false;
         }
     }

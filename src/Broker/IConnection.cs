@@ -28,10 +28,10 @@ internal interface IConnection
     /// Stops dispatching requests, so that later ones cannot overtake the current one. Call on the loop, while a
     /// request is being handled.
     /// </summary>
-    void HoldBack();
+    void PauseReads();
 
     /// <summary>Undoes one pause; dispatching resumes when none is left. Call on the loop.</summary>
-    void GoOn();
+    void ResumeReads();
 
     /// <summary>Sends the response after all earlier ones. Call once per request, from any thread.</summary>
     void Complete(PendingRequest request, IMessage response);

@@ -103,7 +103,7 @@ public sealed class Node : IDisposable
     /// <summary>
     /// Warms up the JIT for startup. Call on a separate thread, in parallel with earlier startup work.
     /// </summary>
-    public static void Prepare() => Rehearsal.Run();
+    public static void Prepare() => JitWarmup.Run();
 
     /// <summary>All metrics of the broker: <see cref="BrokerMetrics.Tables"/>. From any thread.</summary>
     public IEnumerable<MetricFamily> ReadMetrics() => _metrics.Read();

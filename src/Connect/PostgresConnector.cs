@@ -56,7 +56,7 @@ public sealed class PostgresConnector : IAsyncDisposable
     public async Task<SignalRefusal?> AskAsync(Signal signal)
     {
         var response = new TaskCompletionSource<SignalRefusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Send(signal with { Answer = response });
+        Send(signal with { Response = response });
         try
         {
             return HasStreamed ? await response.Task.WaitAsync(SignalTimeout) : null;
@@ -133,7 +133,7 @@ public sealed class PostgresConnector : IAsyncDisposable
                 (_needsWholeTransactions, delay, retries) = (true, initial, -1);
                 Retry(doubt, delay);
             }
-            catch (Exception e) when (IsUndefinedForEver(e))
+            catch (Exception e) when (IsPermanentlyUndefined(e))
             {
                 throw Fail(new ConnectorException(
                     $"replication needs an object that did not exist at the slot's position: {PostgresErrors.Quote(e)}",
@@ -163,7 +163,7 @@ public sealed class PostgresConnector : IAsyncDisposable
     /// <summary>
     /// Whether an "undefined object" error has recurred although no start has detected a gap since the last one.
     /// </summary>
-    private bool IsUndefinedForEver(Exception error)
+    private bool IsPermanentlyUndefined(Exception error)
     {
         if (!PostgresErrors.IsUndefined(error))
             return false;

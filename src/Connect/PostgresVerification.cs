@@ -14,7 +14,7 @@ namespace Millrace.Connect;
 /// <summary>Verifies that a connector's topics match the tables that it captures, while both are live.</summary>
 public sealed class PostgresVerification(ConnectorConfig config, string bootstrapServers)
 {
-    public const int UsualChunk = 50_000;
+    public const int DefaultChunkSize = 50_000;
 
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly TableFilter _filter = new(config);

@@ -180,7 +180,7 @@ internal sealed class Connectors : IConnectors, IAsyncDisposable
         var config = _all[connector].Config();
         var wrong = 0L;
         var verification = new PostgresVerification(config, config.BootstrapServers ?? _bootstrap) { Differs = report };
-        await foreach (var table in verification.RunAsync([], PostgresVerification.UsualChunk, cancellation))
+        await foreach (var table in verification.RunAsync([], PostgresVerification.DefaultChunkSize, cancellation))
         {
             report($"{table}");
             wrong += table.Wrong;

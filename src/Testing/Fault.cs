@@ -35,7 +35,7 @@ public sealed class Fault : IDisposable
 
     internal bool LosesRequest { get; init; }
 
-    internal bool LosesAnswer { get; init; }
+    internal bool LosesResponse { get; init; }
 
     /// <summary>Removes the fault, so that later requests are served normally.</summary>
     public void Dispose() => _faults.Remove(this);

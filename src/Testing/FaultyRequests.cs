@@ -46,5 +46,5 @@ public readonly struct FaultyRequests
     /// The broker handles the request, but the connection closes before the response is sent. A producer then retries,
     /// which is how duplicates arise.
     /// </summary>
-    public Fault LosesItsAnswer() => _faults.Add(new Fault(_faults, _api, _times) { LosesAnswer = true });
+    public Fault LosesItsAnswer() => _faults.Add(new Fault(_faults, _api, _times) { LosesResponse = true });
 }

@@ -17,7 +17,7 @@ public sealed partial class PictureTests(Chromium chromium)
     private const int Height = 800;
 
     /// <summary>All of the menu.</summary>
-    private const int LeastHeight = 440;
+    private const int MinHeight = 440;
 
     private static readonly string? Folder = Environment.GetEnvironmentVariable("MILLRACE_PICTURES");
 
@@ -108,7 +108,7 @@ public sealed partial class PictureTests(Chromium chromium)
         await page.SetViewportSizeAsync(Width, Height);
         await Expect(page.Locator("main td, main .tile").First).ToBeVisibleAsync();
         var last = await page.Locator("main > *").Last.BoundingBoxAsync();
-        await page.SetViewportSizeAsync(Width, Math.Clamp((int)(last!.Y + last.Height) + 20, LeastHeight, Height));
+        await page.SetViewportSizeAsync(Width, Math.Clamp((int)(last!.Y + last.Height) + 20, MinHeight, Height));
         await page.ScreenshotAsync(new() { Path = Path.Combine(Folder!, $"console-{name}.png") });
     }
 

@@ -9,7 +9,7 @@ namespace Millrace.Clients;
 [Trait(ClientTable.Feature, "transactions")]
 public sealed class Transactions(BrokerUnderTest broker)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     public static IEnumerable<TheoryDataRow<string>> Clients => ClientProgram.Rows(
         ClientProgram.ConfluentPython, ClientProgram.KafkaJs, ClientProgram.Platformatic, ClientProgram.Java);
@@ -34,15 +34,15 @@ public sealed class Transactions(BrokerUnderTest broker)
         var (topic, input, group) = await Prepare();
         using var producer = broker.Producer(config => config.TransactionalId = topic);
         using var consumer = broker.Consumer(config => config.GroupId = group);
-        producer.InitTransactions(Patience);
+        producer.InitTransactions(WaitTimeout);
         producer.BeginTransaction();
         await producer.ProduceAsync(topic, Sample.New(null, "aborted"), TestContext.Current.CancellationToken);
-        producer.AbortTransaction(Patience);
+        producer.AbortTransaction(WaitTimeout);
         producer.BeginTransaction();
         producer.Produce(topic, Sample.New(null, "committed"));
         producer.SendOffsetsToTransaction(
-            [new TopicPartitionOffset(input, 1)], consumer.ConsumerGroupMetadata, Patience);
-        producer.CommitTransaction(Patience);
+            [new TopicPartitionOffset(input, 1)], consumer.ConsumerGroupMetadata, WaitTimeout);
+        producer.CommitTransaction(WaitTimeout);
 
         AssertCommitted(topic, input, group);
     }
@@ -62,7 +62,7 @@ public sealed class Transactions(BrokerUnderTest broker)
         Assert.Equal(["committed"], Read(output, IsolationLevel.ReadCommitted));
         Assert.Equal(["aborted", "committed"], Read(output, IsolationLevel.ReadUncommitted));
         using var consumer = broker.Consumer(config => config.GroupId = group);
-        Assert.Equal(1, consumer.Committed([input], Patience)[0].Offset.Value);
+        Assert.Equal(1, consumer.Committed([input], WaitTimeout)[0].Offset.Value);
     }
 
     /// <summary>All values up to the end.</summary>

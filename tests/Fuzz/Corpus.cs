@@ -9,16 +9,16 @@ namespace Millrace.Fuzz;
 internal static class Corpus
 {
     /// <summary>Larger ones cost time and show nothing more.</summary>
-    private const int LargestFrame = 4096;
+    private const int MaxFrame = 4096;
 
     /// <summary>A whole frame for every API that is specified, in every version.</summary>
     public static byte[][] Frames { get; } =
         [.. Requests().Concat(Rows("malformed").Where(row => Text(row, "target") == "request").Select(Bytes))
-            .Where(frame => frame.Length <= LargestFrame)];
+            .Where(frame => frame.Length <= MaxFrame)];
 
     /// <summary>Record batches, with every codec.</summary>
     public static byte[][] Records { get; } =
-        [.. Rows("records").Select(Bytes).Where(records => records.Length <= LargestFrame)];
+        [.. Rows("records").Select(Bytes).Where(records => records.Length <= MaxFrame)];
 
     private static IEnumerable<byte[]> Requests()
     {

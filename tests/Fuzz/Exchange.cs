@@ -68,12 +68,12 @@ internal sealed class Exchange(FuzzedBroker broker, byte[] frame) : IConnection
             listener.OnClosed(this);
     }
 
-    public void HoldBack()
+    public void PauseReads()
     {
         // No request follows on this connection.
     }
 
-    public void GoOn()
+    public void ResumeReads()
     {
         // No request follows on this connection.
     }

@@ -8,7 +8,7 @@ namespace Millrace.Fuzz;
 /// <summary>A client that does no wrong, and must be served whatever others have sent.</summary>
 internal sealed class GoodClient(FuzzedBroker broker, string name)
 {
-    private const int Patience = 40;
+    private const int WaitTimeout = 40;
     private const int StepMs = 500;
 
     private FuzzedBroker _broker = broker;
@@ -88,7 +88,7 @@ internal sealed class GoodClient(FuzzedBroker broker, string name)
     private void FindCoordinator()
     {
         var error = ErrorCode.CoordinatorNotAvailable;
-        for (var i = 0; i < Patience && error == ErrorCode.CoordinatorNotAvailable; i++)
+        for (var i = 0; i < WaitTimeout && error == ErrorCode.CoordinatorNotAvailable; i++)
         {
             error = Ask<FindCoordinatorResponse>(
                 ApiKey.FindCoordinator, 3, new FindCoordinatorRequest { Key = name }).ErrorCode;
@@ -159,7 +159,7 @@ internal sealed class GoodClient(FuzzedBroker broker, string name)
         var exchange = new Exchange(_broker, Requests.Frame(key, version, request));
         exchange.Receive();
         _broker.Loop.RunPosted();
-        for (var i = 0; i < Patience && !exchange.IsSettled; i++)
+        for (var i = 0; i < WaitTimeout && !exchange.IsSettled; i++)
             _broker.Loop.Advance(StepMs);
         return exchange.Response is TResponse response
             ? response

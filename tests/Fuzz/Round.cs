@@ -20,9 +20,9 @@ internal sealed class Round
 
     /// <summary>.NET's linear matcher takes this for a character that is not yet in its pattern.</summary>
     private const long AllocatedPerPatternByte = 64 * 1024;
-    private const long LongestWaitMs = int.MaxValue + 1L;
-    private const int MostOpen = 50;
-    private const int MostRequestsBetween = 20;
+    private const long MaxWaitMs = int.MaxValue + 1L;
+    private const int MaxOpen = 50;
+    private const int MaxRequestsBetween = 20;
 
     private readonly int _seed;
     private readonly Random _random;
@@ -129,7 +129,7 @@ internal sealed class Round
             throw new FuzzFailureException(
                 $"{allocated} bytes were allocated for a frame of {frame.Length} and an answer of {exchange.Sent}");
         _broker.Loop.RunPosted();
-        if (_random.Next(MostRequestsBetween) == 0)
+        if (_random.Next(MaxRequestsBetween) == 0)
             _broker.Loop.Advance(_random.Next(8) == 0 ? _random.Next(60_000) : _random.Next(300));
         _seen?.Invoke(exchange, allocated);
         Hear(exchange);
@@ -149,7 +149,7 @@ internal sealed class Round
                 _open.Enqueue(next);
         }
 
-        if (_open.Count > MostOpen)
+        if (_open.Count > MaxOpen)
             _open.Dequeue().Close();
     }
 
@@ -164,7 +164,7 @@ internal sealed class Round
     private void Settle()
     {
         for (var i = 0; i < 3; i++)
-            _broker.Loop.Advance(LongestWaitMs);
+            _broker.Loop.Advance(MaxWaitMs);
         foreach (var exchange in _open.Where(exchange => !exchange.IsSettled))
         {
             _last = exchange.Frame;

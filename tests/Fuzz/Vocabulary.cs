@@ -9,8 +9,8 @@ namespace Millrace.Fuzz;
 /// </summary>
 internal sealed class Vocabulary(Random random)
 {
-    private const int MostWords = 12;
-    private const int MostElements = 3;
+    private const int MaxWords = 12;
+    private const int MaxElements = 3;
     private const int Deepest = 5;
 
     private readonly Dictionary<(string Field, Type Type), List<object>> _words = [];
@@ -26,10 +26,10 @@ internal sealed class Vocabulary(Random random)
             _words[key] = words = [];
         if (words.Contains(word))
             return;
-        if (words.Count < MostWords)
+        if (words.Count < MaxWords)
             words.Add(word);
         else
-            words[random.Next(MostWords)] = word;
+            words[random.Next(MaxWords)] = word;
     }
 
     /// <summary>Takes the words out of a message.</summary>
@@ -51,7 +51,7 @@ internal sealed class Vocabulary(Random random)
                     Learn(inner, depth + 1);
                     break;
                 case IList list when depth < Deepest:
-                    foreach (var element in list.OfType<IMessage>().Take(MostElements))
+                    foreach (var element in list.OfType<IMessage>().Take(MaxElements))
                         Learn(element, depth + 1);
                     break;
             }

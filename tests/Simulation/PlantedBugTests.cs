@@ -5,7 +5,7 @@ namespace Millrace.Simulation;
 /// <summary>A simulation that finds nothing proves nothing: each of these bugs must be found.</summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
-    private const int MostSeeds = 100;
+    private const int MaxSeeds = 100;
 
     [Theory]
     [InlineData("AckBeforeFlush")]
@@ -17,9 +17,9 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("RedeliverAccepted")]
     public void IsFound(string bug)
     {
-        var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), MostSeeds);
+        var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), MaxSeeds);
 
-        Assert.True(found is not null, $"{bug} was not found by {MostSeeds} seeds.");
+        Assert.True(found is not null, $"{bug} was not found by {MaxSeeds} seeds.");
         output.WriteLine($"{bug} was found by seed {found.Value.Seed}: {found.Value.Failure}");
     }
 }

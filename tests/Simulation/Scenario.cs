@@ -32,7 +32,7 @@ internal sealed class Scenario
         LosesConnections = random.Next(3) == 0;
         FlipsBits = random.Next(6) == 0;
         HasTrimmer = random.Next(3) == 0;
-        LargestValue = random.Next(3) switch
+        MaxValue = random.Next(3) switch
         {
             0 => 40,
             1 => 400,
@@ -101,7 +101,7 @@ internal sealed class Scenario
     /// <summary>Somebody copies records exactly once.</summary>
     public bool HasCopy { get; }
 
-    public int LargestValue { get; }
+    public int MaxValue { get; }
 
     /// <summary>In microseconds.</summary>
     public int SlowestFlush { get; }
@@ -165,5 +165,5 @@ internal sealed class Scenario
         + (FlipsBits ? " flipped bits," : "")
         + (HasTrimmer ? " deleted records," : "")
         + (HasCopy ? " a copy," : "")
-        + $" values to {LargestValue}, flushes to {SlowestFlush} us";
+        + $" values to {MaxValue}, flushes to {SlowestFlush} us";
 }

@@ -6,7 +6,7 @@ namespace Millrace.Simulation;
 
 internal sealed partial class World
 {
-    private const int MostStarts = 6;
+    private const int MaxStarts = 6;
 
     private static readonly string[] FlippedSuffixes = [".log", ".log", ".index", ".timeindex", ".snapshot"];
 
@@ -244,9 +244,9 @@ internal sealed partial class World
     /// <summary>Starts the broker, over crashes in the middle of it, and looks at all that it has found.</summary>
     private void StartLife()
     {
-        for (var start = 1; start <= MostStarts; start++)
+        for (var start = 1; start <= MaxStarts; start++)
         {
-            if (!TryStart(mayCrash: start < MostStarts))
+            if (!TryStart(mayCrash: start < MaxStarts))
                 continue;
             CheckRecovered();
             if (Failure is null && Chance.Next(4) == 0)

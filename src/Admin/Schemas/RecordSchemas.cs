@@ -36,7 +36,7 @@ public sealed class RecordSchemas : IDisposable
             ValueJson = value.Json,
             KeySchema = key.Schema,
             ValueSchema = value.Schema,
-            Unopened = problem is null ? null : $"{topic}-{record.Partition}, offset {record.Offset}: {problem}",
+            DecodeError = problem is null ? null : $"{topic}-{record.Partition}, offset {record.Offset}: {problem}",
         };
     }
 

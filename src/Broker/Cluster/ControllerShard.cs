@@ -59,7 +59,7 @@ internal sealed class ControllerShard
         if (!TryStore(records, isUrgent: true))
             throw new IOException("The disk is full: free some space, then restart the broker.");
         Image = _controller.Image;
-        folders.PutInOrder(Image, deleted);
+        folders.Reconcile(Image, deleted);
         foreach (var file in _publisher.Checkpoints.Damaged)
             _log($"{file.As("file")} was damaged and has been recreated; its contents are lost. Check the disk.");
         _publisher.Checkpoints.Forget([.. _publisher.Checkpoints.Partitions.Where(

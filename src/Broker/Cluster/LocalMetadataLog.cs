@@ -189,7 +189,7 @@ internal sealed class LocalMetadataLog : IMetadataLog
     /// </summary>
     private static PartitionLog OpenLog(IDisk disk, MetadataLogOptions options, Offset snapshotEnd, Instant now)
     {
-        if (MetadataLogCheck.SoundEnd(disk) is var end && Offset.Max(end, snapshotEnd) < options.RecoveryPoint)
+        if (MetadataLogCheck.ValidEnd(disk) is var end && Offset.Max(end, snapshotEnd) < options.RecoveryPoint)
         {
             throw new IOException(
                 $"{Folder} ends at offset {Offset.Max(end, snapshotEnd)} but was flushed up to "

@@ -17,7 +17,7 @@ internal static class MetadataLogCheck
 
     /// <summary>Returns the end offset of the valid records; 0 if there are none.</summary>
     /// <exception cref="IOException">Valid records follow a corrupt range.</exception>
-    public static Offset SoundEnd(IDisk disk)
+    public static Offset ValidEnd(IDisk disk)
     {
         var files = disk.List(LocalMetadataLog.Folder).Where(name => name.EndsWith(".log", StringComparison.Ordinal))
             .Order(StringComparer.Ordinal).Select(name => $"{LocalMetadataLog.Folder}/{name}").ToList();

@@ -51,7 +51,7 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
     /// Finishes pending deletions and renames folders whose names are not in the metadata. <see cref="Admit"/> checks
     /// the known ones.
     /// </summary>
-    public void PutInOrder(ClusterImage image, IReadOnlySet<Uuid> deletedTopics)
+    public void Reconcile(ClusterImage image, IReadOnlySet<Uuid> deletedTopics)
     {
         _deletedTopics = deletedTopics;
         var isChanged = false;

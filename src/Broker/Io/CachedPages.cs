@@ -47,7 +47,7 @@ internal sealed class CachedPages(long budget)
     public void Trim()
     {
         while (TryTake(out var file, out var from, out var to))
-            file.LetGo(from, to);
+            file.Evict(from, to);
     }
 
     private bool TryTake(out FileDiskFile file, out long from, out long to)

@@ -85,7 +85,7 @@ internal sealed class Committer : IFlushQueue, IDisposable
 
     private void Run(Histogram durations)
     {
-        TimeSlice.AskForShort();
+        TimeSlice.RequestShort();
         Loop.DeferWakes();
         while (Take() is { } partition)
         {

@@ -168,9 +168,9 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
 
     public void Leave() => _loop.Post(Close);
 
-    public void HoldBack() => _pauseCount++;
+    public void PauseReads() => _pauseCount++;
 
-    public void GoOn()
+    public void ResumeReads()
     {
         _pauseCount--;
         ActiveAt = Stopwatch.GetTimestamp();
@@ -241,7 +241,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
                 _loop.Figures.Throttled(next.Header.ApiKey, waitMs);
             var begun = Begin(next.Quota);
             if (next.Response is null)
-                Answered(next, 0, NoErrors);
+                OnCompleted(next, 0, NoErrors);
             else if (!TryEncode(next, next.Response))
                 return;
             Charge(next.Quota, begun);
@@ -261,7 +261,7 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         {
             request.Header.WriteResponse(writer);
             response.Write(writer, request.Version);
-            Answered(request, _out.EndFrame(), _out.Errors);
+            OnCompleted(request, _out.EndFrame(), _out.Errors);
             return true;
         }
         catch (Exception failure) when (failure is not InvariantBrokenException)
@@ -281,13 +281,13 @@ internal sealed partial class Connection : IConnection, IWatched, ILocalRequests
         quota?.Worked?.Add(100 * Stopwatch.GetElapsedTime(begun).TotalSeconds, _loop.Steady);
 
     /// <summary>Records metrics and traces for a completed request. The size is 0 if it has no response.</summary>
-    private void Answered(PendingRequest request, int bytes, List<ErrorCode> errors)
+    private void OnCompleted(PendingRequest request, int bytes, List<ErrorCode> errors)
     {
         ActiveAt = Stopwatch.GetTimestamp();
         var duration = Stopwatch.GetElapsedTime(request.ReceivedAt, ActiveAt);
-        _loop.Figures.Answered(request.Header.ApiKey, request.Bytes, bytes, duration, errors);
-        _trace?.Answered(request, bytes, duration, errors);
-        RequestSpans.Answered(request, bytes, duration, errors);
+        _loop.Figures.OnCompleted(request.Header.ApiKey, request.Bytes, bytes, duration, errors);
+        _trace?.OnCompleted(request, bytes, duration, errors);
+        RequestSpans.OnCompleted(request, bytes, duration, errors);
     }
 
     /// <summary>

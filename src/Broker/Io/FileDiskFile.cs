@@ -220,9 +220,9 @@ internal sealed class FileDiskFile : IDiskFile
         }
     }
 
-    public int Lend() => Take();
+    public int AcquireDescriptor() => Take();
 
-    public void TakeBack() => Release(0);
+    public void ReleaseDescriptor() => Release(0);
 
     public void Dispose()
     {
@@ -254,7 +254,7 @@ internal sealed class FileDiskFile : IDiskFile
     }
 
     /// <summary>Evicts a flushed range from the page cache. Does nothing if the file is closed or deleted.</summary>
-    public void LetGo(long from, long to)
+    public void Evict(long from, long to)
     {
         _cachedBlock = -1;
         if (HasFailed || HasFlag(Volatile.Read(ref _state), Disposed))
@@ -264,7 +264,7 @@ internal sealed class FileDiskFile : IDiskFile
             var descriptor = Take();
             try
             {
-                Native.LetGo(descriptor, from, to - from);
+                Native.Evict(descriptor, from, to - from);
             }
             finally
             {

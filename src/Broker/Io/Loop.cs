@@ -71,7 +71,7 @@ internal sealed class Loop : ILoop, IDisposable
     public MemoryBudget Responses { get; init; } = MemoryBudget.Of(-1, 1);
 
     /// <summary>The metrics of the requests that this loop has completed.</summary>
-    public RequestFigures Figures { get; } = new();
+    public RequestMetrics Figures { get; } = new();
 
     /// <summary>The number of its connections. Other threads may read a stale value.</summary>
     public int Watched => _watched.Count;
@@ -173,7 +173,7 @@ internal sealed class Loop : ILoop, IDisposable
 
     private void Run()
     {
-        TimeSlice.AskForShort();
+        TimeSlice.RequestShort();
         var ready = new Epoll.PackedEvent[MaxEvents];
         while (!_stopping)
         {

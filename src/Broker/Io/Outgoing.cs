@@ -53,8 +53,8 @@ internal sealed class Outgoing(FileLoans loans) : IDisposable
             ForgetSent();
         _frameStart = _writer.Length;
         _bytesBefore = Written;
-        _writer.MostSlices = _lent + loans.Left;
-        _writer.LeastSlice = loans.MinBytes;
+        _writer.MaxSlices = _lent + loans.Left;
+        _writer.MinSliceBytes = loans.MinBytes;
         Errors.Clear();
         _writer.Int32(0);
         return _writer;
@@ -126,7 +126,7 @@ internal sealed class Outgoing(FileLoans loans) : IDisposable
         _slice++;
         _sentOfSlice = 0;
         loans.Left++;
-        _writer.TakeBackSlice();
+        _writer.ReleaseSlice();
         return count;
     }
 }

@@ -76,13 +76,13 @@ internal sealed unsafe partial class ReceiveBuffer : MemoryManager<byte>
 internal sealed class ReceiveBuffers : IDisposable
 {
     /// <summary>The smallest buffer size. Other pooled sizes are this times a power of two.</summary>
-    public const int Smallest = 64 * 1024;
+    public const int MinSize = 64 * 1024;
 
     private const int MaxPooledSize = 4 << 20;
     private const int MaxPooledBytes = 16 << 20;
 
     private readonly Stack<ReceiveBuffer>[] _kept =
-        [.. Enumerable.Range(0, int.Log2(MaxPooledSize / Smallest) + 1).Select(_ => new Stack<ReceiveBuffer>())];
+        [.. Enumerable.Range(0, int.Log2(MaxPooledSize / MinSize) + 1).Select(_ => new Stack<ReceiveBuffer>())];
 
     private int _keptBytes;
 
@@ -93,7 +93,7 @@ internal sealed class ReceiveBuffers : IDisposable
         if (size >= _kept.Length)
             return new ReceiveBuffer(bytes);
         if (!_kept[size].TryPop(out var buffer))
-            return new ReceiveBuffer(Smallest << size);
+            return new ReceiveBuffer(MinSize << size);
         _keptBytes -= buffer.Capacity;
         return buffer;
     }
@@ -133,5 +133,5 @@ internal sealed class ReceiveBuffers : IDisposable
     }
 
     private static int Class(int bytes) =>
-        bytes <= Smallest ? 0 : int.Log2(bytes - 1) + 1 - int.Log2(Smallest);
+        bytes <= MinSize ? 0 : int.Log2(bytes - 1) + 1 - int.Log2(MinSize);
 }

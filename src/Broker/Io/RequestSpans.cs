@@ -16,7 +16,7 @@ public static class RequestSpans
     private static readonly ActivitySource Source = new(Name);
 
     /// <summary>Emits the span of a request whose response has been written.</summary>
-    internal static void Answered(PendingRequest request, int bytes, TimeSpan duration, List<ErrorCode> errors)
+    internal static void OnCompleted(PendingRequest request, int bytes, TimeSpan duration, List<ErrorCode> errors)
     {
         if (!Source.HasListeners())
             return;

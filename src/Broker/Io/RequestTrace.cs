@@ -16,7 +16,7 @@ internal sealed class RequestTrace(Action<Notice> log)
     /// Logs a completed request. <paramref name="sent"/> is 0 if it has no response. Sizes exclude the four-byte size
     /// prefix.
     /// </summary>
-    public void Answered(PendingRequest request, int sent, TimeSpan latency, List<ErrorCode> codes)
+    public void OnCompleted(PendingRequest request, int sent, TimeSpan latency, List<ErrorCode> codes)
     {
         var header = request.Header;
         var connection = request.Connection;

@@ -11,7 +11,7 @@ namespace Millrace.Broker.Metrics;
 /// <summary>The catalogue of broker metrics. Metrics that other tools also export use the same names.</summary>
 public static class BrokerMetrics
 {
-    internal static readonly MetricTable<ApiFigures> Requests = new("Requests", ["api"], it => [it.Api.ToString()])
+    internal static readonly MetricTable<ApiMetrics> Requests = new("Requests", ["api"], it => [it.Api.ToString()])
     {
         { Counter, "millrace_requests_total", "Completed requests.", it => it.Duration.Count },
         { Counter, "millrace_request_bytes_total", "Request bytes received.", it => it.BytesReceived },

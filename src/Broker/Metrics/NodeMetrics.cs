@@ -39,7 +39,7 @@ internal sealed record NodeMetrics(
     /// <summary>Reads all broker metrics. No lock is held for longer than it takes to copy a group's offsets.</summary>
     public IEnumerable<MetricFamily> Read()
     {
-        var requests = RequestFigures.Sum(Loops.Select(loop => loop.Figures));
+        var requests = RequestMetrics.Sum(Loops.Select(loop => loop.Figures));
         var topics = Apis.Topics;
         var groups = Groups;
         List<TransactionState> transactions =

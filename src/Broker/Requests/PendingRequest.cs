@@ -89,8 +89,8 @@ internal sealed class PendingRequest : IRecyclable
 
         if (waitMs > 0)
         {
-            Connection.HoldBack();
-            Loop.Schedule(now + waitMs, Connection.GoOn);
+            Connection.PauseReads();
+            Loop.Schedule(now + waitMs, Connection.ResumeReads);
         }
 
         return waitMs;

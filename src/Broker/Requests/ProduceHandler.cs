@@ -55,7 +55,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
         var producer = unverified.Values.First();
         var requester = new TransactionalProducer(request.TransactionalId!, producer.Id, producer.Epoch);
         var isOne = unverified.Values.All(other => other == producer);
-        pending.Connection.HoldBack();
+        pending.Connection.PauseReads();
         verifier.Verify(
             pending.Loop, requester, unverified.Keys, isOne && pending.Version >= FirstVersionWithEpochs, errors =>
             {
@@ -68,7 +68,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
                 connection.Loop.Post(() =>
                 {
                     Respond(pending, request, appended);
-                    connection.GoOn();
+                    connection.ResumeReads();
                 });
             });
     }
@@ -203,7 +203,7 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
         }
 
         answer.ErrorCode = result.Error;
-        answer.ErrorMessage = result.TellsMessage ? result.ErrorMessage : null;
+        answer.ErrorMessage = result.SendsMessage ? result.ErrorMessage : null;
         answer.LogStartOffset = result.LogStartOffset.Value;
         foreach (var (index, message) in result.RecordErrors)
             answer.RecordErrors.Add(new() { BatchIndex = index, BatchIndexErrorMessage = message });
@@ -271,9 +271,9 @@ internal sealed class ProduceHandler(TopicPartitions topics, TransactionVerifier
     {
         private readonly IConnection _connection;
 
-        public Backpressure(IConnection connection) => (_connection = connection).HoldBack();
+        public Backpressure(IConnection connection) => (_connection = connection).PauseReads();
 
-        public void OnFlushed(ErrorCode error) => _connection.Loop.Post(_connection.GoOn);
+        public void OnFlushed(ErrorCode error) => _connection.Loop.Post(_connection.ResumeReads);
     }
 
     private sealed class Places : IRecyclable

@@ -6,11 +6,11 @@ namespace Millrace.Connect.Runtime;
 public sealed class ConnectorException : Exception
 {
     public ConnectorException(string problem, string remedy, Exception? cause = null)
-        : base($"{problem}\n  Cure: {remedy}", cause) => (Problem, Remedy) = (problem, remedy);
+        : base($"{problem}\n  Fix: {remedy}", cause) => (Problem, Remedy) = (problem, remedy);
 
     /// <summary>Reports several blocking findings in one exception.</summary>
     internal ConnectorException(IReadOnlyList<Finding> findings)
-        : base(string.Join('\n', findings.Select(f => $"{f.Problem}\n  Cure: {f.Cure}")))
+        : base(string.Join('\n', findings.Select(f => $"{f.Problem}\n  Fix: {f.Cure}")))
     {
         Problem = string.Join("; ", findings.Select(f => f.Problem));
         Remedy = string.Join('\n', findings.Select(f => f.Cure));

@@ -136,6 +136,6 @@ internal sealed class PublicationStart(
             return;
         _history.AwaitsTables |= awaited.Name == "no_table";
         _history.AwaitsMigration |= awaited.Name is "no_table" or "publication" or "publication_lacks_tables";
-        throw new IOException($"{awaited.Problem}\n  Cure: {awaited.Cure}");
+        throw new IOException($"{awaited.Problem}\n  Fix: {awaited.Cure}");
     }
 }

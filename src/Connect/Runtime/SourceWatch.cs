@@ -73,7 +73,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
         if (isChanged || ready.Count > 0)
         {
             var done = new TaskCompletionSource<SignalRefusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
-            signals.Add(new Signal("watch", Signal.TablesChanged, []) { Answer = done });
+            signals.Add(new Signal("watch", Signal.TablesChanged, []) { Response = done });
             await done.Task.WaitAsync(cancellation);
         }
         var left = await DescribeAsync(sql, Uncovered(chosen), cancellation);

@@ -262,10 +262,10 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            signal.Answer?.TrySetResult(new SignalRefusal(failure.Message, IsUnknownTable: false));
+            signal.Response?.TrySetResult(new SignalRefusal(failure.Message, IsUnknownTable: false));
             throw;
         }
-        if (signal.Answer is { Task.IsCompleted: false } waiter)
+        if (signal.Response is { Task.IsCompleted: false } waiter)
             _waiters.Add(waiter);
         if (signals.AddedSince is { } first)
             _published = new PublishedTransactions(first);

@@ -57,7 +57,7 @@ public sealed record Signal(string Id, string Type, JsonObject Data)
     }
 
     /// <summary>Completed with null if the signal is accepted, or with the refusal. Null if no caller waits.</summary>
-    internal TaskCompletionSource<SignalRefusal?>? Answer { get; init; }
+    internal TaskCompletionSource<SignalRefusal?>? Response { get; init; }
 
     /// <summary>The record's offset, if the signal comes from a topic.</summary>
     internal long? Offset { get; init; }

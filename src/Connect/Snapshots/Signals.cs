@@ -69,12 +69,12 @@ internal sealed class Signals(
     {
         switch (signal.Type)
         {
-            case "execute-snapshot" when signal.Answer is not null
+            case "execute-snapshot" when signal.Response is not null
                 && await tables.FindUnknownAsync(signal.DataCollections, cancellation) is { } unknown:
                 Refuse(signal, unknown);
                 return queue;
             case "execute-snapshot" when signal.IsBlocking:
-                signal.Answer?.TrySetResult(null); // Respond now: the snapshot may take hours.
+                signal.Response?.TrySetResult(null); // Respond now: the snapshot may take hours.
                 var names = await tables.MatchAsync(signal.DataCollections, cancellation);
                 var end = await Block(new BlockingRequest(signal, names, position with
                 {
@@ -168,7 +168,7 @@ internal sealed class Signals(
     private void Refuse(Signal signal, Exception why)
     {
         log($"signal {signal.Id.As("signal_id")}: {why.Message.As("why_message")}");
-        signal.Answer?.TrySetResult(new SignalRefusal(why.Message, why is UnreadableTableException));
+        signal.Response?.TrySetResult(new SignalRefusal(why.Message, why is UnreadableTableException));
     }
 
     /// <summary>

@@ -68,7 +68,7 @@ internal sealed class ConfigChanges(BrokerSettings settings)
             var names = resource.Configs.Select(config => config.Name);
             var verdict = twice.Contains((resource.ResourceType, resource.ResourceName)) ? NamedTwice
                 : target.Type == ConfigResource.BrokerLogger
-                ? new Verdict(ErrorCode.InvalidRequest, "Use IncrementalAlterConfigs to change loggers.")
+                ? new ApiError(ErrorCode.InvalidRequest, "Use IncrementalAlterConfigs to change loggers.")
                 : Refusal(target, names) ?? Replace(target, resource.Configs, decided);
             if (verdict.ErrorCode == ErrorCode.None && !request.ValidateOnly)
                 records.AddRange(decided);
@@ -84,19 +84,19 @@ internal sealed class ConfigChanges(BrokerSettings settings)
         return response;
     }
 
-    private static Verdict NamedTwice =>
+    private static ApiError NamedTwice =>
         new(ErrorCode.InvalidRequest, "The resource is named more than once in the request.");
 
     private static HashSet<T> Repeated<T>(IEnumerable<T> items) =>
         [.. items.GroupBy(item => item).Where(group => group.Count() > 1).Select(group => group.Key)];
 
-    private Verdict? Refusal(Target target, IEnumerable<string> names) =>
+    private ApiError? Refusal(Target target, IEnumerable<string> names) =>
         Repeated(names).FirstOrDefault() is { } name
-            ? new Verdict(ErrorCode.InvalidRequest, $"{name} is named more than once for one resource.")
+            ? new ApiError(ErrorCode.InvalidRequest, $"{name} is named more than once for one resource.")
         : _kinds.TryGetValue(target.Type, out var kind) ? kind.NameProblem(target.Name, target.Image)
-        : new Verdict(ErrorCode.InvalidRequest, $"Resource type {(sbyte)target.Type} is unknown.");
+        : new ApiError(ErrorCode.InvalidRequest, $"Resource type {(sbyte)target.Type} is unknown.");
 
-    private Verdict Alter(
+    private ApiError Alter(
         Target target, List<IncrementalAlterConfigsRequest.AlterableConfig> configs, List<IMessage> records)
     {
         var kind = _kinds[target.Type];
@@ -105,7 +105,7 @@ internal sealed class ConfigChanges(BrokerSettings settings)
         {
             var operation = (Operation)config.ConfigOperation;
             if (!Enum.IsDefined(operation))
-                return new Verdict(ErrorCode.UnknownServerError, null);
+                return new ApiError(ErrorCode.UnknownServerError, null);
             if (operation == Operation.Delete)
             {
                 after = after.Remove(config.Name);
@@ -113,11 +113,11 @@ internal sealed class ConfigChanges(BrokerSettings settings)
             }
 
             if (config.Value is not { } value)
-                return new Verdict(ErrorCode.InvalidRequest, $"{config.Name} has no value.");
+                return new ApiError(ErrorCode.InvalidRequest, $"{config.Name} has no value.");
             if (operation != Operation.Set)
             {
                 if (kind.Find(config.Name) is not { Type: ConfigType.List } list)
-                    return new Verdict(ErrorCode.InvalidConfig, $"{config.Name} is not a list.");
+                    return new ApiError(ErrorCode.InvalidConfig, $"{config.Name} is not a list.");
                 var items = ConfigText.Items(kind.InForce(list, after, target.Image));
                 value = string.Join(',', operation == Operation.Append
                     ? items.Union(ConfigText.Items(value))
@@ -132,13 +132,13 @@ internal sealed class ConfigChanges(BrokerSettings settings)
         return Decide(target, after, records);
     }
 
-    private Verdict Replace(Target target, List<AlterConfigsRequest.AlterableConfig> configs, List<IMessage> records)
+    private ApiError Replace(Target target, List<AlterConfigsRequest.AlterableConfig> configs, List<IMessage> records)
     {
         var after = ImmutableSortedDictionary<string, string>.Empty;
         foreach (var config in configs)
         {
             if (config.Value is not { } value)
-                return new Verdict(ErrorCode.InvalidRequest, $"{config.Name} has no value.");
+                return new ApiError(ErrorCode.InvalidRequest, $"{config.Name} has no value.");
             if (_kinds[target.Type].WhatIsWrong(config.Name, value) is { } problem)
                 return problem;
             after = after.SetItem(config.Name, value);
@@ -148,7 +148,7 @@ internal sealed class ConfigChanges(BrokerSettings settings)
     }
 
     /// <summary>Validates the resulting configs and adds a record for each one that changed or was removed.</summary>
-    private Verdict Decide(Target target, ImmutableSortedDictionary<string, string> after, List<IMessage> records)
+    private ApiError Decide(Target target, ImmutableSortedDictionary<string, string> after, List<IMessage> records)
     {
         var kind = _kinds[target.Type];
         if (kind.TogetherProblem(after, target.Image) is { } problem)
@@ -161,7 +161,7 @@ internal sealed class ConfigChanges(BrokerSettings settings)
                 records.Add(ConfigsImage.Record(target.Type, target.Name, name, value));
         }
 
-        return Verdict.Good;
+        return ApiError.None;
     }
 
     private readonly record struct Target(ConfigResource Type, string Name, ClusterImage Image);

@@ -37,9 +37,9 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
             var result = new CreateTopicsResponse.CreatableTopicResult { Name = group.Key };
             response.Topics.Add(result);
             var verdict = request.TimeoutMs <= 0
-                ? new Verdict(ErrorCode.RequestTimedOut, null)
+                ? new ApiError(ErrorCode.RequestTimedOut, null)
                 : group.Count() > 1
-                    ? new Verdict(ErrorCode.InvalidRequest, "The topic is named more than once in the request.")
+                    ? new ApiError(ErrorCode.InvalidRequest, "The topic is named more than once in the request.")
                     : CreateTopic(group.First(), request.ValidateOnly, result, ref partitions, records);
             (result.ErrorCode, result.ErrorMessage) = verdict;
             if (verdict.ErrorCode == ErrorCode.None)
@@ -100,7 +100,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
         foreach (var group in request.Topics.GroupBy(topic => topic.Name))
         {
             var verdict = group.Count() > 1
-                ? new Verdict(ErrorCode.InvalidRequest, "The topic is named more than once in the request.")
+                ? new ApiError(ErrorCode.InvalidRequest, "The topic is named more than once in the request.")
                 : CreatePartitions(group.First(), request.ValidateOnly, records);
             response.Results.Add(new()
             {
@@ -163,7 +163,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
     /// <summary>The only method that changes the image.</summary>
     public void Replay(IMessage record) => _replay.Replay(record);
 
-    private Verdict CreateTopic(
+    private ApiError CreateTopic(
         CreateTopicsRequest.CreatableTopic topic, bool validateOnly,
         CreateTopicsResponse.CreatableTopicResult result, ref int requested, List<IMessage> records)
     {
@@ -173,7 +173,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
         requested += count;
         if (requested > MaxPartitionsPerRequest)
         {
-            return new Verdict(ErrorCode.PolicyViolation,
+            return new ApiError(ErrorCode.PolicyViolation,
                 $"One request may create at most {MaxPartitionsPerRequest} partitions.");
         }
 
@@ -191,31 +191,31 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
                 ConfigSource = (sbyte)config.Source,
             });
         if (validateOnly)
-            return Verdict.Good;
+            return ApiError.None;
 
         records.Add(new TopicRecord { Name = topic.Name, TopicId = id });
         foreach (var (name, value) in configs)
             records.Add(ConfigsImage.Record(ConfigResource.Topic, topic.Name, name, value));
 
         AddPartitions(id, 0, count, records);
-        return Verdict.Good;
+        return ApiError.None;
     }
 
-    private Verdict CreatePartitions(
+    private ApiError CreatePartitions(
         CreatePartitionsRequest.CreatePartitionsTopic topic, bool validateOnly, List<IMessage> records)
     {
         if (Image.Find(topic.Name) is not { } existing)
-            return new Verdict(ErrorCode.UnknownTopicOrPartition, null);
+            return new ApiError(ErrorCode.UnknownTopicOrPartition, null);
         var present = existing.Partitions.Length;
         if (topic.Count <= present)
         {
-            return new Verdict(ErrorCode.InvalidPartitions,
+            return new ApiError(ErrorCode.InvalidPartitions,
                 $"The topic has {present} partitions; the new total must be larger, not {topic.Count}.");
         }
 
         if (topic.Count - present > MaxPartitionsPerRequest)
         {
-            return new Verdict(ErrorCode.PolicyViolation,
+            return new ApiError(ErrorCode.PolicyViolation,
                 $"One request may add at most {MaxPartitionsPerRequest} partitions.");
         }
 
@@ -223,17 +223,17 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
         {
             if (assignments.Count != topic.Count - present)
             {
-                return new Verdict(ErrorCode.InvalidReplicaAssignment,
+                return new ApiError(ErrorCode.InvalidReplicaAssignment,
                     $"The request adds {topic.Count - present} partitions but has {assignments.Count} assignments.");
             }
 
             if (assignments.Any(assignment => assignment.BrokerIds is not [var only] || only != settings.NodeId))
-                return new Verdict(ErrorCode.InvalidReplicaAssignment, $"The only broker is {settings.NodeId}.");
+                return new ApiError(ErrorCode.InvalidReplicaAssignment, $"The only broker is {settings.NodeId}.");
         }
 
         if (!validateOnly)
             AddPartitions(existing.Id, present, topic.Count, records);
-        return Verdict.Good;
+        return ApiError.None;
     }
 
     private void AddPartitions(Uuid topic, int from, int to, List<IMessage> records)
@@ -270,7 +270,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
 }
 
 /// <summary>The error code and message for one entry of a request.</summary>
-internal readonly record struct Verdict(ErrorCode ErrorCode, string? Message)
+internal readonly record struct ApiError(ErrorCode ErrorCode, string? Message)
 {
-    public static readonly Verdict Good = new(ErrorCode.None, null);
+    public static readonly ApiError None = new(ErrorCode.None, null);
 }

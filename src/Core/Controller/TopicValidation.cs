@@ -14,17 +14,17 @@ internal sealed class TopicValidation(BrokerSettings settings)
         : topic.NumPartitions;
 
     /// <summary>Null when the topic may be created.</summary>
-    public Verdict? WhatIsWrong(CreateTopicsRequest.CreatableTopic topic, ClusterImage image)
+    public ApiError? WhatIsWrong(CreateTopicsRequest.CreatableTopic topic, ClusterImage image)
     {
         if (topic.Name == TopicName.ClusterMetadata)
-            return new Verdict(ErrorCode.InvalidRequest, "This name is reserved for the metadata log.");
+            return new ApiError(ErrorCode.InvalidRequest, "This name is reserved for the metadata log.");
         if (TopicName.WhatIsWrong(topic.Name) is { } problem)
-            return new Verdict(ErrorCode.InvalidTopic, $"The topic name is invalid: {problem}.");
+            return new ApiError(ErrorCode.InvalidTopic, $"The topic name is invalid: {problem}.");
         if (image.Find(topic.Name) is not null)
-            return new Verdict(ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' already exists.");
+            return new ApiError(ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' already exists.");
         if (image.Topics.FindCollision(topic.Name) is { } other)
         {
-            return new Verdict(ErrorCode.InvalidTopic,
+            return new ApiError(ErrorCode.InvalidTopic,
                 $"'{topic.Name}' collides with '{other}': '.' and '_' are equivalent in metric names.");
         }
 
@@ -32,41 +32,41 @@ internal sealed class TopicValidation(BrokerSettings settings)
             ?? ConfigProblem(topic, image);
     }
 
-    private Verdict? CountProblem(CreateTopicsRequest.CreatableTopic topic)
+    private ApiError? CountProblem(CreateTopicsRequest.CreatableTopic topic)
     {
         if (topic.NumPartitions is 0 or < -1)
-            return new Verdict(ErrorCode.InvalidPartitions, "The number of partitions must be at least 1, or -1.");
+            return new ApiError(ErrorCode.InvalidPartitions, "The number of partitions must be at least 1, or -1.");
         if (topic.ReplicationFactor is 0 or < -1)
         {
-            return new Verdict(ErrorCode.InvalidReplicationFactor,
+            return new ApiError(ErrorCode.InvalidReplicationFactor,
                 "The replication factor must be at least 1, or -1 for the default.");
         }
 
         var isDefault = topic.ReplicationFactor == -1;
         var factor = isDefault ? settings.Int("default.replication.factor") : topic.ReplicationFactor;
         return factor > 1
-            ? new Verdict(ErrorCode.InvalidReplicationFactor,
+            ? new ApiError(ErrorCode.InvalidReplicationFactor,
                 $"The replication factor is {factor}, but there is only one broker.")
             : null;
     }
 
-    private Verdict? AssignmentProblem(CreateTopicsRequest.CreatableTopic topic)
+    private ApiError? AssignmentProblem(CreateTopicsRequest.CreatableTopic topic)
     {
         if (topic.NumPartitions != -1 || topic.ReplicationFactor != -1)
         {
-            return new Verdict(ErrorCode.InvalidRequest,
+            return new ApiError(ErrorCode.InvalidRequest,
                 "With a replica assignment the numbers of partitions and replicas must both be -1.");
         }
 
         var numbers = topic.Assignments.Select(assignment => assignment.PartitionIndex).Order();
         if (!numbers.SequenceEqual(Enumerable.Range(0, topic.Assignments.Count)))
-            return new Verdict(ErrorCode.InvalidReplicaAssignment, "The partitions are not numbered 0, 1, 2 ...");
+            return new ApiError(ErrorCode.InvalidReplicaAssignment, "The partitions are not numbered 0, 1, 2 ...");
         return topic.Assignments.Any(assignment => assignment.BrokerIds is not [var only] || only != settings.NodeId)
-            ? new Verdict(ErrorCode.InvalidReplicaAssignment, $"The only broker is {settings.NodeId}.")
+            ? new ApiError(ErrorCode.InvalidReplicaAssignment, $"The only broker is {settings.NodeId}.")
             : null;
     }
 
-    private Verdict? ConfigProblem(CreateTopicsRequest.CreatableTopic topic, ClusterImage image)
+    private ApiError? ConfigProblem(CreateTopicsRequest.CreatableTopic topic, ClusterImage image)
     {
         foreach (var config in topic.Configs)
         {
@@ -79,22 +79,22 @@ internal sealed class TopicValidation(BrokerSettings settings)
     }
 
     /// <summary>Validates one topic config; null if it is valid.</summary>
-    public static Verdict? ConfigProblem(string name, string? value)
+    public static ApiError? ConfigProblem(string name, string? value)
     {
         if (TopicConfigs.Find(name) is not { } definition)
-            return new Verdict(ErrorCode.InvalidConfig, $"Unknown topic config name: {name}.");
+            return new ApiError(ErrorCode.InvalidConfig, $"Unknown topic config name: {name}.");
         return definition.WhatIsWrong(value) is { } problem
-            ? new Verdict(ErrorCode.InvalidConfig, $"Invalid value {value} for configuration {name}: it {problem}.")
+            ? new ApiError(ErrorCode.InvalidConfig, $"Invalid value {value} for configuration {name}: it {problem}.")
             : null;
     }
 
     /// <summary>Checks that the minimum compaction lag does not exceed the maximum; null if so.</summary>
-    public Verdict? LagProblem(ConfigsImage cluster, ImmutableSortedDictionary<string, string> own)
+    public ApiError? LagProblem(ConfigsImage cluster, ImmutableSortedDictionary<string, string> own)
     {
         var minLag = long.Parse(EffectiveConfigs.Text("min.compaction.lag.ms", settings, cluster, own));
         var maxLag = long.Parse(EffectiveConfigs.Text("max.compaction.lag.ms", settings, cluster, own));
         return minLag > maxLag
-            ? new Verdict(ErrorCode.InvalidConfig,
+            ? new ApiError(ErrorCode.InvalidConfig,
                 $"min.compaction.lag.ms ({minLag}) must not exceed max.compaction.lag.ms ({maxLag}).")
             : null;
     }

@@ -33,7 +33,7 @@ internal sealed partial class GroupCoordinator
             JoinKind(join);
     }
 
-    private Verdict? RefusalOfMember(JoinGroupRequest request) => _table.RefusalOfMember(
+    private ApiError? RefusalOfMember(JoinGroupRequest request) => _table.RefusalOfMember(
         request.GroupId, request.MemberId, request.GroupInstanceId, ClassicMember.BytesOf(request.Protocols));
 
     private void JoinKind(in JoinCall join)

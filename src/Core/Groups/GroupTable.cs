@@ -42,13 +42,13 @@ internal sealed class GroupTable(int maxGroups, long maxMemberBytes)
         where T : Group => _groups.GetValueOrDefault(groupId) as T;
 
     /// <summary>Returns an error if the group is new and the group limit is reached; otherwise null.</summary>
-    public Verdict? RefusalOf(string groupId) => _groups.Count < maxGroups || _groups.ContainsKey(groupId) ? null
-        : new Verdict(
+    public ApiError? RefusalOf(string groupId) => _groups.Count < maxGroups || _groups.ContainsKey(groupId) ? null
+        : new ApiError(
             ErrorCode.GroupMaxSizeReached,
             "Too many groups: delete some, or raise group.coordinator.max.groups.");
 
     /// <summary>Checks the group limit and reserves memory for a member of the given size; null on success.</summary>
-    public Verdict? RefusalOfMember(
+    public ApiError? RefusalOfMember(
         string groupId, string memberId, string? instanceId, long bytes = Group.BytesPerMember)
     {
         if (RefusalOf(groupId) is { } refusal)
@@ -61,7 +61,7 @@ internal sealed class GroupTable(int maxGroups, long maxMemberBytes)
         IsFullOfMembers = bytes > _freeMemberBytes;
         if (IsFullOfMembers)
         {
-            return new Verdict(
+            return new ApiError(
                 ErrorCode.GroupMaxSizeReached,
                 "Group members have reached their memory limit: raise group.coordinator.max.member.bytes.");
         }

@@ -53,7 +53,7 @@ internal readonly record struct AppendResult
     public string? ErrorMessage { get; init; }
 
     /// <summary>Whether the response includes the error message. Kafka includes it for some errors only.</summary>
-    public bool TellsMessage { get; init; }
+    public bool SendsMessage { get; init; }
 
     /// <summary>Per-record errors; empty unless individual records are invalid.</summary>
     public IReadOnlyList<RecordError> RecordErrors { get; init; }

@@ -13,7 +13,7 @@ internal readonly record struct BatchVerdict
     public string? Message { get; init; }
 
     /// <summary>Whether the response includes the error message. Kafka includes it for some errors only.</summary>
-    public bool TellsMessage { get; init; }
+    public bool SendsMessage { get; init; }
 
     public IReadOnlyList<RecordError>? RecordErrors { get; init; }
 
@@ -96,7 +96,7 @@ internal static class BatchValidator
     };
 
     private static BatchVerdict RefuseFrame(string message) =>
-        new() { Error = ErrorCode.CorruptMessage, Message = message, TellsMessage = true, HidesLogStart = true };
+        new() { Error = ErrorCode.CorruptMessage, Message = message, SendsMessage = true, HidesLogStart = true };
 
     private static BatchVerdict CheckHeader(RecordBatch batch, LogSettings settings)
     {
@@ -180,7 +180,7 @@ internal static class BatchValidator
     }
 
     private static BatchVerdict RefuseRecords(ErrorCode code, string message, List<RecordError> errors) =>
-        new() { Error = code, Message = message, TellsMessage = true, RecordErrors = errors };
+        new() { Error = code, Message = message, SendsMessage = true, RecordErrors = errors };
 
     private static BatchVerdict Recompress(
         RecordBatch batch, ReadOnlySpan<byte> bytes, LogSettings settings, long maxTimestamp)

@@ -95,9 +95,9 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 
         public void MoveTo(string path) => file.MoveTo(path);
 
-        public int Lend() => file.Lend();
+        public int AcquireDescriptor() => file.AcquireDescriptor();
 
-        public void TakeBack() => file.TakeBack();
+        public void ReleaseDescriptor() => file.ReleaseDescriptor();
 
         public void Dispose() => file.Dispose();
     }

@@ -86,10 +86,10 @@ internal interface IDiskFile : IDisposable
     /// Acquires the operating system's file descriptor, which stays open until it is released, even after disposal.
     /// Returns -1 if the file has no descriptor.
     /// </summary>
-    int Lend() => -1;
+    int AcquireDescriptor() => -1;
 
     /// <summary>Releases one acquisition of the file descriptor.</summary>
-    void TakeBack()
+    void ReleaseDescriptor()
     {
     }
 }

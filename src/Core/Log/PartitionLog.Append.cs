@@ -41,7 +41,7 @@ internal sealed partial class PartitionLog
             return AppendResult.Refused(
                 verdict.Error, verdict.HidesLogStart ? Offset.None : LogStartOffset, verdict.Message,
                 verdict.RecordErrors) with
-            { TellsMessage = verdict.TellsMessage };
+            { SendsMessage = verdict.SendsMessage };
         }
 
         try

@@ -12,10 +12,10 @@ namespace Millrace.Core.Model;
 internal sealed class LinearPattern
 {
     /// <summary>The maximum length of an expression. Kafka has no such limit.</summary>
-    public const int MostCharacters = 1000;
+    public const int MaxCharacters = 1000;
 
     /// <summary>The default limit on automaton nodes; a{100} has this many.</summary>
-    public const int MostNodes = 500;
+    public const int MaxNodes = 500;
 
     private const string Limit = "REGEX_NONBACKTRACKING_MAX_AUTOMATA_SIZE";
 
@@ -30,7 +30,7 @@ internal sealed class LinearPattern
     /// <summary>Parses an expression. Returns false, with the reason, if it is invalid or too large.</summary>
     public static bool TryParse(
         string text, [NotNullWhen(true)] out LinearPattern? pattern, [NotNullWhen(false)] out string? problem) =>
-        TryParse(text, text, MostNodes, out pattern, out problem);
+        TryParse(text, text, MaxNodes, out pattern, out problem);
 
     /// <summary>Parses an expression written in another syntax, given its .NET translation.</summary>
     public static bool TryParse(
@@ -38,7 +38,7 @@ internal sealed class LinearPattern
         [NotNullWhen(false)] out string? problem)
     {
         pattern = null;
-        problem = WhatIsTooLong(text);
+        problem = LengthError(text);
         if (problem is not null)
             return false;
         try
@@ -56,8 +56,8 @@ internal sealed class LinearPattern
     }
 
     /// <summary>The error for an expression that is too long; null if its length is acceptable.</summary>
-    public static string? WhatIsTooLong(string text) =>
-        text.Length > MostCharacters ? $"it is longer than {MostCharacters} characters" : null;
+    public static string? LengthError(string text) =>
+        text.Length > MaxCharacters ? $"it is longer than {MaxCharacters} characters" : null;
 
     private static Regex Compile(string text, int maxNodes)
     {

@@ -7,7 +7,7 @@ namespace Millrace.Core.Share;
 /// This node's share sessions (KIP-932). Each request carries the next session epoch, so that a lost or repeated
 /// request is detected. A pure core: the shell serialises the calls.
 /// <para>1. A group member has at most one session.</para>
-/// <para>2. The number of sessions never exceeds the limit. Together they hold at most <see cref="MostPartitions"/>,
+/// <para>2. The number of sessions never exceeds the limit. Together they hold at most <see cref="MaxPartitions"/>,
 /// including unknown partitions, whose topic may become known later.</para>
 /// <para>3. Epoch 0 opens a session and -1 closes it; any other must be the next epoch. A wrong epoch changes
 /// nothing.</para>
@@ -19,14 +19,14 @@ internal sealed class ShareSessions(int limit)
     public const int Final = -1;
 
     /// <summary>Partitions that all sessions may hold together.</summary>
-    public const int MostPartitions = 1_000_000;
+    public const int MaxPartitions = 1_000_000;
 
     private readonly Dictionary<ShareSessionKey, ShareSession> _sessions = [];
     private int _partitions;
 
     public int Count => _sessions.Count;
 
-    private int FreePartitions => MostPartitions - _partitions;
+    private int FreePartitions => MaxPartitions - _partitions;
 
     /// <summary>
     /// Opens a session for a ShareFetch with epoch <see cref="Initial"/>, replacing the member's previous one.

@@ -10,7 +10,7 @@ internal sealed record ClientFacts(
     string ClientId, string SoftwareName, string SoftwareVersion, string Address, int Port)
 {
     /// <summary>The length to which client-supplied strings are truncated before they are stored or matched.</summary>
-    public const int MostCharacters = 255;
+    public const int MaxCharacters = 255;
 
     /// <summary>Returns a copy with the client-supplied strings truncated.</summary>
     public ClientFacts Cut() => this with
@@ -20,5 +20,5 @@ internal sealed record ClientFacts(
         SoftwareVersion = Cut(SoftwareVersion),
     };
 
-    private static string Cut(string text) => text.Length <= MostCharacters ? text : text[..MostCharacters];
+    private static string Cut(string text) => text.Length <= MaxCharacters ? text : text[..MaxCharacters];
 }

@@ -35,8 +35,8 @@ internal sealed class ClientInstance(Uuid id)
     public Instant LastActive { get; private set; }
 
     /// <summary>How long the client may be idle before it is evicted.</summary>
-    public long MostSilenceMs =>
-        Math.Max(ClientInstances.LeastSilenceMs, (long)ClientInstances.SilentIntervals * Subscription.IntervalMs);
+    public long MaxIdleMs =>
+        Math.Max(ClientInstances.MinIdleMs, (long)ClientInstances.IdleIntervals * Subscription.IntervalMs);
 
     /// <summary>When the client pushed <see cref="Samples"/>.</summary>
     public Instant? PushedAt { get; private set; }

@@ -12,20 +12,20 @@ namespace Millrace.Core.Telemetry;
 /// <summary>
 /// The clients that use telemetry (KIP-714), each with its last push. Pure; owned by the telemetry handlers, which
 /// serialise the calls. Nothing is durable: after a restart clients request their subscriptions again.
-/// <para>1. At most <see cref="MostInstances"/> clients and <see cref="MostWeight"/> of samples are kept; the least
+/// <para>1. At most <see cref="MaxInstances"/> clients and <see cref="MaxWeight"/> of samples are kept; the least
 /// recently active client is evicted first.</para>
-/// <para>2. Client-supplied strings are truncated to <see cref="ClientFacts.MostCharacters"/>.</para>
-/// <para>3. A client idle for <see cref="SilentIntervals"/> push intervals, and at least <see cref="LeastSilenceMs"/>,
+/// <para>2. Client-supplied strings are truncated to <see cref="ClientFacts.MaxCharacters"/>.</para>
+/// <para>3. A client idle for <see cref="IdleIntervals"/> push intervals, and at least <see cref="MinIdleMs"/>,
 /// is evicted on the next request from any client.</para>
 /// <para>4. A push may decompress to at most <see cref="Expansion"/> times the maximum push size.</para>
 /// </summary>
 internal sealed class ClientInstances(IRandomness randomness, int maxBytes)
 {
-    public const int MostInstances = 10_000;
-    public const long MostWeight = 50_000_000;
-    public const int MostSamplesOfOne = 5_000;
-    public const int SilentIntervals = 3;
-    public const int LeastSilenceMs = 300_000;
+    public const int MaxInstances = 10_000;
+    public const long MaxWeight = 50_000_000;
+    public const int MaxSamplesPerPush = 5_000;
+    public const int IdleIntervals = 3;
+    public const int MinIdleMs = 300_000;
     public const int Expansion = 4;
 
     /// <summary>The accepted compression types, in order of preference.</summary>
@@ -88,7 +88,7 @@ internal sealed class ClientInstances(IRandomness randomness, int maxBytes)
         {
             try
             {
-                Keep(instance, OtlpMetrics.Read(content!.Memory.Span, MostSamplesOfOne), now);
+                Keep(instance, OtlpMetrics.Read(content!.Memory.Span, MaxSamplesPerPush), now);
                 return ErrorCode.None;
             }
             catch (MalformedFrameException)
@@ -110,7 +110,7 @@ internal sealed class ClientInstances(IRandomness randomness, int maxBytes)
         }
         else
         {
-            if (_instances.Count >= MostInstances)
+            if (_instances.Count >= MaxInstances)
                 RemoveFirst();
             _instances[id] = node = _byActivity.AddLast(new ClientInstance(id));
         }
@@ -124,14 +124,14 @@ internal sealed class ClientInstances(IRandomness randomness, int maxBytes)
         _weight -= instance.Weight;
         instance.Keep(samples, now);
         _weight += instance.Weight;
-        while (_weight > MostWeight)
+        while (_weight > MaxWeight)
             RemoveFirst();
     }
 
     /// <summary>Evicts idle clients from the head of the list, stopping at the first that has not expired.</summary>
     private void Forget(Instant now)
     {
-        while (_byActivity.First?.Value is { } first && first.LastActive + first.MostSilenceMs <= now)
+        while (_byActivity.First?.Value is { } first && first.LastActive + first.MaxIdleMs <= now)
             RemoveFirst();
     }
 

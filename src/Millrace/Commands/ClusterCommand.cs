@@ -85,7 +85,7 @@ internal sealed record ClusterRun(
         }
     }
 
-    public void TellIfDry(Option<bool> execute)
+    public void ReportDryRun(Option<bool> execute)
     {
         if (!Get(execute))
             Console.Error.WriteLine("Nothing was changed: add --execute to apply.");

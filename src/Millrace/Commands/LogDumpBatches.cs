@@ -65,7 +65,7 @@ internal sealed class LogDumpBatches(LogDumpOptions options, LogDumpOutput outpu
 
     private void Records(scoped in RecordBatch batch, string topic, bool isFiltered)
     {
-        if (BatchRecords.Open(batch, RecordCheck.LargestDecompressed, out BatchRecords opened) != DecompressResult.Ok)
+        if (BatchRecords.Open(batch, RecordCheck.MaxDecompressedBytes, out BatchRecords opened) != DecompressResult.Ok)
         {
             Damage(-1, $"the records from offset {batch.BaseOffset} on can't be decompressed");
             return;

@@ -53,7 +53,7 @@ public readonly ref struct RecordBatch
     internal const int DeleteHorizonBit = 0x40;
 
     private const int CodecMask = 0x07;
-    private const int SmallestOldMessage = 14;
+    private const int MinOldMessage = 14;
 
     private RecordBatch(ReadOnlySpan<byte> bytes) => Bytes = bytes;
 
@@ -121,7 +121,7 @@ public readonly ref struct RecordBatch
         if (data.Length < Overhead)
             return RecordBatchError.Incomplete;
         int length = BinaryPrimitives.ReadInt32BigEndian(data[LengthAt..]);
-        if (length is < SmallestOldMessage or > int.MaxValue - Overhead)
+        if (length is < MinOldMessage or > int.MaxValue - Overhead)
             return RecordBatchError.InvalidLength;
         if (data.Length <= MagicAt)
             return RecordBatchError.Incomplete;

@@ -8,13 +8,13 @@ public interface IRecordSource
 
     /// <summary>
     /// Acquires a descriptor of the file that holds the bytes at the same positions. It stays valid until
-    /// <see cref="TakeBack"/>, whatever happens to the file. Returns -1 if the source has no descriptor.
+    /// <see cref="ReleaseDescriptor"/>, whatever happens to the file. Returns -1 if the source has no descriptor.
     /// </summary>
     /// <exception cref="IOException">The file is gone.</exception>
-    int Lend() => -1;
+    int AcquireDescriptor() => -1;
 
     /// <summary>Releases one acquisition of the descriptor.</summary>
-    void TakeBack()
+    void ReleaseDescriptor()
     {
     }
 }

@@ -50,9 +50,9 @@ public readonly struct RecordData
     /// <summary>
     /// Acquires the descriptor of the file that stores the bytes; false if they must be copied instead.
     /// </summary>
-    internal bool TryLend(int at, out StoredSlice slice)
+    internal bool TryAcquireSlice(int at, out StoredSlice slice)
     {
-        var descriptor = _source?.Lend() ?? -1;
+        var descriptor = _source?.AcquireDescriptor() ?? -1;
         slice = descriptor < 0 ? default : new StoredSlice(_source!, descriptor, _position, Length, at);
         return descriptor >= 0;
     }

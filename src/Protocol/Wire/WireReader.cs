@@ -13,20 +13,20 @@ namespace Millrace.Protocol.Wire;
 /// </para>
 /// <para>1. No read passes the end of the frame.</para>
 /// <para>2. Allocation follows the bytes present, never an announced count.</para>
-/// <para>3. A frame has at most <see cref="MostElements"/> array elements; a client's request has at most
+/// <para>3. A frame has at most <see cref="MaxElements"/> array elements; a client's request has at most
 /// <see cref="ElementsOfRequest"/>.</para>
 /// </remarks>
 /// <exception cref="MalformedFrameException">Any read beyond the end or of a value that the type forbids.</exception>
 public ref struct WireReader
 {
     /// <summary>Array elements allowed in one frame; Kafka allows as many in one array.</summary>
-    public const int MostElements = 1_000_000;
+    public const int MaxElements = 1_000_000;
 
     /// <summary>
     /// Array elements allowed in a client's request, however large. Lower than the frame limit, because an element
     /// takes many times its wire size in memory and in the response.
     /// </summary>
-    public const int MostElementsOfRequest = 500_000;
+    public const int MaxRequestElements = 500_000;
 
     /// <summary>Array elements allowed in a client's request, however small they are.</summary>
     public const int TinyElements = 20_000;
@@ -47,7 +47,7 @@ public ref struct WireReader
     private readonly int _elements;
     private int _elementsLeft;
 
-    public WireReader(Memory<byte> frame, StringCache? strings = null, int elements = MostElements)
+    public WireReader(Memory<byte> frame, StringCache? strings = null, int elements = MaxElements)
     {
         _elements = _elementsLeft = elements;
         _frame = frame;
@@ -65,7 +65,7 @@ public ref struct WireReader
 
     /// <summary>The total number of array elements allowed in a request of the given size.</summary>
     public static int ElementsOfRequest(int bytes) =>
-        Math.Min(MostElementsOfRequest, TinyElements + bytes / BytesPerElement);
+        Math.Min(MaxRequestElements, TinyElements + bytes / BytesPerElement);
 
     public bool Boolean() => Take(1)[0] != 0;
 

@@ -7,7 +7,7 @@ namespace Millrace.Protocol.Wire;
 /// <summary>
 /// Writes Kafka's primitive types into a growable pooled buffer. One instance is reused for many messages; disposing it
 /// returns the buffer.
-/// If the owner sets <see cref="MostSlices"/>, large stored records are not copied. They are listed in
+/// If the owner sets <see cref="MaxSlices"/>, large stored records are not copied. They are listed in
 /// <see cref="Slices"/>, which the owner sends between the buffered bytes. Their file descriptors are released by
 /// <see cref="Clear"/>, or earlier by the owner.
 /// </summary>
@@ -27,10 +27,10 @@ public sealed class WireWriter : IDisposable
     /// <summary>
     /// The maximum number of slices sent directly from files; by default 0, so that everything is copied.
     /// </summary>
-    public int MostSlices { get; set; }
+    public int MaxSlices { get; set; }
 
     /// <summary>The minimum size in bytes of a slice that is sent directly from its file.</summary>
-    public int LeastSlice { get; set; }
+    public int MinSliceBytes { get; set; }
 
     /// <summary>The file ranges to send, in order.</summary>
     public IReadOnlyList<StoredSlice> Slices => _slices;
@@ -52,7 +52,7 @@ public sealed class WireWriter : IDisposable
     public void Clear()
     {
         while (_slicesReleased < _slices.Count)
-            TakeBackSlice();
+            ReleaseSlice();
         _slices.Clear();
         _slicesReleased = 0;
         Length = 0;
@@ -75,7 +75,7 @@ public sealed class WireWriter : IDisposable
     }
 
     /// <summary>Releases the descriptor of the first slice that still holds one.</summary>
-    public void TakeBackSlice() => _slices[_slicesReleased++].Source.TakeBack();
+    public void ReleaseSlice() => _slices[_slicesReleased++].Source.ReleaseDescriptor();
 
     public void Boolean(bool value) => Reserve(1)[0] = value ? (byte)1 : (byte)0;
 
@@ -156,7 +156,7 @@ public sealed class WireWriter : IDisposable
     public void Records(in RecordData value, bool flexible)
     {
         ArrayCount(value.IsNull ? -1 : value.Length, flexible);
-        if (value.Length >= LeastSlice && _slices.Count < MostSlices && value.TryLend(Length, out var slice))
+        if (value.Length >= MinSliceBytes && _slices.Count < MaxSlices && value.TryAcquireSlice(Length, out var slice))
         {
             _slices.Add(slice);
             SlicedBytes += slice.Length;

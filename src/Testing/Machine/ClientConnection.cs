@@ -47,9 +47,9 @@ internal sealed class ClientConnection(
     /// <summary>Whether response bytes are still waiting for the socket.</summary>
     public bool HasUnsent => !_isClosed && _sent < _out.Length;
 
-    public void HoldBack() => _pauseCount++;
+    public void PauseReads() => _pauseCount++;
 
-    public void GoOn()
+    public void ResumeReads()
     {
         _pauseCount--;
         HandleFrames();
@@ -155,7 +155,7 @@ internal sealed class ClientConnection(
         _fault = null;
         if (fault is { Delay: var delay } && delay > TimeSpan.Zero)
             loop.Schedule(loop.Steady + (long)delay.TotalMilliseconds, () => SendResponse(request, response));
-        else if (fault is { LosesAnswer: true })
+        else if (fault is { LosesResponse: true })
             Close();
         else
             SendResponse(request, response);

@@ -8,7 +8,7 @@ namespace Millrace.Clients.Conformance;
 public sealed class ConformanceRun : IAsyncDisposable
 {
     private const string Suite = "conformance";
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(12);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(12);
 
     private readonly DirectoryInfo _answers = Directory.CreateTempSubdirectory("millrace-conformance-");
     private readonly Lazy<Task> _run;
@@ -54,7 +54,7 @@ public sealed class ConformanceRun : IAsyncDisposable
         await using var server = await MillraceServer.Start();
         await using var suite = ChildProcess.Start(
             Peers.Require(Suite, "run"), "--bootstrap", server.Bootstrap, "--out", _answers.FullName);
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitTimeout);
         var printed = suite.Output.ReadToEndAsync(deadline.Token);
         await suite.Exit(deadline.Token);
         await printed;

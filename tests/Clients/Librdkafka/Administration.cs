@@ -8,7 +8,7 @@ namespace Millrace.Clients.Librdkafka;
 [Trait(ClientTable.Feature, "admin")]
 public sealed class Administration(BrokerUnderTest broker)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
     [Fact]
     public async Task CreatesDescribesAndDeletesTopics()
@@ -20,10 +20,10 @@ public sealed class Administration(BrokerUnderTest broker)
         Assert.Equal([0, 1, 2], description.Partitions.Select(partition => partition.Partition));
         Assert.All(description.Partitions, partition => Assert.Equal(Ids(partition.Replicas), Ids(partition.ISR)));
         Assert.False(description.IsInternal);
-        Assert.Contains(admin.GetMetadata(Patience).Topics, each => each.Topic == topic);
+        Assert.Contains(admin.GetMetadata(WaitTimeout).Topics, each => each.Topic == topic);
 
         await admin.DeleteTopicsAsync([topic]);
-        Assert.DoesNotContain(admin.GetMetadata(Patience).Topics, each => each.Topic == topic);
+        Assert.DoesNotContain(admin.GetMetadata(WaitTimeout).Topics, each => each.Topic == topic);
         var gone = await Assert.ThrowsAsync<DeleteTopicsException>(() => admin.DeleteTopicsAsync([topic]));
         Assert.Equal(ErrorCode.UnknownTopicOrPart, Assert.Single(gone.Results).Error.Code);
     }
@@ -46,7 +46,7 @@ public sealed class Administration(BrokerUnderTest broker)
         using var admin = broker.Admin();
         var topic = broker.NewName("topic");
         await admin.CreateTopicsAsync([new TopicSpecification { Name = topic }], new() { ValidateOnly = true });
-        Assert.DoesNotContain(admin.GetMetadata(Patience).Topics, each => each.Topic == topic);
+        Assert.DoesNotContain(admin.GetMetadata(WaitTimeout).Topics, each => each.Topic == topic);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class Administration(BrokerUnderTest broker)
         using var admin = broker.Admin();
         var topic = await broker.CreateTopic(partitions: 2);
         await admin.CreatePartitionsAsync([new PartitionsSpecification { Topic = topic, IncreaseTo = 5 }]);
-        Assert.Equal(5, admin.GetMetadata(topic, Patience).Topics[0].Partitions.Count);
+        Assert.Equal(5, admin.GetMetadata(topic, WaitTimeout).Topics[0].Partitions.Count);
         using var producer = broker.Producer();
         await producer.Produce(new TopicPartition(topic, 4), [Sample.New(null, "value")]);
 

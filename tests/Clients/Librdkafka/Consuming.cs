@@ -6,7 +6,7 @@ namespace Millrace.Clients.Librdkafka;
 public sealed class Consuming(BrokerUnderTest broker)
 {
     private const long Start = 1_700_000_000_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
     [Fact]
     public async Task FromAnyOffset()
@@ -17,7 +17,7 @@ public sealed class Consuming(BrokerUnderTest broker)
         Assert.Equal(42, consumer.Take(1)[0].Offset.Value);
         consumer.Seek(new TopicPartitionOffset(partition, 7));
         Assert.Equal(Enumerable.Range(7, 20), consumer.Take(20).Select(record => (int)record.Offset.Value));
-        var watermarks = consumer.QueryWatermarkOffsets(partition, Patience);
+        var watermarks = consumer.QueryWatermarkOffsets(partition, WaitTimeout);
         Assert.Equal((0, 100), (watermarks.Low.Value, watermarks.High.Value));
     }
 
@@ -57,7 +57,7 @@ public sealed class Consuming(BrokerUnderTest broker)
         long OffsetAt(long time)
         {
             var timestamp = new Timestamp(time, TimestampType.CreateTime);
-            return consumer.OffsetsForTimes([new(partition, timestamp)], Patience)[0].Offset.Value;
+            return consumer.OffsetsForTimes([new(partition, timestamp)], WaitTimeout)[0].Offset.Value;
         }
 
         Assert.Equal(0, OffsetAt(0));

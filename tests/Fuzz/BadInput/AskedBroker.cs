@@ -9,9 +9,9 @@ namespace Millrace.Fuzz.BadInput;
 /// <summary>A broker that rows are asked of: a simulated one, or any that listens, such as Apache Kafka.</summary>
 internal sealed class AskedBroker
 {
-    private const int Patience = 40;
+    private const int WaitTimeout = 40;
     private const int StepMs = 500;
-    private const int MostMs = 8000;
+    private const int MaxMs = 8000;
 
     private readonly string? _host;
     private readonly int _port;
@@ -76,19 +76,19 @@ internal sealed class AskedBroker
         var exchange = new Exchange(Simulated, frame);
         exchange.Receive();
         Simulated.Loop.RunPosted();
-        for (var i = 0; i < Patience && !exchange.IsSettled; i++)
+        for (var i = 0; i < WaitTimeout && !exchange.IsSettled; i++)
             Simulated.Loop.Advance(StepMs);
         return exchange.IsSettled ? exchange.Response : throw new TimeoutException("no answer");
     }
 
     private IMessage? AskOverSocket(byte[] frame)
     {
-        using var client = new TcpClient(_host!, _port) { ReceiveTimeout = MostMs };
+        using var client = new TcpClient(_host!, _port) { ReceiveTimeout = MaxMs };
         var stream = client.GetStream();
         var size = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32BigEndian(size, frame.Length);
         stream.Write([.. size, .. frame]);
-        if (!stream.Socket.Poll(MostMs * 1000, SelectMode.SelectRead))
+        if (!stream.Socket.Poll(MaxMs * 1000, SelectMode.SelectRead))
             throw new TimeoutException("no answer");
         if (stream.ReadAtLeast(size, size.Length, throwOnEndOfStream: false) < size.Length)
             return null;

@@ -23,7 +23,7 @@ public sealed class ManyElementsTests
     [MemberData(nameof(Served))]
     public void TooManyAreRefused(ApiKey key)
     {
-        foreach (var (what, exchange) in Exchanges(key, 2 * WireReader.MostElementsOfRequest))
+        foreach (var (what, exchange) in Exchanges(key, 2 * WireReader.MaxRequestElements))
         {
             var allocated = Allocated(exchange);
             Assert.True(exchange.ClosedBecause is not null, $"{what}: taken, {exchange.Frame.Length} bytes");

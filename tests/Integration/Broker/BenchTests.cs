@@ -7,7 +7,7 @@ namespace Millrace.Integration.Broker;
 /// <summary><c>millrace bench</c> as a program, against a server.</summary>
 public sealed class BenchTests
 {
-    private const int MostSeconds = 16;
+    private const int MaxSeconds = 16;
 
     private static readonly string[] Brief = ["--warm-up", "0.2", "--limit-seconds", "0.1", "-o", "json"];
 
@@ -27,7 +27,7 @@ public sealed class BenchTests
 
         var root = report.RootElement;
         Assert.Equal(arguments.Split(' ')[0], root.GetProperty("bench").GetString());
-        Assert.InRange(root.GetProperty("figures").GetProperty("seconds").GetDouble(), 1, MostSeconds);
+        Assert.InRange(root.GetProperty("figures").GetProperty("seconds").GetDouble(), 1, MaxSeconds);
         foreach (var figure in new[] { "megabytesPerSecond", "recordsPerSecond", "records", "bytes" })
             Positive(root.GetProperty("figures"), figure);
         foreach (var percentile in new[] { "p50", "p99", "p999", "max", "count" })
@@ -105,7 +105,7 @@ public sealed class BenchTests
             if (await program.Exit(deadline.Token) == 0)
                 return JsonDocument.Parse(output);
             Assert.True(
-                seconds < MostSeconds && program.Errors.Contains("increase --seconds", StringComparison.Ordinal),
+                seconds < MaxSeconds && program.Errors.Contains("increase --seconds", StringComparison.Ordinal),
                 program.Errors);
         }
     }

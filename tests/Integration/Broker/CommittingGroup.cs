@@ -7,7 +7,7 @@ namespace Millrace.Integration.Broker;
 /// <summary>A group of one consumer that reads and commits all the time, and knows what was acknowledged.</summary>
 internal sealed class CommittingGroup : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private readonly IConsumer<string, string> _consumer;
     private readonly IConsumer<string, string> _observer;
     private readonly List<TopicPartition> _partitions;
@@ -59,7 +59,7 @@ internal sealed class CommittingGroup : IAsyncDisposable
     /// </summary>
     public void AssertHasNotGoneBack(Dictionary<TopicPartition, long> acknowledged)
     {
-        var held = _observer.Committed(_partitions, Patience)
+        var held = _observer.Committed(_partitions, WaitTimeout)
             .ToDictionary(committed => committed.TopicPartition, committed => committed.Offset.Value);
         Assert.NotEmpty(acknowledged);
         foreach (var (partition, offset) in acknowledged.Where(one => held[one.Key] < one.Value))

@@ -9,12 +9,12 @@ namespace Millrace.Integration.Broker;
 /// </summary>
 internal sealed class CountingProducer : IDisposable
 {
-    private const int MostInFlight = 200;
+    private const int MaxInFlight = 200;
 
     private readonly IProducer<string, string> _producer;
     private readonly string _topic;
     private readonly List<long>[] _offsets;
-    private readonly SemaphoreSlim _room = new(MostInFlight);
+    private readonly SemaphoreSlim _room = new(MaxInFlight);
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
     private int _produced;

@@ -8,7 +8,7 @@ namespace Millrace.Integration.Broker;
 internal sealed class GoodClient : IAsyncDisposable
 {
     private const string Topic = "good";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
     private readonly IProducer<string, string> _producer;
     private readonly IConsumer<string, string> _consumer;
     private readonly CancellationTokenSource _stop = new();
@@ -67,7 +67,7 @@ internal sealed class GoodClient : IAsyncDisposable
             Assert.Equal(i, sent.Offset.Value);
             if (i == 0)
                 _consumer.Assign(new TopicPartitionOffset(sent.TopicPartition, 0));
-            var received = _consumer.Consume(Patience);
+            var received = _consumer.Consume(WaitTimeout);
             Assert.Equal(value, received.Message.Value);
             Interlocked.Increment(ref _trips);
         }

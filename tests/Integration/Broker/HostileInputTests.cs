@@ -14,7 +14,7 @@ public sealed class HostileInputTests(ServerUnderAttack server) : IClassFixture<
 
     /// <summary>Two loops at once, each with buffers of twice the most that a batch may expand to.</summary>
     private const int BombMegabytes = 128;
-    private const int MostFrameBytes = 104_857_600;
+    private const int MaxFrameBytes = 104_857_600;
 
     private static readonly Dictionary<string, byte[]> Closing = new()
     {
@@ -99,7 +99,7 @@ public sealed class HostileInputTests(ServerUnderAttack server) : IClassFixture<
     public Task FiveHundredConnectionsThatSendSlowly() => server.Withstands(async () =>
     {
         var announced = new byte[4 + 1_000];
-        System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(announced, MostFrameBytes);
+        System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(announced, MaxFrameBytes);
         var connections = await Task.WhenAll(Enumerable.Range(0, 500).Select(_ => RawConnection.Open(server.Port)));
         for (var i = 0; i < 20; i++)
         {

@@ -5,7 +5,7 @@ namespace Millrace.Integration.Broker;
 /// <summary>What partitions hold, from their beginning to their end.</summary>
 internal static class Logs
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The records of each partition.</summary>
     public static List<List<ConsumeResult<string, string>>> Read(
@@ -38,7 +38,7 @@ internal static class Logs
             partition => partition, _ => new List<ConsumeResult<T, T>>());
         for (var ended = 0; ended < partitions.Count;)
         {
-            var result = consumer.Consume(Patience) ?? throw new TimeoutException("the logs do not come to an end");
+            var result = consumer.Consume(WaitTimeout) ?? throw new TimeoutException("the logs do not come to an end");
             if (result.IsPartitionEOF)
                 ended++;
             else

@@ -45,12 +45,12 @@ public sealed class QuotaTests
         for (var read = 0; read < Records; read++)
             Assert.Equal(RecordBytes, consumer.Consume(deadline.Token).Message.Value.Length);
 
-        await Poll.Until(() => produced.LongestMs > 0, () => "the producer was not told to wait");
+        await Poll.Until(() => produced.MaxMs > 0, () => "the producer was not told to wait");
         await Poll.Until(
             () =>
             {
                 consumer.Consume(TimeSpan.Zero); // which brings the statistics
-                return consumed.LongestMs > 0;
+                return consumed.MaxMs > 0;
             },
             () => "the consumer was not told to wait");
     }
@@ -60,14 +60,14 @@ public sealed class QuotaTests
     {
         private long _longestMs;
 
-        public long LongestMs => Volatile.Read(ref _longestMs);
+        public long MaxMs => Volatile.Read(ref _longestMs);
 
         public void Take(string json)
         {
             using var statistics = JsonDocument.Parse(json);
             var longest = statistics.RootElement.GetProperty("brokers").EnumerateObject()
                 .Max(broker => broker.Value.GetProperty("throttle").GetProperty("max").GetInt64());
-            Volatile.Write(ref _longestMs, Math.Max(longest, LongestMs));
+            Volatile.Write(ref _longestMs, Math.Max(longest, MaxMs));
         }
     }
 }

@@ -14,8 +14,8 @@ namespace Millrace.Integration.Broker;
 public sealed class ScaleTests(ITestOutputHelper output)
 {
     private const int TopicPartitions = 1000;
-    private const int MostOpenFiles = 1024;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private const int MaxOpenFiles = 1024;
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(10);
 
     private static int Partitions { get; } = FromEnvironment("MILLRACE_PARTITIONS", 2000);
 
@@ -24,7 +24,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
     [Fact]
     public async Task ManyPartitionsAndFewFiles()
     {
-        await using var server = await MillraceServer.StartWith(MostOpenFiles);
+        await using var server = await MillraceServer.StartWith(MaxOpenFiles);
         var topics = Enumerable.Range(0, Partitions / TopicPartitions).Select(number => $"scale-{number}").ToList();
 
         await Step(server, "create", () => Create(server.Bootstrap, topics));
@@ -49,7 +49,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
         {
             await admin.CreateTopicsAsync(
                 [new TopicSpecification { Name = topic, NumPartitions = TopicPartitions, ReplicationFactor = 1 }],
-                new CreateTopicsOptions { RequestTimeout = Patience, OperationTimeout = Patience });
+                new CreateTopicsOptions { RequestTimeout = WaitTimeout, OperationTimeout = WaitTimeout });
         }
     }
 
@@ -61,7 +61,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
             BootstrapServers = bootstrap,
             Acks = Acks.All,
             LingerMs = 5,
-            MessageTimeoutMs = (int)Patience.TotalMilliseconds,
+            MessageTimeoutMs = (int)WaitTimeout.TotalMilliseconds,
         }).SetLogHandler((_, _) => { }).Build();
         await Task.WhenAll(All(topics).Select(
             partition => producer.ProduceAsync(partition, new() { Key = $"{partition}", Value = value })));
@@ -94,7 +94,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
         if (isRunning)
         {
             var figures = ProcessFigures.Of(server.Process.Id);
-            Assert.InRange(figures.OpenFiles, 1, MostOpenFiles);
+            Assert.InRange(figures.OpenFiles, 1, MaxOpenFiles);
             row += $"{figures.ResidentMb,8} MB{figures.OpenFiles,7} files{figures.Threads,5} threads"
                 + $"{figures.CpuSeconds,8:F1} s CPU";
         }

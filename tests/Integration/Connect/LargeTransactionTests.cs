@@ -11,7 +11,7 @@ namespace Millrace.Integration.Connect;
 /// </summary>
 public sealed class LargeTransactionTests
 {
-    private const long MostMemory = 512L << 20;
+    private const long MaxMemory = 512L << 20;
 
     private static readonly int Rows = int.TryParse(
         Environment.GetEnvironmentVariable("MILLRACE_CDC_ROWS"), CultureInfo.InvariantCulture, out var rows)
@@ -35,10 +35,10 @@ public sealed class LargeTransactionTests
         foreach (var end in new[] { "ROLLBACK", "COMMIT" })
             await postgres.PsqlAsync("postgres", $"BEGIN; INSERT INTO large SELECT g, repeat('x', 160) FROM "
                 + $"generate_series(1, {Rows}) g; {end}; INSERT INTO small VALUES ({end.Length});");
-        await postgres.ConfirmedAsync("large", () => server.Errors, patience: TimeSpan.FromMinutes(3));
+        await postgres.ConfirmedAsync("large", () => server.Errors, waitTimeout: TimeSpan.FromMinutes(3));
         using var process = Process.GetProcessById(server.Process.Id);
         FaultRun.Report($"{Rows} rows in one transaction: peak {process.PeakWorkingSet64 >> 20} MB");
-        Assert.True(process.PeakWorkingSet64 < MostMemory, $"{process.PeakWorkingSet64 >> 20} MB");
+        Assert.True(process.PeakWorkingSet64 < MaxMemory, $"{process.PeakWorkingSet64 >> 20} MB");
         Assert.Equal(Rows, TopicReader.Count(server.Bootstrap, "large.public.large"));
         Assert.Equal(2, TopicReader.Count(server.Bootstrap, "large.public.small"));
         File.Delete(file);

@@ -5,7 +5,7 @@ namespace Millrace.Integration.Connect;
 /// <summary>Apache Kafka from the peers' folder; absent peers are a reason to skip.</summary>
 internal sealed class PeerKafka : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2); // Java's start, on a machine that is busy
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2); // Java's start, on a machine that is busy
 
     private readonly ChildProcess _process;
     private readonly DirectoryInfo _directory;
@@ -44,7 +44,7 @@ internal sealed class PeerKafka : IAsyncDisposable
         {
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(
                 TestContext.Current.CancellationToken);
-            deadline.CancelAfter(Patience);
+            deadline.CancelAfter(WaitTimeout);
             Assert.Equal("ready", await kafka._process.Output.ReadLineAsync(deadline.Token));
             return kafka;
         }

@@ -249,14 +249,14 @@ public sealed class PrivatePostgres : IAsyncDisposable
     }
 
     /// <summary>Waits until the slot's reader has confirmed all that is committed by now, or a position.</summary>
-    public async Task ConfirmedAsync(string slot, Func<string> state, string? end = null, TimeSpan? patience = null)
+    public async Task ConfirmedAsync(string slot, Func<string> state, string? end = null, TimeSpan? waitTimeout = null)
     {
         await using var connection = new NpgsqlConnection(ConnectionString());
         await connection.OpenAsync();
         end ??= await EndAsync();
         await using var command = new NpgsqlCommand("SELECT coalesce(bool_and(confirmed_flush_lsn >= "
             + $"'{end}'::pg_lsn), false) FROM pg_replication_slots WHERE slot_name = '{slot}'", connection);
-        await Poll.Until(async () => await command.ExecuteScalarAsync() is true, state, patience);
+        await Poll.Until(async () => await command.ExecuteScalarAsync() is true, state, waitTimeout);
     }
 
     /// <summary>The position behind all that is committed.</summary>

@@ -11,7 +11,7 @@ namespace Millrace.Integration.Docs;
 internal sealed class Reader : IAsyncDisposable
 {
     private const string Done = "-- done";
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
 
     private readonly DirectoryInfo? _directory;
     private readonly Dictionary<string, string> _replacements;
@@ -56,7 +56,7 @@ internal sealed class Reader : IAsyncDisposable
 
     /// <summary>Runs commands up to the first that fails; then all again, as who came too early does.</summary>
     public Task Run(string commands, string shown = "") => Poll.Until(
-        () => Succeeds(Here(commands), Here(shown)), () => $"{commands}\nfails:\n{_printed}", Patience);
+        () => Succeeds(Here(commands), Here(shown)), () => $"{commands}\nfails:\n{_printed}", WaitTimeout);
 
     public async ValueTask DisposeAsync()
     {
@@ -117,7 +117,7 @@ internal sealed class Reader : IAsyncDisposable
     private async Task<string> Line(Func<string> state)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
-        deadline.CancelAfter(Patience);
+        deadline.CancelAfter(WaitTimeout);
         try
         {
             if (await _shell.Output.ReadLineAsync(deadline.Token) is { } line)

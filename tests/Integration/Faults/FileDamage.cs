@@ -8,7 +8,7 @@ namespace Millrace.Integration.Faults;
 /// <param name="Bits">Which bits are flipped, counted from the beginning of the file.</param>
 internal sealed record FileDamage(string File, long Length, IReadOnlyList<long> Bits)
 {
-    private const int MostFlips = 8;
+    private const int MaxFlips = 8;
     private const double ShareOfLogs = 0.4;
 
     /// <summary>A random one of a random file; every kind of file gets its share, records a larger one.</summary>
@@ -29,7 +29,7 @@ internal sealed record FileDamage(string File, long Length, IReadOnlyList<long> 
         return random.Next(2) == 0
             ? new FileDamage(path, random.NextInt64(length), [])
             : new FileDamage(path, length, [
-                .. Enumerable.Range(0, random.Next(1, MostFlips)).Select(_ => random.NextInt64(length * 8)).Distinct(),
+                .. Enumerable.Range(0, random.Next(1, MaxFlips)).Select(_ => random.NextInt64(length * 8)).Distinct(),
             ]);
     }
 

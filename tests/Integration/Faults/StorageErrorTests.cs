@@ -7,8 +7,8 @@ namespace Millrace.Integration.Faults;
 public sealed class StorageErrorTests
 {
     private const int Afterwards = 5;
-    private const int MostFlushesBefore = 50;
-    private const int MostWrites = 2_000;
+    private const int MaxFlushesBefore = 50;
+    private const int MaxWrites = 2_000;
 
     /// <summary>
     /// After a flush has failed nothing is promised any more, in no partition: the system may have thrown away what it
@@ -24,7 +24,7 @@ public sealed class StorageErrorTests
         await FaultRun.Each(rounds, async random =>
         {
             await writers.Write(10);
-            var when = $"{random.Next(1, MostFlushesBefore)}{(round++ % 2 == 0 ? "" : "+")}";
+            var when = $"{random.Next(1, MaxFlushesBefore)}{(round++ % 2 == 0 ? "" : "+")}";
             await using (var strace = await Strace.Attach(server, "fdatasync", "EIO", when))
             {
                 await AssertEndsForGood(writers);
@@ -82,7 +82,7 @@ public sealed class StorageErrorTests
             var error = ErrorCode.NoError;
             for (var i = 0; error == ErrorCode.NoError && !refused.Task.IsCompleted; i++)
             {
-                Assert.True(i < MostWrites, "flushes fail and nobody hears of it");
+                Assert.True(i < MaxWrites, "flushes fail and nobody hears of it");
                 error = await writer.Write();
             }
 

@@ -14,7 +14,7 @@ public sealed class BackToKafkaTests
     private const int Records = 4_000;
     private const int Partitions = 3;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
     private static readonly string Padding = new('x', 1_000);
 
     [Theory]
@@ -89,7 +89,7 @@ public sealed class BackToKafkaTests
         }).Build();
         consumer.Subscribe("orders");
         for (var i = 0; i < Records / 4; i++)
-            Assert.NotNull(consumer.Consume(Patience));
+            Assert.NotNull(consumer.Consume(WaitTimeout));
         consumer.Commit();
         consumer.Close();
     }
@@ -112,14 +112,14 @@ public sealed class BackToKafkaTests
         }).Build();
         return string.Join('\n',
         [
-            string.Join(' ', admin.GetMetadata(Patience).Topics.Select(topic => topic.Topic)
+            string.Join(' ', admin.GetMetadata(WaitTimeout).Topics.Select(topic => topic.Topic)
                 .Order(StringComparer.Ordinal)),
             .. topics.TopicDescriptions.Select(topic => $"{topic.Name} {topic.TopicId}").Order(StringComparer.Ordinal),
             .. configs.SelectMany(topic => topic.Entries.Values
                 .Where(config => config.Source == ConfigSource.DynamicTopicConfig)
                 .Select(config => $"{topic.ConfigResource.Name} {config.Name} {config.Value}"))
                 .Order(StringComparer.Ordinal),
-            .. group.Committed(partitions.Where(partition => partition.Topic == "orders"), Patience)
+            .. group.Committed(partitions.Where(partition => partition.Topic == "orders"), WaitTimeout)
                 .Select(committed => $"{committed}"),
             .. Broker.Logs.Read(bootstrap, partitions).SelectMany(records => records).Select(record =>
                 $"{record.TopicPartitionOffset} {record.Message.Timestamp.UnixTimestampMs} {record.Message.Key} "

@@ -11,7 +11,7 @@ public sealed class FromKafkaTests
 {
     private const int Appended = 5;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     public static TheoryData<string, int> Directories => new()
     {
@@ -97,7 +97,7 @@ public sealed class FromKafkaTests
             partition => partition, _ => new List<ConsumeResult<byte[]?, byte[]?>>());
         for (var ended = 0; ended < partitions.Count;)
         {
-            var result = consumer.Consume(Patience)
+            var result = consumer.Consume(WaitTimeout)
                 ?? throw new TimeoutException($"{partitions.Count - ended} partitions do not end\n{server.Errors}");
             if (result.IsPartitionEOF)
                 ended++;
@@ -120,7 +120,7 @@ public sealed class FromKafkaTests
         }).SetLogHandler((_, _) => { }).Build();
         foreach (var partition in partitions)
         {
-            long End() => consumer.QueryWatermarkOffsets(partition, Patience).High.Value;
+            long End() => consumer.QueryWatermarkOffsets(partition, WaitTimeout).High.Value;
             if (ExpectedEnd(kafka, partition) is { } expected)
                 await Poll.Until(() => End() >= expected, () => $"{partition} ends at {End()}, not {expected}");
             var end = End();

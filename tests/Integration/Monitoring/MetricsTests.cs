@@ -10,7 +10,7 @@ public sealed class MetricsTests
     private const int Records = 10;
     private const int Read = 4;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task TellsOfRequestsTopicsAndGroups()
@@ -45,14 +45,14 @@ public sealed class MetricsTests
         {
             BootstrapServers = server.Bootstrap, TransactionalId = "t",
         }).Build();
-        producer.InitTransactions(Patience);
+        producer.InitTransactions(WaitTimeout);
         producer.BeginTransaction();
         await producer.ProduceAsync(Topic, new() { Value = "open" }, TestContext.Current.CancellationToken);
         using var asker = new ConsumerBuilder<Null, string>(new ConsumerConfig
         {
             BootstrapServers = server.Bootstrap, GroupId = "g", AllowAutoCreateTopics = false,
         }).Build();
-        Assert.Throws<KafkaException>(() => asker.QueryWatermarkOffsets(new("absent", 0), Patience));
+        Assert.Throws<KafkaException>(() => asker.QueryWatermarkOffsets(new("absent", 0), WaitTimeout));
 
         var scrape = await Scrape.Of(server);
 
@@ -61,7 +61,7 @@ public sealed class MetricsTests
         Assert.True(scrape["millrace_transaction_oldest_seconds"] > 0);
         Assert.Equal(1, scrape[$$"""kafka_cluster_partition_laststableoffsetlag{topic="{{Topic}}",partition="0"}"""]);
 
-        producer.CommitTransaction(Patience);
+        producer.CommitTransaction(WaitTimeout);
         await Poll.Until(
             async () => (await Scrape.Of(server))["millrace_transaction_oldest_seconds"] == 0,
             () => "the transaction does not end");
@@ -89,7 +89,7 @@ public sealed class MetricsTests
         consumer.Assign(new TopicPartitionOffset(Topic, 0, 0));
         ConsumeResult<Null, byte[]>? last = null;
         for (var i = 0; i < Read; i++)
-            last = consumer.Consume(Patience);
+            last = consumer.Consume(WaitTimeout);
         consumer.Commit(last);
     }
 }

@@ -8,7 +8,7 @@ namespace Millrace.Integration.Monitoring;
 /// <summary>With OTEL_EXPORTER_OTLP_ENDPOINT a server pushes its metrics and requests to a collector.</summary>
 public sealed class OtlpTests
 {
-    private const int MostSamples = 10_000;
+    private const int MaxSamples = 10_000;
 
     [Fact]
     public async Task MetricsAndSpansComeToTheCollector()
@@ -29,7 +29,7 @@ public sealed class OtlpTests
         {
             var (path, body) = await Take(collector);
             if (path == "/v1/metrics")
-                hasMetrics |= OtlpMetrics.Read(body, MostSamples).Any(IsOfTheProduce);
+                hasMetrics |= OtlpMetrics.Read(body, MaxSamples).Any(IsOfTheProduce);
             else if (path == "/v1/traces")
                 hasSpans |= body.AsSpan().IndexOf("Produce"u8) >= 0 && body.AsSpan().IndexOf("till"u8) >= 0;
         }

@@ -9,7 +9,7 @@ namespace Millrace.Integration.Testing;
 /// <summary>The broker that users put into their tests, with librdkafka as its client.</summary>
 public sealed class MillraceBrokerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task ManyServeBesideEachOther() =>
@@ -53,7 +53,7 @@ public sealed class MillraceBrokerTests
         using var producer = Producer(broker);
         var passing = broker.Next(ApiKey.Produce, times: 2).FailsWith(ErrorCode.NotEnoughReplicas);
         await Send(producer, "tried three times");
-        await passing.Happened.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await passing.Happened.WaitAsync(WaitTimeout, TestContext.Current.CancellationToken);
 
         using (broker.Every(ApiKey.Produce).FailsWith(Protocol.ErrorCode.TopicAuthorizationFailed))
         {
@@ -119,7 +119,7 @@ public sealed class MillraceBrokerTests
         await Send(producer, "at once");
         var late = broker.Next(ApiKey.Produce).Takes(TimeSpan.FromHours(1));
         var sent = Send(producer, "late");
-        await late.Happened.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await late.Happened.WaitAsync(WaitTimeout, TestContext.Current.CancellationToken);
         Assert.False(sent.IsCompleted);
         time.Advance(TimeSpan.FromHours(1));
         await sent;
@@ -162,7 +162,7 @@ public sealed class MillraceBrokerTests
 
     private static Task Send(IProducer<string, string> producer, string value) =>
         producer.ProduceAsync("orders", new() { Value = value }, TestContext.Current.CancellationToken)
-            .WaitAsync(Patience, TestContext.Current.CancellationToken);
+            .WaitAsync(WaitTimeout, TestContext.Current.CancellationToken);
 
     private static IConsumer<string, string> Consumer(MillraceBroker broker)
     {
@@ -176,14 +176,14 @@ public sealed class MillraceBrokerTests
         return consumer;
     }
 
-    private static string? Next(IConsumer<string, string> consumer) => consumer.Consume(Patience)?.Message.Value;
+    private static string? Next(IConsumer<string, string> consumer) => consumer.Consume(WaitTimeout)?.Message.Value;
 
     /// <summary>So many records through a consumer group, and that there is none behind them.</summary>
     private static List<string?> Consume(MillraceBroker broker, int count)
     {
         using var consumer = Consumer(broker);
         List<string?> values = [.. Enumerable.Range(0, count).Select(_ => Next(consumer))];
-        var end = consumer.QueryWatermarkOffsets(new TopicPartition("orders", 0), Patience).High;
+        var end = consumer.QueryWatermarkOffsets(new TopicPartition("orders", 0), WaitTimeout).High;
         Assert.Equal(count, end.Value);
         consumer.Close();
         return values;

@@ -58,9 +58,9 @@ internal sealed class SimConnection(SimLoop loop) : IConnection
     public T Answer<T>(PendingRequest pending)
         where T : IMessage => (T)_answers[pending]!;
 
-    public void HoldBack() => IsHeldBack = true;
+    public void PauseReads() => IsHeldBack = true;
 
-    public void GoOn() => IsHeldBack = false;
+    public void ResumeReads() => IsHeldBack = false;
 
     public void Complete(PendingRequest request, IMessage response) => _answers.Add(request, response);
 

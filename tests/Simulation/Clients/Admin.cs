@@ -8,7 +8,7 @@ namespace Millrace.Simulation.Clients;
 internal sealed class Admin(World world) : Client(world, "admin")
 {
     private const int Names = 2;
-    private const int MostPartitions = 6;
+    private const int MaxPartitions = 6;
 
     private readonly TopicLedger?[] _topics = new TopicLedger?[Names];
     private readonly bool[] _wasThere = new bool[Names];
@@ -93,7 +93,7 @@ internal sealed class Admin(World world) : Client(world, "admin")
     {
         var topic = World.Ledger.StableTopics[Random.Next(World.Ledger.StableTopics.Count)];
         var count = topic.Partitions.Count + 1;
-        if (count > MostPartitions)
+        if (count > MaxPartitions)
             return;
         var answer = await Call<CreatePartitionsResponse>(ApiKey.CreatePartitions, 3, new CreatePartitionsRequest
         {

@@ -10,7 +10,7 @@ namespace Millrace.Simulation.Clients;
 /// </summary>
 internal static class BatchReader
 {
-    private const int MostBytes = 1 << 24;
+    private const int MaxBytes = 1 << 24;
 
     /// <summary>Offset and number of each record, in the order of the bytes.</summary>
     public static List<(long Offset, int Id)> Read(World world, string name, ReadOnlySpan<byte> bytes)
@@ -20,7 +20,7 @@ internal static class BatchReader
         {
             if (!batch.IsCrcValid)
                 world.Fail($"{name}: the batch at offset {batch.BaseOffset} was given with a wrong checksum");
-            else if (BatchRecords.Open(batch, MostBytes, out var opened) != DecompressResult.Ok)
+            else if (BatchRecords.Open(batch, MaxBytes, out var opened) != DecompressResult.Ok)
                 world.Fail($"{name}: the batch at offset {batch.BaseOffset} can't be decompressed");
             else
                 Read(world, name, batch, opened, records);
@@ -35,7 +35,7 @@ internal static class BatchReader
         var all = batch.Records(opened.Bytes);
         while (all.MoveNext())
         {
-            if (Payload.Read(all.Current.Value, world.Scenario.LargestValue) is { } id)
+            if (Payload.Read(all.Current.Value, world.Scenario.MaxValue) is { } id)
                 records.Add((all.Current.Offset, id));
             else
                 world.Fail($"{name}: the record at offset {all.Current.Offset} is not one that was sent");

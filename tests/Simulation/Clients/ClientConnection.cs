@@ -73,9 +73,9 @@ internal sealed class ClientConnection : IConnection
         return call.Answer.Task;
     }
 
-    public void HoldBack() => _heldBack++;
+    public void PauseReads() => _heldBack++;
 
-    public void GoOn()
+    public void ResumeReads()
     {
         _heldBack--;
         HandleReceived();

@@ -12,8 +12,8 @@ namespace Millrace.Simulation.Clients;
 /// </summary>
 internal sealed class Producer : Client
 {
-    private const int MostInFlight = 5;
-    private const int MostAttempts = 60;
+    private const int MaxInFlight = 5;
+    private const int MaxAttempts = 60;
 
     private static readonly short[] Versions = [3, 7, 9, 12, 13];
 
@@ -96,7 +96,7 @@ internal sealed class Producer : Client
         var partition = topic.Partitions[index];
         var sequence = _sequences.GetValueOrDefault(partition);
         var open = new List<Batch>();
-        for (var i = Random.Next(1, MostInFlight + 1); i > 0; i--)
+        for (var i = Random.Next(1, MaxInFlight + 1); i > 0; i--)
         {
             open.Add(NewBatch(sequence));
             sequence += open[^1].Records.Count;
@@ -119,7 +119,7 @@ internal sealed class Producer : Client
             }
 
             open.RemoveAll(batch => batch.Offset >= 0);
-            if (World.IsEnding || attempt > MostAttempts)
+            if (World.IsEnding || attempt > MaxAttempts)
                 break;
         }
 
@@ -196,7 +196,7 @@ internal sealed class Producer : Client
         {
             builder.Append(
                 World.Time.Now.Milliseconds, [(byte)(record.Id % 10)],
-                Payload.Of(record.Id, World.Scenario.LargestValue));
+                Payload.Of(record.Id, World.Scenario.MaxValue));
         }
 
         return builder.Build().ToArray();

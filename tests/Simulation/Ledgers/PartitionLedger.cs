@@ -18,7 +18,7 @@ internal sealed class SentRecord(int id, short acks)
 /// </remarks>
 internal sealed class PartitionLedger(World world, string name, bool keepsAll)
 {
-    private const int MostRecords = 5; // of a batch
+    private const int MaxRecords = 5; // of a batch
 
     private readonly Dictionary<int, SentRecord> _sent = [];
     private readonly List<Shown> _shown = [];
@@ -70,7 +70,7 @@ internal sealed class PartitionLedger(World world, string name, bool keepsAll)
     {
         if (Flips == 0)
             world.Fail($"{Name}: offsets {from} to {end - 1} are said to be damaged, and nothing was");
-        else if (end - from > (long)MostRecords * Flips)
+        else if (end - from > (long)MaxRecords * Flips)
             world.Fail($"{Name}: {Flips} flipped bits have damaged offsets {from} to {end - 1}");
         else
             _damaged.Add((from, end));

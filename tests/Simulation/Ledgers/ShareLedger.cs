@@ -5,7 +5,7 @@ namespace Millrace.Simulation.Ledgers;
 /// <summary>What members of share groups know: what they have, and what they were answered.</summary>
 internal sealed class ShareLedger(World world)
 {
-    private const int MostDeliveries = 5;
+    private const int MaxDeliveries = 5;
     private const long LockMs = 30_000;
 
     private readonly HashSet<(string Group, Uuid Topic, int Partition, long Offset)> _done = [];
@@ -21,7 +21,7 @@ internal sealed class ShareLedger(World world)
     {
         if (!IsDurable(share.Topic, share.Partition))
             return;
-        if (records.Count is < 1 or > MostDeliveries)
+        if (records.Count is < 1 or > MaxDeliveries)
             world.Fail($"{member} got offset {records.First} as delivery {records.Count}");
         for (var offset = records.First; offset <= records.Last; offset++)
         {

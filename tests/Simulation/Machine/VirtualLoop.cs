@@ -9,7 +9,7 @@ namespace Millrace.Simulation.Machine;
 /// </summary>
 internal sealed class VirtualLoop(World world, SimBroker broker, Lane lane) : ILoop
 {
-    private const int LongestDelay = 40; // microseconds
+    private const int MaxDelay = 40; // microseconds
 
     private readonly Queue<Action> _posted = new();
     private bool _isAwake;
@@ -26,7 +26,7 @@ internal sealed class VirtualLoop(World world, SimBroker broker, Lane lane) : IL
         if (_isAwake)
             return;
         _isAwake = true;
-        world.Time.After(world.Chance.Next(LongestDelay), lane, Run);
+        world.Time.After(world.Chance.Next(MaxDelay), lane, Run);
     }
 
     public ITimer Schedule(Instant deadline, Action work)
@@ -64,7 +64,7 @@ internal sealed class VirtualLoop(World world, SimBroker broker, Lane lane) : IL
     private void Wake()
     {
         _isAwake = true;
-        world.Time.After(world.Chance.Next(LongestDelay), lane, Run);
+        world.Time.After(world.Chance.Next(MaxDelay), lane, Run);
     }
 
     private sealed class Timer(VirtualLoop loop, Action work) : ITimer

@@ -8,7 +8,7 @@ namespace Millrace.Unit.Admin;
 public sealed class FactsReaderTests
 {
     private const string Topic = "orders";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly DateTimeOffset Then = DateTimeOffset.UtcNow.AddMinutes(-10);
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -21,11 +21,11 @@ public sealed class FactsReaderTests
         await broker.CreateTopicAsync(Topic);
         using var producer = new ProducerBuilder<Null, string>(
             new ProducerConfig { BootstrapServers = broker.BootstrapServers, TransactionalId = "shop" }).Build();
-        producer.InitTransactions(Patience);
+        producer.InitTransactions(WaitTimeout);
         producer.BeginTransaction();
         foreach (var value in new[] { "first", "last" })
             producer.Produce(Topic, new() { Value = value, Timestamp = new Timestamp(Then) });
-        producer.CommitTransaction(Patience);
+        producer.CommitTransaction(WaitTimeout);
 
         using var consumer = new ConsumerBuilder<Ignore, string>(new ConsumerConfig
         {
@@ -36,10 +36,10 @@ public sealed class FactsReaderTests
         }).Build();
         consumer.Subscribe(Topic);
         using var cluster = new KafkaCluster(broker.BootstrapServers);
-        consumer.Commit(consumer.Consume(Patience));
+        consumer.Commit(consumer.Consume(WaitTimeout));
         Assert.Contains("group_stuck", await FindingsAsync(cluster));
 
-        consumer.Commit(consumer.Consume(Patience));
+        consumer.Commit(consumer.Consume(WaitTimeout));
         Assert.DoesNotContain("group_stuck", await FindingsAsync(cluster));
     }
 

@@ -47,8 +47,8 @@ public sealed class PerfToolTests
 
     [Fact]
     public void Figures_of_the_runtime_are_summed_over_their_labels() => Assert.Equal(
-        new RuntimeFigures(AllocatedBytes: 12_345, Collections: 7),
-        RuntimeFigures.Parse("""
+        new RuntimeMetrics(AllocatedBytes: 12_345, Collections: 7),
+        RuntimeMetrics.Parse("""
             # HELP dotnet_gc_collections_total Collections.
             dotnet_gc_collections_total{generation="0"} 4
             dotnet_gc_collections_total{generation="1"} 2
@@ -58,7 +58,7 @@ public sealed class PerfToolTests
 
     [Fact]
     public void A_figure_of_the_runtime_that_is_missing_is_told() =>
-        Assert.Throws<FormatException>(() => RuntimeFigures.Parse("dotnet_gc_collections_total 4"));
+        Assert.Throws<FormatException>(() => RuntimeMetrics.Parse("dotnet_gc_collections_total 4"));
 
     [Fact]
     public void Idle_is_a_share_of_all_ticks_but_guests() => Assert.Equal(

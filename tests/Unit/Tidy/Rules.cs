@@ -7,22 +7,22 @@ namespace Millrace.Unit.Tidy;
 /// <summary>Each rule names what offends it in one file.</summary>
 internal static partial class Rules
 {
-    private const int LongestFile = 800;
-    private const int LongestLine = 120;
-    private const int LongestFunction = 70;
+    private const int MaxFile = 800;
+    private const int MaxLine = 120;
+    private const int MaxFunction = 70;
 
     private static readonly string[] EmptyWords =
         ["Manager", "Helper", "Helpers", "Util", "Utils", "Impl", "Base", "Common", "Service", "Wrapper"];
 
     public static IEnumerable<string> LongFile(SourceFile file)
     {
-        if (file.Lines.Length > LongestFile)
+        if (file.Lines.Length > MaxFile)
             yield return $"{file.Path} has {file.Lines.Length} lines";
     }
 
     public static IEnumerable<string> LongLines(SourceFile file) =>
         file.Lines.Index()
-            .Where(line => line.Item.Length > LongestLine)
+            .Where(line => line.Item.Length > MaxLine)
             .Select(line => $"{file.Path}:{line.Index + 1} has {line.Item.Length} columns");
 
     public static IEnumerable<string> LongFunctions(SourceFile file) =>
@@ -31,7 +31,7 @@ internal static partial class Rules
                 or LocalFunctionStatementSyntax
                 or AccessorDeclarationSyntax)
             .Select(node => (Node: node, Lines: LineCount(node)))
-            .Where(function => function.Lines > LongestFunction)
+            .Where(function => function.Lines > MaxFunction)
             .Select(function => $"{file.At(function.Node)} is a function of {function.Lines} lines");
 
     public static IEnumerable<string> EmptyNames(SourceFile file) =>

@@ -13,7 +13,7 @@ public sealed class ConnectorChecksTests
     [Fact]
     public void AFailureIsToldWithItsCure()
     {
-        var failed = new ConnectorState("shop", "FAILED", "wal_level is not 'logical'\n  Cure: ALTER SYSTEM ...");
+        var failed = new ConnectorState("shop", "FAILED", "wal_level is not 'logical'\n  Fix: ALTER SYSTEM ...");
         var finding = Assert.Single(ConnectorChecks.Run([failed]));
         Assert.Equal("Connector shop has failed: wal_level is not 'logical'", finding.Problem);
         Assert.Equal("ALTER SYSTEM ...", finding.Cure);

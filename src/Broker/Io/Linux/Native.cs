@@ -155,7 +155,7 @@ internal static partial class Native
     /// <summary>
     /// Evicts a range's clean pages from the page cache. Dirty pages stay, and no writeback error is consumed.
     /// </summary>
-    public static void LetGo(int descriptor, long position, long length) =>
+    public static void Evict(int descriptor, long position, long length) =>
         AdviseCall(descriptor, position, length, DontNeed);
 
     /// <summary>

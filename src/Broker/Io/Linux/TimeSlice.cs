@@ -19,7 +19,7 @@ internal static partial class TimeSlice
     };
 
     /// <summary>Requests the shortest slice for this thread. Has no effect if the kernel is older or refuses.</summary>
-    public static void AskForShort()
+    public static void RequestShort()
     {
         if (Calls.Set == 0)
             return;

@@ -47,30 +47,30 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
             ConfigResource.BrokerLogger => DescribeLogger(resource, request, result),
             ConfigResource.Group => DescribeGroup(resource, request, result),
             ConfigResource.ClientMetrics => DescribeClientMetrics(resource, request, result),
-            _ => new Verdict(ErrorCode.InvalidRequest, $"Resource type {resource.ResourceType} can't be described."),
+            _ => new ApiError(ErrorCode.InvalidRequest, $"Resource type {resource.ResourceType} can't be described."),
         };
         result.ErrorMessage ??= "";
         return result;
     }
 
-    private Verdict DescribeTopic(
+    private ApiError DescribeTopic(
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request,
         DescribeConfigsResponse.DescribeConfigsResult result)
     {
         if (TopicName.WhatIsWrong(resource.ResourceName) is { } problem)
-            return new Verdict(ErrorCode.InvalidTopic, $"The topic name is invalid: {problem}.");
+            return new ApiError(ErrorCode.InvalidTopic, $"The topic name is invalid: {problem}.");
         if (controller.Image.Find(resource.ResourceName) is not { } topic)
-            return new Verdict(ErrorCode.UnknownTopicOrPartition, null);
+            return new ApiError(ErrorCode.UnknownTopicOrPartition, null);
         foreach (var config in EffectiveConfigs.Describe(settings, controller.Image.Configs, topic.Configs))
         {
             if (IsWanted(resource, config.Definition))
                 result.Configs.Add(Entry(config, request, isReadOnly: false, TopicSynonyms(config)));
         }
 
-        return Verdict.Good;
+        return ApiError.None;
     }
 
-    private Verdict DescribeBroker(
+    private ApiError DescribeBroker(
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request,
         DescribeConfigsResponse.DescribeConfigsResult result)
     {
@@ -84,17 +84,17 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
         foreach (var (config, isReadOnly, synonyms) in
             isAll ? description.OfAllBrokers(IsListed) : description.OfThisBroker(IsListed))
             result.Configs.Add(Entry(config, request, isReadOnly, synonyms));
-        return Verdict.Good;
+        return ApiError.None;
     }
 
-    private bool IsThisBroker(DescribeConfigsRequest.DescribeConfigsResource resource, out Verdict problem)
+    private bool IsThisBroker(DescribeConfigsRequest.DescribeConfigsResource resource, out ApiError problem)
     {
-        problem = new Verdict(
+        problem = new ApiError(
             ErrorCode.InvalidRequest, $"This is broker {settings.NodeId}, not '{resource.ResourceName}'.");
         return resource.ResourceName == settings.NodeId.ToString(CultureInfo.InvariantCulture);
     }
 
-    private Verdict DescribeLogger(
+    private ApiError DescribeLogger(
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request,
         DescribeConfigsResponse.DescribeConfigsResult result)
     {
@@ -104,15 +104,15 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
         var config = new EffectiveConfig(logger, BrokerLoggerResource.Level, ConfigSource.DynamicBrokerLogger);
         if (IsWanted(resource, logger))
             result.Configs.Add(Entry(config, request, isReadOnly: true, []));
-        return Verdict.Good;
+        return ApiError.None;
     }
 
-    private Verdict DescribeGroup(
+    private ApiError DescribeGroup(
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request,
         DescribeConfigsResponse.DescribeConfigsResult result)
     {
         if (resource.ResourceName.Length == 0)
-            return new Verdict(ErrorCode.InvalidRequest, "The name of the group is empty.");
+            return new ApiError(ErrorCode.InvalidRequest, "The name of the group is empty.");
         var own = controller.Image.Configs.Of(ConfigResource.Group, resource.ResourceName);
         foreach (var definition in GroupConfigs.All.Where(definition => IsWanted(resource, definition)))
         {
@@ -128,15 +128,15 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
                 : Entry(new EffectiveConfig(definition, given, source), request, isReadOnly: false, synonyms));
         }
 
-        return Verdict.Good;
+        return ApiError.None;
     }
 
-    private Verdict DescribeClientMetrics(
+    private ApiError DescribeClientMetrics(
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request,
         DescribeConfigsResponse.DescribeConfigsResult result)
     {
         if (resource.ResourceName.Length == 0)
-            return new Verdict(ErrorCode.InvalidRequest, "The name of the subscription is empty.");
+            return new ApiError(ErrorCode.InvalidRequest, "The name of the subscription is empty.");
         var own = controller.Image.Configs.Of(ConfigResource.ClientMetrics, resource.ResourceName);
         foreach (var definition in ClientMetricsConfigs.All.Where(definition => IsWanted(resource, definition)))
         {
@@ -150,7 +150,7 @@ internal sealed class DescribeConfigsHandler(ControllerShard controller, BrokerS
                     isReadOnly: false, []));
         }
 
-        return Verdict.Good;
+        return ApiError.None;
     }
 
     private static bool IsWanted(DescribeConfigsRequest.DescribeConfigsResource resource, ConfigDefinition config) =>

@@ -56,7 +56,7 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
         var needsIdentity = publication.NeedsIdentity;
         List<TableDescription> identified =
             needsIdentity ? [.. captured, .. await PartitionsAsync(captured, cancellation)] : [];
-        var byHand = await publication.PublishedByHandAsync(cancellation);
+        var byHand = await publication.AlreadyPublishedAsync(cancellation);
         return
         [
             .. TableChecks.OfTables(captured, filter),

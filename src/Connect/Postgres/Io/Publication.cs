@@ -69,7 +69,7 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
 
     /// <summary>The tables whose updates and deletes are published already: capturing them changes nothing for the
     /// application.</summary>
-    public async Task<HashSet<string>> PublishedByHandAsync(CancellationToken cancellation)
+    public async Task<HashSet<string>> AlreadyPublishedAsync(CancellationToken cancellation)
     {
         if (await SettingsAsync(cancellation) is not { } settings
             || PublicationPlanner.HasOldRows(Operations.Except(settings.OperationList)))

@@ -61,7 +61,7 @@ internal sealed class ReplicationStream : IAsyncDisposable
             o => $", {PostgresEndpoint.Quoted(o.Name)} {PostgresEndpoint.Literal(o.Value)}"));
         var protocol = request.ServerVersion < FirstWithStreaming ? "proto_version '1'"
             : $"proto_version '2', streaming '{(request.NeedsWholeTransactions ? "off" : "on")}', messages 'true'";
-        var timeout = await SilenceWatch.AgreeAsync(connection, cancellation);
+        var timeout = await SilenceWatch.NegotiateTimeoutAsync(connection, cancellation);
         await connection.StartCopyBothAsync(string.Create(CultureInfo.InvariantCulture,
             $"START_REPLICATION SLOT {PostgresEndpoint.Quoted(request.Slot)} LOGICAL {request.Start} " +
             $"({protocol}, publication_names {names}{more})"), cancellation);

@@ -14,7 +14,8 @@ internal sealed class SilenceWatch(ReplicationConnection connection, TimeSpan ti
 
     /// <summary>Chooses the timeout and gives it to the walsender too: while that is busy with changes that it does
     /// not send, it reads our requests only each half of its wal_sender_timeout. Zero means no limit.</summary>
-    public static async Task<TimeSpan> AgreeAsync(ReplicationConnection connection, CancellationToken cancellation)
+    public static async Task<TimeSpan> NegotiateTimeoutAsync(
+        ReplicationConnection connection, CancellationToken cancellation)
     {
         var rows = await connection.QueryAsync(
             "SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'", cancellation);

@@ -36,10 +36,10 @@ internal static class Elections
             foreach (var partition in topic.Partitions)
             {
                 var (error, message) = !isKnown
-                    ? new Verdict(ErrorCode.InvalidRequest, $"Election type {request.ElectionType} is unknown.")
+                    ? new ApiError(ErrorCode.InvalidRequest, $"Election type {request.ElectionType} is unknown.")
                     : partition < 0 || partition >= present
-                    ? new Verdict(ErrorCode.UnknownTopicOrPartition, "There is no such partition.")
-                    : new Verdict(ErrorCode.ElectionNotNeeded, "The only replica is already the leader.");
+                    ? new ApiError(ErrorCode.UnknownTopicOrPartition, "There is no such partition.")
+                    : new ApiError(ErrorCode.ElectionNotNeeded, "The only replica is already the leader.");
                 result.PartitionResult.Add(new()
                 {
                     PartitionId = partition,

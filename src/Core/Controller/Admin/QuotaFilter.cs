@@ -45,31 +45,31 @@ internal static class QuotaFilter
         return new DescribeClientQuotasResponse { ErrorMessage = "", Entries = entries };
     }
 
-    private static Verdict? WhatIsWrong(List<DescribeClientQuotasRequest.ComponentData> components)
+    private static ApiError? WhatIsWrong(List<DescribeClientQuotasRequest.ComponentData> components)
     {
         var kinds = new HashSet<string>();
         foreach (var component in components)
         {
             if (component.EntityType.Length == 0)
-                return new Verdict(ErrorCode.InvalidRequest, "The type of an entity is empty.");
+                return new ApiError(ErrorCode.InvalidRequest, "The type of an entity is empty.");
             if (!kinds.Add(component.EntityType))
-                return new Verdict(ErrorCode.InvalidRequest, $"'{component.EntityType}' appears twice in the filter.");
+                return new ApiError(ErrorCode.InvalidRequest, $"'{component.EntityType}' appears twice in the filter.");
             var isNamed = component.Match is not null;
             if (component.MatchType is not (Exact or OfDefault or Any) || isNamed != (component.MatchType == Exact))
             {
-                return new Verdict(
+                return new ApiError(
                     ErrorCode.InvalidRequest, $"Match type {component.MatchType} is invalid for this component.");
             }
 
             if (component.EntityType is not (QuotaChanges.User or QuotaChanges.ClientId or QuotaChanges.Ip))
             {
-                return new Verdict(
+                return new ApiError(
                     ErrorCode.UnsupportedVersion, $"There are no quotas for '{component.EntityType}'.");
             }
         }
 
         return kinds.Contains(QuotaChanges.Ip) && kinds.Count > 1
-            ? new Verdict(ErrorCode.InvalidRequest, "An ip entity cannot be combined with a user or client-id.")
+            ? new ApiError(ErrorCode.InvalidRequest, "An ip entity cannot be combined with a user or client-id.")
             : null;
     }
 

@@ -25,7 +25,7 @@ internal static class Reassignments
             foreach (var partition in topic.Partitions)
             {
                 var (error, message) = partition.PartitionIndex < 0 || partition.PartitionIndex >= present
-                    ? new Verdict(ErrorCode.UnknownTopicOrPartition, "There is no such partition.")
+                    ? new ApiError(ErrorCode.UnknownTopicOrPartition, "There is no such partition.")
                     : Validate(partition.Replicas, nodeId);
                 result.Partitions.Add(new()
                 {
@@ -39,10 +39,10 @@ internal static class Reassignments
         return response;
     }
 
-    private static Verdict Validate(List<int>? replicas, int nodeId) => replicas switch
+    private static ApiError Validate(List<int>? replicas, int nodeId) => replicas switch
     {
-        null => new Verdict(ErrorCode.NoReassignmentInProgress, null),
-        [var only] when only == nodeId => Verdict.Good,
-        _ => new Verdict(ErrorCode.InvalidReplicaAssignment, $"The only broker is {nodeId}."),
+        null => new ApiError(ErrorCode.NoReassignmentInProgress, null),
+        [var only] when only == nodeId => ApiError.None,
+        _ => new ApiError(ErrorCode.InvalidReplicaAssignment, $"The only broker is {nodeId}."),
     };
 }

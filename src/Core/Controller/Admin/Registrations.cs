@@ -15,7 +15,7 @@ internal static class Registrations
     {
         var isKnown = image.Brokers.TryGetValue(request.BrokerId, out var broker);
         var (error, message) = !isKnown
-            ? new Verdict(ErrorCode.BrokerIdNotRegistered, $"Broker {request.BrokerId} is not registered.")
+            ? new ApiError(ErrorCode.BrokerIdNotRegistered, $"Broker {request.BrokerId} is not registered.")
             : Validate(request.BrokerId, nodeId);
         if (error == ErrorCode.None)
         {
@@ -33,7 +33,7 @@ internal static class Registrations
         UnregisterControllerRequest request, BrokersImage image, int nodeId, List<IMessage> records)
     {
         var (error, message) = !image.Controllers.ContainsKey(request.ControllerId)
-            ? new Verdict(
+            ? new ApiError(
                 ErrorCode.ControllerIdNotRegistered, $"Controller {request.ControllerId} is not registered.")
             : Validate(request.ControllerId, nodeId);
         if (error == ErrorCode.None)
@@ -41,7 +41,7 @@ internal static class Registrations
         return new UnregisterControllerResponse { ErrorCode = error, ErrorMessage = message };
     }
 
-    private static Verdict Validate(int id, int nodeId) => id == nodeId
-        ? new Verdict(ErrorCode.InvalidRequest, "Cannot unregister the cluster's only node.")
-        : Verdict.Good;
+    private static ApiError Validate(int id, int nodeId) => id == nodeId
+        ? new ApiError(ErrorCode.InvalidRequest, "Cannot unregister the cluster's only node.")
+        : ApiError.None;
 }

@@ -30,7 +30,7 @@ internal static class ScramChanges
             var deletions = deletionsOf[user.Key];
             var upsertions = upsertionsOf[user.Key];
             var problem = user.Distinct().Count() < user.Count()
-                ? new Verdict(ErrorCode.DuplicateResource, "A mechanism is named more than once for the user.")
+                ? new ApiError(ErrorCode.DuplicateResource, "A mechanism is named more than once for the user.")
                 : deletions.Select(deletion => WhatIsWrong(deletion, image))
                     .Concat(upsertions.Select(WhatIsWrong))
                     .FirstOrDefault(problem => problem is not null);
@@ -90,24 +90,24 @@ internal static class ScramChanges
         return response;
     }
 
-    private static Verdict? WhatIsWrong(
+    private static ApiError? WhatIsWrong(
         AlterUserScramCredentialsRequest.ScramCredentialDeletion deletion, ScramImage image) =>
         NameOrMechanismProblem(deletion.Name, deletion.Mechanism)
         ?? (image.Credentials.ContainsKey((deletion.Name, deletion.Mechanism))
             ? null
-            : new Verdict(ErrorCode.ResourceNotFound, "The user has no such credential."));
+            : new ApiError(ErrorCode.ResourceNotFound, "The user has no such credential."));
 
-    private static Verdict? WhatIsWrong(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
+    private static ApiError? WhatIsWrong(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
         NameOrMechanismProblem(upsertion.Name, upsertion.Mechanism)
         ?? (upsertion.Iterations is >= MinIterations and <= MaxIterations
             ? null
-            : new Verdict(ErrorCode.UnacceptableCredential,
+            : new ApiError(ErrorCode.UnacceptableCredential,
                 $"The iterations must lie between {MinIterations} and {MaxIterations}."));
 
-    private static Verdict? NameOrMechanismProblem(string name, sbyte mechanism) =>
-        name.Length == 0 ? new Verdict(ErrorCode.UnacceptableCredential, "The user's name is empty.")
+    private static ApiError? NameOrMechanismProblem(string name, sbyte mechanism) =>
+        name.Length == 0 ? new ApiError(ErrorCode.UnacceptableCredential, "The user's name is empty.")
         : mechanism is not (Sha256 or Sha512)
-            ? new Verdict(ErrorCode.UnsupportedSaslMechanism, $"SCRAM mechanism {mechanism} is unknown.")
+            ? new ApiError(ErrorCode.UnsupportedSaslMechanism, $"SCRAM mechanism {mechanism} is unknown.")
             : null;
 
     private static UserScramCredentialRecord Record(

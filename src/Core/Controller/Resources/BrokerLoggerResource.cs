@@ -11,21 +11,21 @@ internal sealed class BrokerLoggerResource(int nodeId) : ConfigurableResource
     public const string Root = "root";
     public const string Level = "INFO";
 
-    public override Verdict? NameProblem(string name, ClusterImage image) =>
+    public override ApiError? NameProblem(string name, ClusterImage image) =>
         name == nodeId.ToString(CultureInfo.InvariantCulture)
             ? null
-            : new Verdict(ErrorCode.InvalidRequest, $"This is broker {nodeId}, not '{name}'.");
+            : new ApiError(ErrorCode.InvalidRequest, $"This is broker {nodeId}, not '{name}'.");
 
     public override ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image) =>
         ImmutableSortedDictionary<string, string>.Empty.Add(Root, Level);
 
     public override ConfigDefinition? Find(string config) => null;
 
-    public override Verdict? WhatIsWrong(string config, string value) => config == Root && value == Level
+    public override ApiError? WhatIsWrong(string config, string value) => config == Root && value == Level
         ? null
-        : new Verdict(ErrorCode.InvalidConfig, $"The only logger is {Root}, and its level is {Level}.");
+        : new ApiError(ErrorCode.InvalidConfig, $"The only logger is {Root}, and its level is {Level}.");
 
     /// <summary>Rejects deleting the root logger's level, since it has no parent to inherit one from.</summary>
-    public override Verdict? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
-        own.ContainsKey(Root) ? null : new Verdict(ErrorCode.InvalidRequest, $"{Root} must have a level.");
+    public override ApiError? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
+        own.ContainsKey(Root) ? null : new ApiError(ErrorCode.InvalidRequest, $"{Root} must have a level.");
 }

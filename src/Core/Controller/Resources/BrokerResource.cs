@@ -11,10 +11,10 @@ namespace Millrace.Core.Controller.Resources;
 /// </summary>
 internal sealed class BrokerResource(BrokerSettings settings) : ConfigurableResource
 {
-    public override Verdict? NameProblem(string name, ClusterImage image) =>
+    public override ApiError? NameProblem(string name, ClusterImage image) =>
         name == ConfigsImage.AllBrokers || name == settings.NodeId.ToString(CultureInfo.InvariantCulture)
             ? null
-            : new Verdict(ErrorCode.InvalidRequest, $"This is broker {settings.NodeId}, not '{name}'.");
+            : new ApiError(ErrorCode.InvalidRequest, $"This is broker {settings.NodeId}, not '{name}'.");
 
     public override ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image) =>
         image.Configs.Of(ConfigResource.Broker, name);
@@ -26,18 +26,18 @@ internal sealed class BrokerResource(BrokerSettings settings) : ConfigurableReso
         own.GetValueOrDefault(config.Name) ?? settings.Find(config.Name, out _)
         ?? settings.WithoutEffect.GetValueOrDefault(config.Name) ?? config.Default ?? "";
 
-    public override Verdict? WhatIsWrong(string config, string value)
+    public override ApiError? WhatIsWrong(string config, string value)
     {
         var definition = Find(config);
         if (definition is not null && !BrokerConfigs.IsDynamic(config)
             && (BrokerConfigs.Find(config) is not null || !KafkaConfigs.IsDynamic(config)))
         {
-            return new Verdict(ErrorCode.InvalidRequest,
+            return new ApiError(ErrorCode.InvalidRequest,
                 $"{config} can't be changed while the broker runs: set it at startup instead.");
         }
 
         return definition?.WhatIsWrong(value) is { } problem
-            ? new Verdict(ErrorCode.InvalidRequest, $"Invalid value {value} for configuration {config}: it {problem}.")
+            ? new ApiError(ErrorCode.InvalidRequest, $"Invalid value {value} for configuration {config}: it {problem}.")
             : null;
     }
 }

@@ -7,8 +7,8 @@ namespace Millrace.Core.Controller.Resources;
 /// <summary>Client metrics subscriptions (KIP-714). A subscription exists as long as it has configs.</summary>
 internal sealed class ClientMetricsResource : ConfigurableResource
 {
-    public override Verdict? NameProblem(string name, ClusterImage image) => name.Length == 0
-        ? new Verdict(ErrorCode.InvalidRequest, "The name of the subscription is empty.")
+    public override ApiError? NameProblem(string name, ClusterImage image) => name.Length == 0
+        ? new ApiError(ErrorCode.InvalidRequest, "The name of the subscription is empty.")
         : null;
 
     public override ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image) =>
@@ -16,18 +16,18 @@ internal sealed class ClientMetricsResource : ConfigurableResource
 
     public override ConfigDefinition? Find(string config) => ClientMetricsConfigs.Find(config);
 
-    public override Verdict? WhatIsWrong(string config, string value)
+    public override ApiError? WhatIsWrong(string config, string value)
     {
         if (Find(config) is not { } definition)
-            return new Verdict(ErrorCode.InvalidRequest, $"Unknown client metrics configuration: {config}.");
+            return new ApiError(ErrorCode.InvalidRequest, $"Unknown client metrics configuration: {config}.");
         if (definition.WhatIsWrong(value) is { } problem)
         {
-            return new Verdict(ErrorCode.InvalidRequest,
+            return new ApiError(ErrorCode.InvalidRequest,
                 $"Invalid value {value} for configuration {config}: it {problem}.");
         }
 
         return config == ClientMetricsConfigs.Match && !ClientMatch.TryParse(value, out _)
-            ? new Verdict(ErrorCode.InvalidConfig,
+            ? new ApiError(ErrorCode.InvalidConfig,
                 $"'{value}' is not a list of {string.Join("=, ", ClientMatch.Keys)}=PATTERN.")
             : null;
     }

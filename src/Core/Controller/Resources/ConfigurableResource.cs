@@ -7,7 +7,7 @@ namespace Millrace.Core.Controller.Resources;
 internal abstract class ConfigurableResource
 {
     /// <summary>Validates the resource name; null if the resource exists or need not exist.</summary>
-    public abstract Verdict? NameProblem(string name, ClusterImage image);
+    public abstract ApiError? NameProblem(string name, ClusterImage image);
 
     /// <summary>The configs that are set on the resource itself.</summary>
     public abstract ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image);
@@ -20,9 +20,9 @@ internal abstract class ConfigurableResource
         own.GetValueOrDefault(config.Name) ?? config.Default ?? "";
 
     /// <summary>Validates one config value; null if it is valid.</summary>
-    public abstract Verdict? WhatIsWrong(string config, string value);
+    public abstract ApiError? WhatIsWrong(string config, string value);
 
     /// <summary>Validates individually valid configs against each other; null if they are consistent.</summary>
-    public virtual Verdict? TogetherProblem(
+    public virtual ApiError? TogetherProblem(
         ImmutableSortedDictionary<string, string> own, ClusterImage image) => null;
 }

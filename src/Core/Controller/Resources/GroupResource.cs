@@ -7,8 +7,8 @@ namespace Millrace.Core.Controller.Resources;
 /// <summary>Group configs (KIP-848). The group need not exist.</summary>
 internal sealed class GroupResource(BrokerSettings settings) : ConfigurableResource
 {
-    public override Verdict? NameProblem(string name, ClusterImage image) => name.Length == 0
-        ? new Verdict(ErrorCode.InvalidRequest, "The name of the group is empty.")
+    public override ApiError? NameProblem(string name, ClusterImage image) => name.Length == 0
+        ? new ApiError(ErrorCode.InvalidRequest, "The name of the group is empty.")
         : null;
 
     public override ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image) =>
@@ -20,17 +20,17 @@ internal sealed class GroupResource(BrokerSettings settings) : ConfigurableResou
         ConfigDefinition config, ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
         EffectiveConfigs.Of(config, settings, image.Configs, own).Value!;
 
-    public override Verdict? WhatIsWrong(string config, string value)
+    public override ApiError? WhatIsWrong(string config, string value)
     {
         if (Find(config) is not { } definition)
-            return new Verdict(ErrorCode.InvalidConfig, $"Unknown group config name: {config}.");
+            return new ApiError(ErrorCode.InvalidConfig, $"Unknown group config name: {config}.");
         return GroupConfigs.WhatIsWrong(definition, value, settings) is { } problem
-            ? new Verdict(ErrorCode.InvalidConfig, $"Invalid value {value} for configuration {config}: it {problem}.")
+            ? new ApiError(ErrorCode.InvalidConfig, $"Invalid value {value} for configuration {config}: it {problem}.")
             : null;
     }
 
     /// <summary>Requires each heartbeat interval to be shorter than its session timeout.</summary>
-    public override Verdict? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image)
+    public override ApiError? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image)
     {
         foreach (var kind in (string[])["consumer", "share", "streams"])
         {
@@ -38,7 +38,7 @@ internal sealed class GroupResource(BrokerSettings settings) : ConfigurableResou
             var session = InForce(Find($"{kind}.session.timeout.ms")!, own, image);
             if (int.Parse(heartbeat) >= int.Parse(session))
             {
-                return new Verdict(ErrorCode.InvalidConfig,
+                return new ApiError(ErrorCode.InvalidConfig,
                     $"{kind}.heartbeat.interval.ms ({heartbeat}) must be less than {kind}.session.timeout.ms "
                     + $"({session}).");
             }

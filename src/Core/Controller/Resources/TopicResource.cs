@@ -9,8 +9,8 @@ internal sealed class TopicResource(BrokerSettings settings) : ConfigurableResou
 {
     private readonly TopicValidation _validation = new(settings);
 
-    public override Verdict? NameProblem(string name, ClusterImage image) => image.Find(name) is null
-        ? new Verdict(ErrorCode.UnknownTopicOrPartition, $"The topic '{name}' does not exist.")
+    public override ApiError? NameProblem(string name, ClusterImage image) => image.Find(name) is null
+        ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"The topic '{name}' does not exist.")
         : null;
 
     public override ImmutableSortedDictionary<string, string> Present(string name, ClusterImage image) =>
@@ -22,8 +22,8 @@ internal sealed class TopicResource(BrokerSettings settings) : ConfigurableResou
         ConfigDefinition config, ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
         EffectiveConfigs.Of(config, settings, image.Configs, own).Value!;
 
-    public override Verdict? WhatIsWrong(string config, string value) => TopicValidation.ConfigProblem(config, value);
+    public override ApiError? WhatIsWrong(string config, string value) => TopicValidation.ConfigProblem(config, value);
 
-    public override Verdict? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
+    public override ApiError? TogetherProblem(ImmutableSortedDictionary<string, string> own, ClusterImage image) =>
         _validation.LagProblem(image.Configs, own);
 }

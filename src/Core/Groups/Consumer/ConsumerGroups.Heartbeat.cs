@@ -32,7 +32,7 @@ internal sealed partial class ConsumerGroups
                 ? Leave(request, response, now, effects)
                 : Beat(request, context, response, now, effects));
         if (refusal is null && effects.RecordBytes - bytesBefore > settings.MaxBatchBytes)
-            refusal = new Verdict(ErrorCode.UnknownServerError, "The group's assignment is too large to be stored.");
+            refusal = new ApiError(ErrorCode.UnknownServerError, "The group's assignment is too large to be stored.");
         if (refusal is { } verdict)
         {
             effects.DropRecords(before);
@@ -43,7 +43,7 @@ internal sealed partial class ConsumerGroups
         effects.Reply(reply, response, afterCommit: refusal is null);
     }
 
-    private Verdict? Refusal(ConsumerGroupHeartbeatRequest request, short version)
+    private ApiError? Refusal(ConsumerGroupHeartbeatRequest request, short version)
     {
         var problem = string.IsNullOrWhiteSpace(request.GroupId) ? "The group id is empty."
             : version > 0 && string.IsNullOrWhiteSpace(request.MemberId) ? "The member id is empty."
@@ -58,13 +58,13 @@ internal sealed partial class ConsumerGroups
                 ? "A joining member must subscribe to topics or to a regular expression."
             : null;
         if (problem is not null)
-            return new Verdict(ErrorCode.InvalidRequest, problem);
+            return new ApiError(ErrorCode.InvalidRequest, problem);
         return request.ServerAssignor is { } assignor && settings.Assignor(assignor) is null
-            ? new Verdict(ErrorCode.UnsupportedAssignor, $"There is no assignor '{assignor}'.")
+            ? new ApiError(ErrorCode.UnsupportedAssignor, $"There is no assignor '{assignor}'.")
             : null;
     }
 
-    private Verdict? Beat(
+    private ApiError? Beat(
         ConsumerGroupHeartbeatRequest request, in RequestContext context, ConsumerGroupHeartbeatResponse response,
         Instant now, Effects effects)
     {
@@ -72,12 +72,12 @@ internal sealed partial class ConsumerGroups
             return NoGroup(request.GroupId);
         var memberId = request.MemberId.Length > 0 ? request.MemberId : ids.Next();
         if (change.Find(memberId) is null && change.Members.Count() >= settings.ConsumerMaxSize)
-            return new Verdict(ErrorCode.GroupMaxSizeReached, "The group has reached group.consumer.max.size.");
+            return new ApiError(ErrorCode.GroupMaxSizeReached, "The group has reached group.consumer.max.size.");
         var owned = request.TopicPartitions?.SelectMany(topic => topic.Partitions.Select(
             partition => new TopicIdPartition(topic.TopicId, partition))).ToHashSet();
         var error = Admit(change, memberId, request, owned, out var former);
         if (error != ErrorCode.None)
-            return new Verdict(error, Explain(error));
+            return new ApiError(error, Explain(error));
 
         var member = Described(former, request, context);
         if (UpdateRegex(change, former, member, now, out var isRegexKnown) is { } invalid)
@@ -201,7 +201,7 @@ internal sealed partial class ConsumerGroups
             Classic = null,
         };
 
-    private Verdict? Leave(
+    private ApiError? Leave(
         ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, Instant now, Effects effects)
     {
         if (table.Find<ConsumerGroup>(request.GroupId) is not { } group)
@@ -210,7 +210,7 @@ internal sealed partial class ConsumerGroups
             : group.Find(request.MemberId) is null ? ErrorCode.UnknownMemberId
             : ErrorCode.None;
         if (error != ErrorCode.None)
-            return new Verdict(error, Explain(error));
+            return new ApiError(error, Explain(error));
         var member = group.Find(request.MemberId)!;
         var change = new ConsumerGroupChange(group, effects);
         if (request.MemberEpoch == AwayEpoch)
@@ -238,7 +238,7 @@ internal sealed partial class ConsumerGroups
         change.Group.EndRebalance(member.MemberId);
     }
 
-    private static Verdict NoGroup(string groupId) =>
+    private static ApiError NoGroup(string groupId) =>
         new(ErrorCode.GroupIdNotFound, $"There is no consumer group {groupId}.");
 
     private static string Explain(ErrorCode error) => error switch

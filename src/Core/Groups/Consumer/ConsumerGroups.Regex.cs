@@ -14,7 +14,7 @@ internal sealed partial class ConsumerGroups
     /// <paramref name="isKnown"/> is true if the new topics are already known: the expression was resolved before, or
     /// the member removed it.
     /// </summary>
-    private Verdict? UpdateRegex(
+    private ApiError? UpdateRegex(
         ConsumerGroupChange change, ConsumerMember former, ConsumerMember member, Instant now, out bool isKnown)
     {
         isKnown = false;
@@ -29,7 +29,7 @@ internal sealed partial class ConsumerGroups
         else if (regex.Length > 0)
         {
             if (!TopicPattern.TryParse(regex, out _, out var problem))
-                return new Verdict(ErrorCode.InvalidRegularExpression, $"Invalid regular expression: {problem}");
+                return new ApiError(ErrorCode.InvalidRegularExpression, $"Invalid regular expression: {problem}");
             ScheduleRegexes(change.Group, now);
         }
         else

@@ -55,7 +55,7 @@ internal sealed class TopicPattern
     {
         pattern = null;
         var translation = new Translation(text);
-        problem = LinearPattern.WhatIsTooLong(text) ?? translation.Run();
+        problem = LinearPattern.LengthError(text) ?? translation.Run();
         if (problem is not null)
             return false;
         if (!LinearPattern.TryParse(text, translation.Result, MaxNodes, out var translated, out problem))

@@ -33,7 +33,7 @@ internal sealed partial class ShareGroups
                 ? Leave(request, response, effects)
                 : Beat(request, context, response, now, effects));
         if (refusal is null && effects.RecordBytes - bytesBefore > settings.MaxBatchBytes)
-            refusal = new Verdict(ErrorCode.UnknownServerError, "The group's assignment is too large to be stored.");
+            refusal = new ApiError(ErrorCode.UnknownServerError, "The group's assignment is too large to be stored.");
         if (refusal is { } verdict)
         {
             effects.DropRecords(before);
@@ -44,20 +44,20 @@ internal sealed partial class ShareGroups
         effects.Reply(reply, response, afterCommit: refusal is null);
     }
 
-    private static Verdict? Refusal(ShareGroupHeartbeatRequest request)
+    private static ApiError? Refusal(ShareGroupHeartbeatRequest request)
     {
         if (request.MemberId.Length == 0)
-            return new Verdict(ErrorCode.InvalidRequest, null);
+            return new ApiError(ErrorCode.InvalidRequest, null);
         var problem = string.IsNullOrWhiteSpace(request.GroupId) ? "The group id is empty."
             : request.RackId is { } rack && string.IsNullOrWhiteSpace(rack) ? "The rack id is empty."
             : request.MemberEpoch < LeaveEpoch ? $"Member epoch {request.MemberEpoch} is invalid."
             : request is { MemberEpoch: JoinEpoch, SubscribedTopicNames: null or { Count: 0 } }
                 ? "A joining member must subscribe to at least one topic."
             : null;
-        return problem is null ? null : new Verdict(ErrorCode.InvalidRequest, problem);
+        return problem is null ? null : new ApiError(ErrorCode.InvalidRequest, problem);
     }
 
-    private Verdict? Beat(
+    private ApiError? Beat(
         ShareGroupHeartbeatRequest request, in RequestContext context, ShareGroupHeartbeatResponse response,
         Instant now, Effects effects)
     {
@@ -68,12 +68,12 @@ internal sealed partial class ShareGroups
             return NoGroup(request.GroupId);
         var present = group.Find(request.MemberId);
         if (present is null && !isJoining)
-            return new Verdict(ErrorCode.UnknownMemberId, "The group has no such member.");
+            return new ApiError(ErrorCode.UnknownMemberId, "The group has no such member.");
         if (present is null && group.Count >= settings.ShareMaxSize)
-            return new Verdict(ErrorCode.GroupMaxSizeReached, "The group has reached group.share.max.size.");
+            return new ApiError(ErrorCode.GroupMaxSizeReached, "The group has reached group.share.max.size.");
         if (present is not null
             && ShareGroup.ValidateEpoch(present, request.MemberEpoch, () => true) is var error and not ErrorCode.None)
-            return new Verdict(error, "The member epoch is fenced. The member must rejoin the group.");
+            return new ApiError(error, "The member epoch is fenced. The member must rejoin the group.");
 
         var change = new ShareGroupChange(group, effects);
         var member = UpdateMember(change, present, request, context);
@@ -209,13 +209,13 @@ internal sealed partial class ShareGroups
         change.Send(new InitializeShareStates(change.Group.GroupId, change.Epoch, [.. missing]));
     }
 
-    private Verdict? Leave(
+    private ApiError? Leave(
         ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response, Effects effects)
     {
         if (table.Find<ShareGroup>(request.GroupId) is not { } group)
             return NoGroup(request.GroupId);
         if (group.Find(request.MemberId) is not { } member)
-            return new Verdict(ErrorCode.UnknownMemberId, "The group has no such member.");
+            return new ApiError(ErrorCode.UnknownMemberId, "The group has no such member.");
         Remove(new ShareGroupChange(group, effects), [member]);
         response.MemberId = request.MemberId;
         response.MemberEpoch = LeaveEpoch;

@@ -123,6 +123,6 @@ internal sealed partial class ShareGroups(GroupTable table, GroupSettings settin
             change.SetTargetEpoch(change.Epoch, new Instant(0));
     }
 
-    private static Verdict NoGroup(string groupId) =>
+    private static ApiError NoGroup(string groupId) =>
         new(ErrorCode.GroupIdNotFound, $"There is no share group {groupId}.");
 }

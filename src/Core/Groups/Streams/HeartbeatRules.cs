@@ -10,17 +10,17 @@ namespace Millrace.Core.Groups.Streams;
 /// <summary>Validation of StreamsGroupHeartbeat requests that does not depend on the group's state.</summary>
 internal static class HeartbeatRules
 {
-    public static Verdict? Refusal(StreamsGroupHeartbeatRequest request)
+    public static ApiError? Refusal(StreamsGroupHeartbeatRequest request)
     {
         if (request.Topology is { } topology && IllegalTopic(topology) is { } illegal)
-            return new Verdict(ErrorCode.StreamsInvalidTopology, illegal);
+            return new ApiError(ErrorCode.StreamsInvalidTopology, illegal);
         if (request.Topology?.Subtopologies.Any(sub => sub.SourceTopicRegex.Count > 0) == true)
-            return new Verdict(ErrorCode.InvalidRequest, "Sources by regular expressions are not supported.");
+            return new ApiError(ErrorCode.InvalidRequest, "Sources by regular expressions are not supported.");
         if (WhatIsWrong(request) is { } problem)
-            return new Verdict(ErrorCode.InvalidRequest, problem);
+            return new ApiError(ErrorCode.InvalidRequest, problem);
         return request.Topology?.Subtopologies.SelectMany(sub => sub.StateChangelogTopics)
             .FirstOrDefault(topic => topic.Partitions != 0) is not { } changelog ? null
-            : new Verdict(ErrorCode.StreamsInvalidTopology,
+            : new ApiError(ErrorCode.StreamsInvalidTopology,
                 $"The changelog topic {changelog.Name} must not specify a partition count.");
     }
 

@@ -32,7 +32,7 @@ internal sealed partial class StreamsGroups
                 ? Leave(request, response, effects)
                 : Beat(request, context, response, now, effects));
         if (refusal is null && effects.RecordBytes - bytesBefore > settings.MaxBatchBytes)
-            refusal = new Verdict(ErrorCode.UnknownServerError, "The group's assignment is too large to be stored.");
+            refusal = new ApiError(ErrorCode.UnknownServerError, "The group's assignment is too large to be stored.");
         if (refusal is { } verdict)
         {
             effects.DropRecords(before);
@@ -43,7 +43,7 @@ internal sealed partial class StreamsGroups
         effects.Reply(reply, response, afterCommit: refusal is null);
     }
 
-    private Verdict? Beat(
+    private ApiError? Beat(
         StreamsGroupHeartbeatRequest request, in RequestContext context, StreamsGroupHeartbeatResponse response,
         Instant now, Effects effects)
     {
@@ -53,7 +53,7 @@ internal sealed partial class StreamsGroups
         var group = change.Group;
         var owned = HeartbeatRules.OwnedBy(request);
         if (Admit(change, request, owned, out var former, out var replacedId) is var error and not ErrorCode.None)
-            return new Verdict(error, Explain(error));
+            return new ApiError(error, Explain(error));
 
         var member = Described(former, request, context);
         var isKnown = change.Find(member.MemberId) is not null;
@@ -66,11 +66,11 @@ internal sealed partial class StreamsGroups
         var topology = change.Topology!;
         var configured = Configure(change, topology, out var hash);
         if (configured.Refusal != ErrorCode.None)
-            return new Verdict(configured.Refusal, configured.Detail.Length > 0 ? configured.Detail : null);
+            return new ApiError(configured.Refusal, configured.Detail.Length > 0 ? configured.Detail : null);
         if (configured.IsReady && owned is not null && HeartbeatRules.WhatIsWrong(owned, configured) is { } problem)
-            return new Verdict(ErrorCode.InvalidRequest, problem);
+            return new ApiError(ErrorCode.InvalidRequest, problem);
         if (HeartbeatRules.TryRead(request, group.OffsetsOf(member.MemberId)) is not { } offsets)
-            return new Verdict(ErrorCode.InvalidRequest, "The task offsets list a task twice.");
+            return new ApiError(ErrorCode.InvalidRequest, "The task offsets list a task twice.");
 
         // The request cannot be rejected after this point, so in-memory state may now change.
         (group.Configured, group.SeenTopics) = (configured, Topics);
@@ -199,23 +199,23 @@ internal sealed partial class StreamsGroups
         };
 
     /// <summary>Stores the first member's topology; later members must send the same one or an older epoch.</summary>
-    private static Verdict? UpdateTopology(
+    private static ApiError? UpdateTopology(
         StreamsGroupChange change, StreamsGroupHeartbeatRequest.TopologyData? requested)
     {
         if (requested is null)
-            return change.Topology is null ? new Verdict(ErrorCode.UnknownServerError, null) : null;
+            return change.Topology is null ? new ApiError(ErrorCode.UnknownServerError, null) : null;
         if (requested.Epoch < 0
             || requested.Subtopologies.DistinctBy(sub => sub.SubtopologyId).Count() < requested.Subtopologies.Count)
-            return new Verdict(ErrorCode.UnknownServerError, null);
+            return new ApiError(ErrorCode.UnknownServerError, null);
         var topology = new StreamsTopology(StreamsTopology.ValueOf(requested));
         if (change.Topology is null)
             change.SetTopology(topology);
         else if (topology.Epoch >= change.Topology.Epoch && !topology.IsSameAs(change.Topology))
-            return new Verdict(ErrorCode.InvalidRequest, "The topology of a group can't be changed.");
+            return new ApiError(ErrorCode.InvalidRequest, "The topology of a group can't be changed.");
         return null;
     }
 
-    private Verdict? Leave(
+    private ApiError? Leave(
         StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response, Effects effects)
     {
         if (table.Find<StreamsGroup>(request.GroupId) is not { } group)
@@ -226,7 +226,7 @@ internal sealed partial class StreamsGroups
             : group.Find(request.MemberId) is null ? ErrorCode.UnknownMemberId
             : ErrorCode.None;
         if (error != ErrorCode.None)
-            return new Verdict(error, Explain(error));
+            return new ApiError(error, Explain(error));
         var member = group.Find(request.MemberId)!;
         var change = new StreamsGroupChange(group, effects);
         if (request is { MemberEpoch: AwayEpoch, InstanceId: not null })
@@ -255,7 +255,7 @@ internal sealed partial class StreamsGroups
         change.Group.EndRebalance(member.MemberId);
     }
 
-    private static Verdict NoGroup(string groupId) =>
+    private static ApiError NoGroup(string groupId) =>
         new(ErrorCode.GroupIdNotFound, $"There is no streams group {groupId}.");
 
     private static string Explain(ErrorCode error) => error switch

@@ -239,9 +239,9 @@ internal sealed class Segment : IRecordSource
         Volatile.Read(ref _indexes) is { } indexes
         && _file.IsCached(indexes.Offsets.PositionBefore(Size, RelativeOffset(from) + 1L), bytes, Size);
 
-    public int Lend() => _file.Lend();
+    public int AcquireDescriptor() => _file.AcquireDescriptor();
 
-    public void TakeBack() => _file.TakeBack();
+    public void ReleaseDescriptor() => _file.ReleaseDescriptor();
 
     public int RelativeOffset(Offset offset) => (int)Math.Clamp(offset - BaseOffset, 0, int.MaxValue);
 

@@ -30,9 +30,9 @@ internal enum BatchState
 internal sealed class BatchWalk : IDisposable
 {
     /// <summary>For a batch larger than this only the checksum is verified, not the records.</summary>
-    public const int LargestInMemory = 128 * 1024 * 1024;
+    public const int MaxBytesInMemory = 128 * 1024 * 1024;
 
-    private const int SmallestLength = RecordBatch.HeaderSize - RecordBatch.Overhead;
+    private const int MinLength = RecordBatch.HeaderSize - RecordBatch.Overhead;
     private const int LengthAt = 8;
     private const int MagicAt = 16;
     private const int AttributesAt = 21;
@@ -71,7 +71,7 @@ internal sealed class BatchWalk : IDisposable
     public bool IsTorn { get; private set; }
 
     /// <summary>Whether <see cref="Batch"/> is the whole batch and not its header alone.</summary>
-    public bool IsInMemory => Next - Position <= LargestInMemory;
+    public bool IsInMemory => Next - Position <= MaxBytesInMemory;
 
     /// <summary>The current batch, if there is one; valid until the next move.</summary>
     public RecordBatch Batch
@@ -133,7 +133,7 @@ internal sealed class BatchWalk : IDisposable
             return 0;
         isFormat2 = header[MagicAt] == 2;
         int length = BinaryPrimitives.ReadInt32BigEndian(header[LengthAt..]);
-        return length >= SmallestLength && length <= End - position - RecordBatch.Overhead
+        return length >= MinLength && length <= End - position - RecordBatch.Overhead
             ? length + RecordBatch.Overhead
             : 0;
     }
@@ -141,7 +141,7 @@ internal sealed class BatchWalk : IDisposable
     private bool IsCrcValid(long position, long size)
     {
         uint expected = RecordBatch.FromHeader(_window.At(position, RecordBatch.HeaderSize)).Crc;
-        if (size <= LargestInMemory)
+        if (size <= MaxBytesInMemory)
             return Crc32C.Compute(_window.At(position, (int)size)[AttributesAt..]) == expected;
         uint crc = 0;
         for (long at = position + AttributesAt; at < position + size;)

@@ -7,7 +7,7 @@ namespace Millrace.Core.Log.Verification;
 internal sealed class Findings(Action<Finding> report)
 {
     /// <summary>The number of findings per check and file that are reported individually.</summary>
-    public const int MostOfOneKind = 10;
+    public const int MaxPerCheck = 10;
 
     private readonly Dictionary<(string File, string Check), (Finding First, int Count)> _kinds = [];
 
@@ -35,23 +35,23 @@ internal sealed class Findings(Action<Finding> report)
         (string, string) kind = (finding.File, finding.Check);
         (Finding first, int count) = _kinds.GetValueOrDefault(kind, (finding, 0));
         _kinds[kind] = (first, count + 1);
-        if (count < MostOfOneKind)
+        if (count < MaxPerCheck)
             report(finding);
     }
 
     /// <summary>Ends a partition: reports how many findings were suppressed and resets the per-file counts.</summary>
     public void EndPartition()
     {
-        foreach ((Finding first, int count) in _kinds.Values.Where(kind => kind.Count > MostOfOneKind))
+        foreach ((Finding first, int count) in _kinds.Values.Where(kind => kind.Count > MaxPerCheck))
         {
             report(first with
             {
                 Position = -1,
                 FirstOffset = -1,
                 LastOffset = -1,
-                Problem = count == MostOfOneKind + 1
+                Problem = count == MaxPerCheck + 1
                     ? "1 more finding of this check in this file."
-                    : $"{count - MostOfOneKind} more findings of this check in this file.",
+                    : $"{count - MaxPerCheck} more findings of this check in this file.",
                 Advice = "",
             });
         }

@@ -8,7 +8,7 @@ namespace Millrace.Core.Log.Verification;
 internal static class RecordCheck
 {
     /// <summary>The maximum decompressed size of a batch's records.</summary>
-    public const int LargestDecompressed = 256 * 1024 * 1024;
+    public const int MaxDecompressedBytes = 256 * 1024 * 1024;
 
     private const short UnusedAttributes = unchecked((short)0xFF80);
 
@@ -82,11 +82,11 @@ internal static class RecordCheck
             return;
         }
 
-        DecompressResult opened = BatchRecords.Open(batch, LargestDecompressed, out BatchRecords records);
+        DecompressResult opened = BatchRecords.Open(batch, MaxDecompressedBytes, out BatchRecords records);
         if (opened != DecompressResult.Ok)
         {
             findings.Error("batch-compression", opened == DecompressResult.TooLarge
-                ? $"The batch decompresses to more than {LargestDecompressed} bytes."
+                ? $"The batch decompresses to more than {MaxDecompressedBytes} bytes."
                 : $"The batch can't be decompressed as {batch.Compression}.",
                 "Its checksum is right, so the writer is at fault: consumers must skip these offsets.", place);
             return;

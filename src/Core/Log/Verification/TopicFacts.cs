@@ -92,7 +92,7 @@ internal sealed class TopicFacts
 
     private void ReadBatch(scoped in RecordBatch batch, long from)
     {
-        if (BatchRecords.Open(batch, RecordCheck.LargestDecompressed, out BatchRecords opened) != DecompressResult.Ok)
+        if (BatchRecords.Open(batch, RecordCheck.MaxDecompressedBytes, out BatchRecords opened) != DecompressResult.Ok)
         {
             IsKnown = false;
             return;

@@ -7,8 +7,8 @@ namespace Millrace.Bench.Brokers;
 /// <summary>A broker that was started for a benchmark; it does not outlive its disposal.</summary>
 internal sealed class BrokerProcess(Process process, BrokerAddress address, string output, long began) : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1);
 
     public BrokerAddress Address => address;
@@ -22,7 +22,7 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
     /// <exception cref="BenchException">The broker exited, or did not respond in time.</exception>
     public TimeSpan WaitUntilServing()
     {
-        while (Elapsed < Patience)
+        while (Elapsed < WaitTimeout)
         {
             if (process.HasExited)
             {
@@ -42,7 +42,7 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
         }
 
         throw new BenchException(
-            $"The broker did not respond at {address} after {Patience.TotalSeconds:0} s; see {output}.");
+            $"The broker did not respond at {address} after {WaitTimeout.TotalSeconds:0} s; see {output}.");
     }
 
     /// <summary>SIGKILL.</summary>
@@ -59,7 +59,7 @@ internal sealed class BrokerProcess(Process process, BrokerAddress address, stri
             return;
         using var kill = Process.Start("kill", [$"{process.Id}"]);
         kill.WaitForExit();
-        if (!process.WaitForExit(EndPatience))
+        if (!process.WaitForExit(EndTimeout))
             Kill();
     }
 

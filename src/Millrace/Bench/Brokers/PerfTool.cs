@@ -11,7 +11,7 @@ namespace Millrace.Bench.Brokers;
 internal sealed partial record PerfTool(string Text)
 {
     private const double BytesInMib = 1 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Runs the tool and returns its output.</summary>
     /// <exception cref="BenchException">It failed.</exception>
@@ -25,10 +25,10 @@ internal sealed partial record PerfTool(string Text)
             RedirectStandardOutput = true,
         })!;
         var output = process.StandardOutput.ReadToEndAsync();
-        if (!process.WaitForExit(Patience))
+        if (!process.WaitForExit(WaitTimeout))
         {
             process.Kill(entireProcessTree: true);
-            throw new BenchException($"{tool} timed out after {Patience.TotalSeconds:0} s.");
+            throw new BenchException($"{tool} timed out after {WaitTimeout.TotalSeconds:0} s.");
         }
 
         return process.ExitCode == 0

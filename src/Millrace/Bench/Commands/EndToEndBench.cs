@@ -12,14 +12,14 @@ namespace Millrace.Bench.Commands;
 /// <summary><c>millrace bench e2e</c>.</summary>
 internal static class EndToEndBench
 {
-    private const int LargestRecord = 1 << 20;
+    private const int MaxRecord = 1 << 20;
 
     public static Command Create()
     {
         var target = new TargetOptions();
         var window = new WindowOptions();
         var rate = BenchOption.Number("--rate", "Records per second.", 1000, 1, 100_000);
-        var record = BenchOption.Size("--record-size", "Bytes of a record.", "100", 8, LargestRecord);
+        var record = BenchOption.Size("--record-size", "Bytes of a record.", "100", 8, MaxRecord);
         var acks = new Option<string>("--acks") { Description = "all or 1.", DefaultValueFactory = _ => "1" };
         acks.AcceptOnlyFromAmong("all", "1");
         var client = BenchOption.Client();

@@ -12,18 +12,18 @@ namespace Millrace.Bench.Commands;
 /// <summary><c>millrace bench fetch</c>.</summary>
 internal static class FetchBench
 {
-    private const int MostFetch = 128 << 20;
+    private const int MaxFetch = 128 << 20;
 
     public static Command Create()
     {
         var target = new TargetOptions();
         var window = new WindowOptions();
         var connections = BenchOption.Number("--connections", "Connections, a thread each.", 1, 1, 1000);
-        var size = BenchOption.Size("--fetch-size", "Maximum bytes of one fetch.", "1MiB", 1, MostFetch);
+        var size = BenchOption.Size("--fetch-size", "Maximum bytes of one fetch.", "1MiB", 1, MaxFetch);
         var fill = BenchOption.Size(
             "--fill", "Bytes to write into the temporary topic first.", "256MiB", 1, long.MaxValue);
-        var record = BenchOption.Size("--record-size", "Bytes of a record produced first.", "1KiB", 8, MostFetch);
-        var batch = BenchOption.Size("--batch-size", "Bytes of a batch produced first.", "64KiB", 1, MostFetch);
+        var record = BenchOption.Size("--record-size", "Bytes of a record produced first.", "1KiB", 8, MaxFetch);
+        var batch = BenchOption.Size("--batch-size", "Bytes of a batch produced first.", "64KiB", 1, MaxFetch);
         var crc = new Option<bool>("--check-crc")
         {
             Description = "Compute each batch's checksum, at the client's cost.",

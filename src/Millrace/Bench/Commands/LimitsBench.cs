@@ -7,12 +7,12 @@ namespace Millrace.Bench.Commands;
 /// <summary><c>millrace bench limits</c>: measures this machine without a broker.</summary>
 internal static class LimitsBench
 {
-    private const int LargestChunk = 64 << 20;
+    private const int MaxChunk = 64 << 20;
 
     public static Command Create()
     {
         var report = new ReportOptions();
-        var chunk = BenchOption.Size("--chunk-size", "The size of each read and write.", "64KiB", 1, LargestChunk);
+        var chunk = BenchOption.Size("--chunk-size", "The size of each read and write.", "64KiB", 1, MaxChunk);
         var pings = BenchOption.Number(
             "--pings", "Round trips per second; 0 for back to back.", 0, 0, 100_000);
         var command = new DocumentedCommand(

@@ -8,13 +8,13 @@ namespace Millrace.Bench.Commands;
 /// <summary>The options of a produce load.</summary>
 internal sealed class LoadOptions
 {
-    private const int MostInFlightIdempotent = 5;
-    private const int LargestBatch = 64 << 20;
+    private const int MaxInFlightIdempotent = 5;
+    private const int MaxBatch = 64 << 20;
 
     private readonly Option<long> _record = BenchOption.Size(
-        "--record-size", "Bytes of a record, key and value.", "100", 8, LargestBatch);
+        "--record-size", "Bytes of a record, key and value.", "100", 8, MaxBatch);
     private readonly Option<long> _batch = BenchOption.Size(
-        "--batch-size", "Bytes of a batch before compression.", "16KiB", 1, LargestBatch);
+        "--batch-size", "Bytes of a batch before compression.", "16KiB", 1, MaxBatch);
     private readonly Option<int> _connections = BenchOption.Number(
         "--connections", "Connections, a thread each.", 1, 1, 1000);
     private readonly Option<int> _inFlight = BenchOption.Number(
@@ -64,8 +64,8 @@ internal sealed class LoadOptions
         var hasProducerId = result.GetValue(_idempotent) || transaction > 0;
         if (hasProducerId && acks != "all")
             throw new UsageException("--idempotent and --transaction need --acks all.");
-        if (hasProducerId && result.GetValue(_inFlight) > MostInFlightIdempotent)
-            throw new UsageException($"--in-flight can be {MostInFlightIdempotent} at most with producer ids.");
+        if (hasProducerId && result.GetValue(_inFlight) > MaxInFlightIdempotent)
+            throw new UsageException($"--in-flight can be {MaxInFlightIdempotent} at most with producer ids.");
         return new ProduceOptions(
             batch, result.GetValue(_connections), result.GetValue(_inFlight),
             acks switch { "all" => -1, "1" => 1, _ => 0 })

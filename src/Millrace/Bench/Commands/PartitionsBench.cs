@@ -11,7 +11,7 @@ namespace Millrace.Bench.Commands;
 /// <summary><c>millrace bench partitions</c>: what many partitions cost.</summary>
 internal static class PartitionsBench
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
     public static Command Create()
     {
@@ -82,9 +82,9 @@ internal static class PartitionsBench
                 return;
             }
             catch (BenchException refused) when (
-                refused.Error == ErrorCode.NotLeaderOrFollower && Stopwatch.GetElapsedTime(began) < Patience)
+                refused.Error == ErrorCode.NotLeaderOrFollower && Stopwatch.GetElapsedTime(began) < WaitTimeout)
             {
-                Thread.Sleep(Patience / 100);
+                Thread.Sleep(WaitTimeout / 100);
             }
         }
     }

@@ -10,14 +10,14 @@ namespace Millrace.Bench.Commands;
 /// <param name="hasTopic">Whether the benchmark takes a topic.</param>
 internal sealed class TargetOptions(bool hasTopic = true)
 {
-    private const int MostPartitions = 100_000;
+    private const int MaxPartitions = 100_000;
 
     private readonly Option<string?> _topic = new("--topic", "-t")
     {
         Description = "An existing topic to use. By default a temporary topic is created.",
     };
     private readonly Option<int> _partitions =
-        BenchOption.Number("--partitions", "Partitions of the temporary topic.", 1, 1, MostPartitions);
+        BenchOption.Number("--partitions", "Partitions of the temporary topic.", 1, 1, MaxPartitions);
     private readonly Option<int> _replicas =
         BenchOption.Number("--replication-factor", "Replicas of the temporary topic; -1 for the broker's default.",
             -1, -1, short.MaxValue);

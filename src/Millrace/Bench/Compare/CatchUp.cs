@@ -15,7 +15,7 @@ internal static class CatchUp
     private const long ProducedPerSecond = 100_000_000;
     private const int FetchBytes = 1 << 20;
 
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(15);
     private static readonly BatchSpec Batch = new(1 << 10, 64 << 10);
 
     public static IEnumerable<Figure> Run(Visit visit)
@@ -67,7 +67,7 @@ internal static class CatchUp
         {
             // Read each byte once, because a second read would come from the page cache.
             var once = new LoadWindow(TimeSpan.Zero, TimeSpan.Zero, FilledBytes * 9 / 10);
-            using var timer = new Timer(_ => once.End(), null, Longest, Timeout.InfiniteTimeSpan);
+            using var timer = new Timer(_ => once.End(), null, MaxDuration, Timeout.InfiniteTimeSpan);
             fetched = FetchLoad.Run(visit.Cluster, read, new FetchOptions(1, FetchBytes), visit.Pid, once);
         }
         finally

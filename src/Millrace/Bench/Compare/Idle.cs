@@ -6,14 +6,14 @@ namespace Millrace.Bench.Compare;
 internal static class Idle
 {
     private const int IdleAt = 3;
-    private const int MostLooks = 16;
+    private const int MaxLooks = 16;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Waits a few seconds at most for the given idle share, and returns the last one measured.</summary>
     public static double? Await(double wanted)
     {
         var share = Share();
-        for (var looks = 1; share < wanted && looks < MostLooks; looks++)
+        for (var looks = 1; share < wanted && looks < MaxLooks; looks++)
             share = Share();
         return share;
     }

@@ -30,12 +30,12 @@ internal static class Steady
                 BytesPerSecond = BytesPerSecond,
             }, brokerPid: null, window)),
             Start(() => FetchLoad.Run(own, read.Topic, new FetchOptions(1, 64 << 10), brokerPid: null, window)));
-        RuntimeFigures.Read(metrics); // the first scrape costs more than later ones
+        RuntimeMetrics.Read(metrics); // the first scrape costs more than later ones
         Thread.Sleep(WarmUp);
-        var asked = RuntimeFigures.Read(metrics);
-        var before = RuntimeFigures.Read(metrics);
+        var asked = RuntimeMetrics.Read(metrics);
+        var before = RuntimeMetrics.Read(metrics);
         Thread.Sleep(Seconds);
-        var after = RuntimeFigures.Read(metrics);
+        var after = RuntimeMetrics.Read(metrics);
         window.End();
         loads.GetAwaiter().GetResult(); // throws if a load failed
         var allocated = after.AllocatedBytes - before.AllocatedBytes - (before.AllocatedBytes - asked.AllocatedBytes);

@@ -12,7 +12,7 @@ namespace Millrace.Bench.Librdkafka;
 internal sealed class LibrdkafkaConsumer : ILoadWorker
 {
     private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly string _topic;
     private readonly Dictionary<int, (long Start, long End)> _ranges;
@@ -45,9 +45,9 @@ internal sealed class LibrdkafkaConsumer : ILoadWorker
             {
                 last = Take(record);
             }
-            else if (Stopwatch.GetElapsedTime(last) > Patience)
+            else if (Stopwatch.GetElapsedTime(last) > WaitTimeout)
             {
-                throw new BenchException($"No record of {_topic} arrived for {Patience.TotalSeconds:0} s.");
+                throw new BenchException($"No record of {_topic} arrived for {WaitTimeout.TotalSeconds:0} s.");
             }
         }
     }

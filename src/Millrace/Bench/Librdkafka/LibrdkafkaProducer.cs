@@ -12,7 +12,7 @@ namespace Millrace.Bench.Librdkafka;
 internal sealed class LibrdkafkaProducer : ILoadWorker
 {
     private const int SampledEach = 64;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan FullPause = TimeSpan.FromMilliseconds(10);
 
     private readonly IProducer<byte[]?, byte[]> _producer;
@@ -66,8 +66,8 @@ internal sealed class LibrdkafkaProducer : ILoadWorker
             Produce(message, Produced % SampledEach == 0 ? Sampled(Stopwatch.GetTimestamp()) : _delivered);
         }
 
-        if (_producer.Flush(Patience) is var left and > 0)
-            throw new BenchException($"{left} records were not delivered within {Patience.TotalSeconds:0} s.");
+        if (_producer.Flush(WaitTimeout) is var left and > 0)
+            throw new BenchException($"{left} records were not delivered within {WaitTimeout.TotalSeconds:0} s.");
         if (_failure is not null)
             throw new BenchException($"A record was not delivered: {_failure.Reason}");
     }

@@ -14,7 +14,7 @@ internal sealed class LibrdkafkaReceiver : ILoadWorker
 {
     private const int FetchBytes = 1 << 20;
     private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly LibrdkafkaSender _sender;
     private readonly LoadWindow _window;
@@ -63,7 +63,7 @@ internal sealed class LibrdkafkaReceiver : ILoadWorker
                 if (_window.Counts(due))
                     LatencyReport.Record(Latency, Stopwatch.GetElapsedTime(due, last));
             }
-            else if (Stopwatch.GetElapsedTime(last) > Patience)
+            else if (Stopwatch.GetElapsedTime(last) > WaitTimeout)
             {
                 throw new BenchException($"Only {received} of {_sender.Sent} records arrived.");
             }

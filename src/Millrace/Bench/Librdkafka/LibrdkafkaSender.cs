@@ -11,7 +11,7 @@ namespace Millrace.Bench.Librdkafka;
 /// <summary>Sends single records on a fixed schedule through Confluent.Kafka, without lingering.</summary>
 internal sealed class LibrdkafkaSender : ILoadWorker
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly EndToEndLoad _load;
     private readonly LoadWindow _window;
@@ -62,7 +62,7 @@ internal sealed class LibrdkafkaSender : ILoadWorker
                 Send(pace.Due(i));
             }
 
-            _producer.Flush(Patience);
+            _producer.Flush(WaitTimeout);
             if (_failure is { } failure)
                 throw new BenchException($"A record was not delivered: {failure.Reason}");
         }

@@ -8,7 +8,7 @@ namespace Millrace.Bench.Limits;
 /// <summary>Measures a directory's disk with one thread that appends to a file.</summary>
 internal static partial class DiskLimit
 {
-    private const long MostBytes = 8L << 30;
+    private const long MaxBytes = 8L << 30;
     private const long ReadBytes = 1L << 30;
     private const int ReadChunk = 1 << 20;
     private const long StepBytes = 8 << 20;
@@ -27,7 +27,7 @@ internal static partial class DiskLimit
         var chunk = Filled(chunkBytes);
         var began = Stopwatch.GetTimestamp();
         var total = 0L;
-        while (Stopwatch.GetElapsedTime(began) < duration && total < MostBytes)
+        while (Stopwatch.GetElapsedTime(began) < duration && total < MaxBytes)
         {
             RandomAccess.Write(file, chunk, total);
             total += chunk.Length;

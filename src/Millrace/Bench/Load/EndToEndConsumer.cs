@@ -12,7 +12,7 @@ namespace Millrace.Bench.Load;
 internal sealed class EndToEndConsumer : ILoadWorker
 {
     private const int FetchBytes = 1 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly FetchExchange _exchange;
     private readonly int _partition;
@@ -52,7 +52,7 @@ internal sealed class EndToEndConsumer : ILoadWorker
                 Take(batch);
             if (_next > before)
                 last = Stopwatch.GetTimestamp();
-            else if (Stopwatch.GetElapsedTime(last) > Patience)
+            else if (Stopwatch.GetElapsedTime(last) > WaitTimeout)
                 throw new BenchException($"Only {_next - _start} of {_sender.Sent} records arrived.");
         }
     }

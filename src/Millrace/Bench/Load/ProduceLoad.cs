@@ -6,7 +6,7 @@ namespace Millrace.Bench.Load;
 /// <summary>Many producing connections at once; the log must have grown by exactly what was acknowledged.</summary>
 internal static class ProduceLoad
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     /// <exception cref="BenchException">The broker refused a batch, or its offsets are wrong.</exception>
@@ -44,7 +44,7 @@ internal static class ProduceLoad
     {
         var began = Stopwatch.GetTimestamp();
         long end;
-        while ((end = ask()) < expected && Stopwatch.GetElapsedTime(began) < Patience)
+        while ((end = ask()) < expected && Stopwatch.GetElapsedTime(began) < WaitTimeout)
             Thread.Sleep(Pause);
         if (end != expected)
         {

@@ -7,13 +7,13 @@ internal sealed record LatencyReport(long Count, double P50, double P99, double 
 {
     private const int SignificantDigits = 3;
     private const double NanosecondsInMicro = 1000;
-    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxLatency = TimeSpan.FromMinutes(10);
 
     /// <summary>A histogram of nanoseconds. Not thread-safe.</summary>
-    public static LongHistogram NewHistogram() => new((long)Longest.TotalNanoseconds, SignificantDigits);
+    public static LongHistogram NewHistogram() => new((long)MaxLatency.TotalNanoseconds, SignificantDigits);
 
     public static void Record(LongHistogram histogram, TimeSpan latency) =>
-        histogram.RecordValue((long)Math.Clamp(latency.TotalNanoseconds, 0, Longest.TotalNanoseconds));
+        histogram.RecordValue((long)Math.Clamp(latency.TotalNanoseconds, 0, MaxLatency.TotalNanoseconds));
 
     /// <summary>Null when nothing was recorded.</summary>
     public static LatencyReport? Of(LongHistogram histogram) => histogram.TotalCount == 0 ? null : new LatencyReport(

@@ -15,7 +15,7 @@ internal sealed record BatchSpec(
     public const int KeyBytes = 8;
 
     private const int Alphabet = 64;
-    private const int LargestOverhead = 24; // of a record: varints of size, time, offset, lengths and headers
+    private const int MaxOverhead = 24; // of a record: varints of size, time, offset, lengths and headers
 
     public int ValueBytes => RecordBytes - (IsKeyed ? KeyBytes : 0);
 
@@ -37,7 +37,7 @@ internal sealed record BatchSpec(
             random.NextBytes(key);
             builder.AppendNullable(timestampMs, IsKeyed ? key : null, value);
         }
-        while (builder.SizeInBytes + RecordBytes + LargestOverhead <= BatchBytes);
+        while (builder.SizeInBytes + RecordBytes + MaxOverhead <= BatchBytes);
         return builder.Build().ToArray();
     }
 }

@@ -10,7 +10,7 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
 {
     private const long EarliestTimestamp = -2;
     private const long LatestTimestamp = -1;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
     private readonly Dictionary<BrokerAddress, WireConnection> _connections = [];
@@ -47,7 +47,7 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
         if (created.ErrorCode != ErrorCode.None)
             throw new BenchException($"Topic {name} can't be created: {created.ErrorCode} {created.ErrorMessage}");
         return Find(name, partitions)
-            ?? throw new BenchException($"Topic {name} has no leaders after {Patience.TotalSeconds:0} s.");
+            ?? throw new BenchException($"Topic {name} has no leaders after {WaitTimeout.TotalSeconds:0} s.");
     }
 
     /// <summary>Finds a topic with at least this many partitions; it waits longer for many.</summary>
@@ -132,7 +132,7 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
                 return null;
             Thread.Sleep(Pause);
         }
-        while (Stopwatch.GetElapsedTime(began) < (partitions == 1 ? Patience / 12 : Patience));
+        while (Stopwatch.GetElapsedTime(began) < (partitions == 1 ? WaitTimeout / 12 : WaitTimeout));
         return null;
     }
 
@@ -157,7 +157,7 @@ internal sealed class Cluster(BrokerAddress bootstrap) : IDisposable
             var found = answer.Topics.Single().Partitions.Single();
             if (found.ErrorCode == ErrorCode.None)
                 return found.Offset;
-            if (Stopwatch.GetElapsedTime(began) > Patience)
+            if (Stopwatch.GetElapsedTime(began) > WaitTimeout)
             {
                 throw new BenchException(
                     $"The offsets of {topic.Name}-{partition.Index} are not known: {found.ErrorCode}.");

@@ -17,9 +17,9 @@ internal sealed class WireConnection : IDisposable
     public const string ClientId = "millrace-bench";
 
     private const int SizeBytes = 4;
-    private const int LargestFrame = 256 << 20;
+    private const int MaxFrame = 256 << 20;
     private const int SocketBuffer = 1 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Socket _socket;
     private readonly WireWriter _request = new();
@@ -66,8 +66,8 @@ internal sealed class WireConnection : IDisposable
             NoDelay = true,
             SendBufferSize = SocketBuffer,
             ReceiveBufferSize = SocketBuffer,
-            SendTimeout = (int)Patience.TotalMilliseconds,
-            ReceiveTimeout = (int)Patience.TotalMilliseconds,
+            SendTimeout = (int)WaitTimeout.TotalMilliseconds,
+            ReceiveTimeout = (int)WaitTimeout.TotalMilliseconds,
         };
         try
         {
@@ -81,7 +81,7 @@ internal sealed class WireConnection : IDisposable
         {
             socket.Dispose();
             throw new BenchException(
-                $"No broker answers at {address}: {unreachable.Message}. Is a broker there? Give --bootstrap.",
+                $"Cannot reach a broker at {address}: {unreachable.Message}. Check --bootstrap.",
                 unreachable)
             {
                 Code = ExitCode.Unreachable,
@@ -136,7 +136,7 @@ internal sealed class WireConnection : IDisposable
     {
         Fill(SizeBytes);
         var length = FrameLength(_received.AsSpan(_start));
-        if (length is < SizeBytes or > LargestFrame)
+        if (length is < SizeBytes or > MaxFrame)
             throw new BenchException($"The broker at {Address} sent a frame of {length} bytes.");
         Fill(SizeBytes + length);
         var frame = _received.AsMemory(_start + SizeBytes, length);
@@ -226,7 +226,7 @@ internal sealed class WireConnection : IDisposable
 
     private BenchException Lost(SocketException broken) => new(
         broken.SocketErrorCode is SocketError.TimedOut or SocketError.WouldBlock
-            ? $"The broker at {Address} did not respond within {Patience.TotalSeconds:0} s."
+            ? $"The broker at {Address} did not respond within {WaitTimeout.TotalSeconds:0} s."
             : $"The connection to the broker at {Address} is lost: {broken.Message}.",
         broken);
 }

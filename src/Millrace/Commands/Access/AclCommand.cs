@@ -94,7 +94,7 @@ internal static class AclCommand
             var acls = run.Get(execute) ? await run.Cluster.Acls.DeleteAsync(filter, run.Cancelled)
                 : await run.Cluster.Acls.ListAsync(filter, run.Cancelled);
             run.Answer.Show(acls.Select(Row));
-            run.TellIfDry(execute);
+            run.ReportDryRun(execute);
         });
     }
 

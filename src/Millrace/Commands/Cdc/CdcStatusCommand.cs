@@ -66,7 +66,7 @@ internal static class CdcStatusCommand
         {
             Console.WriteLine($"{state!["name"]}: {state["connector"]!["state"]}");
             if (state["tasks"]![0]!["trace"] is { } trace)
-                Lines("why", $"{trace}".Split("\n  Cure: ").Select((part, i) => i == 0 ? part : $"  Cure: {part}"));
+                Lines("why", $"{trace}".Split("\n  Fix: ").Select((part, i) => i == 0 ? part : $"  Fix: {part}"));
             if (state["gaps"] is JsonObject { Count: > 0 } gaps)
                 Line("gaps found", string.Join(", ", gaps.Select(gap => gap.Key)));
             foreach (var finding in state["findings"] as JsonArray ?? [])

@@ -22,7 +22,7 @@ internal static class CdcVerifyCommand
         var chunk = new Option<int>("--chunk")
         {
             Description = "Rows between two updates of the progress line.",
-            DefaultValueFactory = _ => PostgresVerification.UsualChunk,
+            DefaultValueFactory = _ => PostgresVerification.DefaultChunkSize,
         };
         var output = Answer.Option();
         var command = new DocumentedCommand(

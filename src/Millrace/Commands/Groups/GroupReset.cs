@@ -69,7 +69,7 @@ internal static class GroupReset
                 change.Current,
                 change.New,
             }));
-            run.TellIfDry(Execute);
+            run.ReportDryRun(Execute);
         });
     }
 

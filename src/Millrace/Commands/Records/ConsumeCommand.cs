@@ -196,7 +196,7 @@ internal static class ConsumeCommand
         {
             var lines = new RecordLines(form, isDecoded, isTerminal, topics.IsSeveral && (isTerminal || isDecoded));
             var isBytes = form is AnswerForm.Json or AnswerForm.Yaml && !isDecoded;
-            return (lines.Write, record => isBytes ? null : record.Unopened);
+            return (lines.Write, record => isBytes ? null : record.DecodeError);
         }
 
         var usesSchemas = run.Get(ClusterOptions.SchemaRegistry) is not null;
@@ -206,7 +206,7 @@ internal static class ConsumeCommand
             UsesSchemas = usesSchemas,
             Escapes = isTerminal,
         };
-        return (format.Write, record => isDecoded || isTerminal || usesSchemas ? record.Unopened
+        return (format.Write, record => isDecoded || isTerminal || usesSchemas ? record.DecodeError
             : (record.KeyJson ?? record.ValueJson) is null ? null
             : "Records with a schema are written as their bytes; --decode writes them as JSON.");
     }

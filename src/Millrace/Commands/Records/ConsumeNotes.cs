@@ -43,9 +43,9 @@ internal sealed class ConsumeNotes(RecordFilter? filter, Func<ReadRecord, string
     {
         if (!_isHintDone)
             Hint();
-        if (filter is { Unsuited: > 0 })
+        if (filter is { ErrorCount: > 0 })
             Console.Error.WriteLine(
-                $"{filter.Unsuited} records did not suit the condition, the first being {filter.WhyUnsuited}");
+                $"{filter.ErrorCount} records did not suit the condition, the first being {filter.FirstError}");
     }
 
     private void Hint()

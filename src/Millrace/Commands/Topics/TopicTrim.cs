@@ -41,7 +41,7 @@ internal static class TopicTrim
                 Start = range.Value.Next,
                 NewStart = range.Value.End,
             }));
-            run.TellIfDry(execute);
+            run.ReportDryRun(execute);
         });
     }
 }

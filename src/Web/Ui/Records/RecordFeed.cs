@@ -98,7 +98,7 @@ internal sealed class RecordFeed : IDisposable
             Problem = refused.Message; // This task is not awaited, so the page displays the error.
         }
 
-        if (_filter is { WhyUnsuited: { } why, Unsuited: var count } && _found.Count == 0)
+        if (_filter is { FirstError: { } why, ErrorCount: var count } && _found.Count == 0)
             Problem ??= $"The filter could not be evaluated on {count} records. {why}";
         Enter(isReading: false, hasMore: false);
     }
@@ -148,7 +148,7 @@ internal sealed class RecordFeed : IDisposable
     private bool Scan(ReadRecord record)
     {
         Scanned++;
-        DecodeError ??= record.Unopened;
+        DecodeError ??= record.DecodeError;
         var matches = _filter?.Matches(record, _search.Topic) != false;
         var hint = _filter?.Hint;
         if (Scanned % PageSize == 0 || hint != Hint)

@@ -5,7 +5,7 @@ using Millrace.Integration.Connect.Source;
 namespace Millrace.Integration.Connect.Reads;
 
 /// <summary>The connector needs no more privileges than its work does, and preflight agrees with the start.</summary>
-public sealed class LeastPrivilegeTests(Servers servers)
+public sealed class MinPrivilegeTests(Servers servers)
 {
     private const string Override = "snapshot.select.statement.overrides";
 

@@ -107,7 +107,7 @@ public sealed class PartitionFoldersTests
     private PartitionFolders InOrder(ClusterImage image, params Uuid[] deleted)
     {
         var folders = new PartitionFolders(_disk, _told.Add);
-        folders.PutInOrder(image, deleted.ToHashSet());
+        folders.Reconcile(image, deleted.ToHashSet());
         return folders;
     }
 

@@ -189,8 +189,8 @@ public sealed class OutgoingTests : IDisposable
     {
         public void Read(long position, Span<byte> destination) => file.Read(position, destination);
 
-        public int Lend() => canLend ? file.Lend() : -1;
+        public int AcquireDescriptor() => canLend ? file.AcquireDescriptor() : -1;
 
-        public void TakeBack() => file.TakeBack();
+        public void ReleaseDescriptor() => file.ReleaseDescriptor();
     }
 }

@@ -63,9 +63,9 @@ internal sealed class SteadyConnection(ILoop loop) : IConnection
 
     public void CloseAfter(PendingRequest request, string reason) => throw new InvalidOperationException(reason);
 
-    public void HoldBack() => throw new InvalidOperationException("Nothing is to be held back here.");
+    public void PauseReads() => throw new InvalidOperationException("Nothing is to be held back here.");
 
-    public void GoOn() => throw new InvalidOperationException("Nothing was held back.");
+    public void ResumeReads() => throw new InvalidOperationException("Nothing was held back.");
 
     public void Listen(IConnectionListener listener)
     {

@@ -32,7 +32,7 @@ public sealed class LinearPatternTests
     [Fact]
     public void ATextThatIsTooLongIsRefused() =>
         Assert.False(LinearPattern.TryParse(
-            new string('|', LinearPattern.MostCharacters + 1), out _, out _));
+            new string('|', LinearPattern.MaxCharacters + 1), out _, out _));
 
     [Theory]
     [InlineData("client_id=a.*, client_software_name=b", true)]

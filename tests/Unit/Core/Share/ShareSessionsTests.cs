@@ -69,7 +69,7 @@ public sealed class ShareSessionsTests
     {
         IEnumerable<(Uuid, int)> Some(int count) => Enumerable.Range(0, count).Select(index => (Topic, index));
         var other = new ShareSessionKey("g", "n");
-        _sessions.TryBegin(Key, _connection, Some(ShareSessions.MostPartitions - 2), out _);
+        _sessions.TryBegin(Key, _connection, Some(ShareSessions.MaxPartitions - 2), out _);
         Assert.Equal(
             ErrorCode.ShareSessionLimitReached, _sessions.TryBegin(other, _connection, Some(3), out var none));
         Assert.Null(none);

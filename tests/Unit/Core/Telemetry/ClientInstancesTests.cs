@@ -13,12 +13,12 @@ namespace Millrace.Unit.Core.Telemetry;
 /// <summary>What clients are told to push, and which pushes are taken (KIP-714).</summary>
 public sealed class ClientInstancesTests
 {
-    private const int MostBytes = 1000;
+    private const int MaxBytes = 1000;
 
     private static readonly ClientFacts Client = new("shop", "apache-kafka-java", "4.4.0", "127.0.0.1", 5);
     private static readonly Uuid Id = new(3, 3);
 
-    private readonly ClientInstances _instances = new(new CountedIds(), MostBytes);
+    private readonly ClientInstances _instances = new(new CountedIds(), MaxBytes);
     private ConfigsImage _configs = ConfigsImage.Empty;
     private Instant _now = new(1_000_000);
 
@@ -110,7 +110,7 @@ public sealed class ClientInstancesTests
     public void TheLatestMetricsAreKept(int compression)
     {
         var data = OtlpMetricsTests.Data(OtlpMetricsTests.Metric("a", 5, OtlpMetricsTests.Point(1, [])));
-        using var packed = new PooledBuffer(16, MostBytes);
+        using var packed = new PooledBuffer(16, MaxBytes);
         Codec.Compress((CompressionType)compression, Codec.DefaultLevel, data, packed);
 
         var subscription = Get(Id).SubscriptionId;
@@ -123,7 +123,7 @@ public sealed class ClientInstancesTests
 
     [Theory]
     [InlineData(9, 10, ErrorCode.UnsupportedCompressionType)]
-    [InlineData(0, MostBytes + 1, ErrorCode.TelemetryTooLarge)]
+    [InlineData(0, MaxBytes + 1, ErrorCode.TelemetryTooLarge)]
     [InlineData(0, 10, ErrorCode.InvalidRecord)]
     [InlineData(1, 10, ErrorCode.InvalidRecord)]
     public void AWrongPushIsRefused(sbyte compression, int bytes, ErrorCode expected) =>
@@ -132,9 +132,9 @@ public sealed class ClientInstancesTests
     [Fact]
     public void WhatDecompressesToTooMuchIsRefused()
     {
-        using var packed = new PooledBuffer(16, MostBytes);
+        using var packed = new PooledBuffer(16, MaxBytes);
         Codec.Compress(
-            CompressionType.Gzip, Codec.DefaultLevel, new byte[(MostBytes * ClientInstances.Expansion) + 1], packed);
+            CompressionType.Gzip, Codec.DefaultLevel, new byte[(MaxBytes * ClientInstances.Expansion) + 1], packed);
 
         Assert.Equal(
             ErrorCode.TelemetryTooLarge,
@@ -145,10 +145,10 @@ public sealed class ClientInstancesTests
     public void WhoWasHeardLeastLatelyGivesWay()
     {
         Get(Id);
-        for (var i = 1; i <= ClientInstances.MostInstances; i++)
+        for (var i = 1; i <= ClientInstances.MaxInstances; i++)
             Get(new Uuid(7, (ulong)i));
 
-        Assert.Equal(ClientInstances.MostInstances, _instances.All.Length);
+        Assert.Equal(ClientInstances.MaxInstances, _instances.All.Length);
         Assert.DoesNotContain(_instances.All, instance => instance.Id == Id);
     }
 
@@ -164,7 +164,7 @@ public sealed class ClientInstancesTests
     public void WhoIsSilentIsForgotten()
     {
         Get(Id);
-        _now += ClientInstances.LeastSilenceMs - 1;
+        _now += ClientInstances.MinIdleMs - 1;
         Get(new Uuid(7, 1));
         Assert.Equal(2, _instances.All.Length);
         _now += 1;

@@ -105,7 +105,7 @@ public sealed class TopicPatternTests
     {
         string Nested(int depth) => new string('(', depth) + "a" + new string(')', depth);
 
-        var longest = string.Concat(Enumerable.Repeat("(?:)", LinearPattern.MostCharacters / 4));
+        var longest = string.Concat(Enumerable.Repeat("(?:)", LinearPattern.MaxCharacters / 4));
         Assert.True(TopicPattern.TryParse(longest, out _, out _));
         Assert.False(TopicPattern.TryParse(longest + "a", out _, out var problem));
         Assert.Contains("longer", problem);

@@ -364,7 +364,7 @@ public sealed class VerificationTests
         directory.Disk.SetContent(Path(21, ".index"), [.. Enumerable.Range(1, 40).SelectMany(
             i => (byte[])[0, 0, 0, (byte)(100 + i), 0, 0, (byte)i, 1])]);
         List<Finding> findings = directory.Verify();
-        Assert.Equal(Findings.MostOfOneKind + 1, findings.Count(finding => finding.Check == "index-position"));
+        Assert.Equal(Findings.MaxPerCheck + 1, findings.Count(finding => finding.Check == "index-position"));
         Assert.Contains("30 more", findings[^1].Problem, StringComparison.Ordinal);
     }
 

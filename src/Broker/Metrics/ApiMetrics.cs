@@ -4,7 +4,7 @@ using Millrace.Protocol.Messages;
 namespace Millrace.Broker.Metrics;
 
 /// <summary>One loop's request metrics for one API. Only the loop writes them; any thread may read them.</summary>
-internal sealed class ApiFigures(ApiKey api)
+internal sealed class ApiMetrics(ApiKey api)
 {
     /// <summary>Counts indexed by error code + 1; null until the first error.</summary>
     private long[]? _errors;
@@ -29,7 +29,7 @@ internal sealed class ApiFigures(ApiKey api)
     /// <param name="sent">The response's bytes; 0 if there is no response.</param>
     /// <param name="duration">See <see cref="Duration"/>.</param>
     /// <param name="errors">All error codes in the response.</param>
-    public void Answered(int received, int sent, TimeSpan duration, List<ErrorCode> errors)
+    public void OnCompleted(int received, int sent, TimeSpan duration, List<ErrorCode> errors)
     {
         Duration.Record(duration);
         BytesReceived += received;
@@ -38,7 +38,7 @@ internal sealed class ApiFigures(ApiKey api)
             Count(error, 1);
     }
 
-    public void Add(ApiFigures other)
+    public void Add(ApiMetrics other)
     {
         Duration.Add(other.Duration);
         BytesReceived += other.BytesReceived;
@@ -53,13 +53,13 @@ internal sealed class ApiFigures(ApiKey api)
 }
 
 /// <summary>One loop's request metrics, by API.</summary>
-internal sealed class RequestFigures
+internal sealed class RequestMetrics
 {
-    private readonly ApiFigures?[] _apis = new ApiFigures?[Apis.All.Max(api => (short)api.Key) + 1];
+    private readonly ApiMetrics?[] _apis = new ApiMetrics?[Apis.All.Max(api => (short)api.Key) + 1];
 
     /// <summary>Records a completed request, unless its API is unknown. Call on the loop.</summary>
-    public void Answered(short api, int received, int sent, TimeSpan duration, List<ErrorCode> errors) =>
-        Of(api)?.Answered(received, sent, duration, errors);
+    public void OnCompleted(short api, int received, int sent, TimeSpan duration, List<ErrorCode> errors) =>
+        Of(api)?.OnCompleted(received, sent, duration, errors);
 
     /// <summary>Records the throttle time of a response. Call on the loop.</summary>
     public void Throttled(short api, int milliseconds)
@@ -69,19 +69,19 @@ internal sealed class RequestFigures
     }
 
     /// <summary>Sums the metrics of all loops. Thread-safe.</summary>
-    public static IReadOnlyList<ApiFigures> Sum(IEnumerable<RequestFigures> loops)
+    public static IReadOnlyList<ApiMetrics> Sum(IEnumerable<RequestMetrics> loops)
     {
-        var sums = new SortedDictionary<ApiKey, ApiFigures>();
-        foreach (var counted in loops.SelectMany(loop => loop._apis).OfType<ApiFigures>())
+        var sums = new SortedDictionary<ApiKey, ApiMetrics>();
+        foreach (var counted in loops.SelectMany(loop => loop._apis).OfType<ApiMetrics>())
         {
             if (!sums.TryGetValue(counted.Api, out var sum))
-                sums.Add(counted.Api, sum = new ApiFigures(counted.Api));
+                sums.Add(counted.Api, sum = new ApiMetrics(counted.Api));
             sum.Add(counted);
         }
 
         return [.. sums.Values];
     }
 
-    private ApiFigures? Of(short api) =>
-        (uint)api < (uint)_apis.Length ? _apis[api] ??= new ApiFigures((ApiKey)api) : null;
+    private ApiMetrics? Of(short api) =>
+        (uint)api < (uint)_apis.Length ? _apis[api] ??= new ApiMetrics((ApiKey)api) : null;
 }

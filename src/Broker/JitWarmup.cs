@@ -17,7 +17,7 @@ namespace Millrace.Broker;
 /// JIT warm-up: processes the metadata of a dummy cluster, so that the runtime has loaded and compiled the startup
 /// code. It has no side effects, and nothing depends on it.
 /// </summary>
-internal static class Rehearsal
+internal static class JitWarmup
 {
     public static void Run()
     {

@@ -3,12 +3,12 @@ using System.Globalization;
 namespace Millrace.Bench.Brokers;
 
 /// <summary>The .NET runtime's metrics, read from a broker's <c>/metrics</c>.</summary>
-internal sealed record RuntimeFigures(double AllocatedBytes, double Collections)
+internal sealed record RuntimeMetrics(double AllocatedBytes, double Collections)
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10) };
 
     /// <exception cref="BenchException">The endpoint does not respond, or lacks the metrics.</exception>
-    public static RuntimeFigures Read(Uri metrics)
+    public static RuntimeMetrics Read(Uri metrics)
     {
         try
         {
@@ -24,7 +24,7 @@ internal sealed record RuntimeFigures(double AllocatedBytes, double Collections)
     }
 
     /// <exception cref="FormatException">A metric is missing.</exception>
-    public static RuntimeFigures Parse(string text) => new(
+    public static RuntimeMetrics Parse(string text) => new(
         Sum(text, "dotnet_gc_heap_total_allocated_bytes_total"), Sum(text, "dotnet_gc_collections_total"));
 
     /// <summary>The sum over all labels.</summary>
