@@ -43,7 +43,7 @@ public sealed class LogTests
     [Fact]
     public void Other_lines_do_not_push_changes_out()
     {
-        var recent = new RecentLines(most: 2);
+        var recent = new RecentLines(2);
         foreach (var text in new[] { "change 1", "change 2", "a", "b", "change 3", "c" })
             recent.Add(new(Time, NoticeLevel.Info, text, text.StartsWith("change", StringComparison.Ordinal)));
 

@@ -27,7 +27,7 @@ internal static class Mibc
 
         File.Delete(path);
         using var zip = ZipFile.Open(path, ZipArchiveMode.Update);
-        using var entry = zip.CreateEntry(Path.GetFileName(path) + ".dll", CompressionLevel.MinSize).Open();
+        using var entry = zip.CreateEntry(Path.GetFileName(path) + ".dll", CompressionLevel.SmallestSize).Open();
         module.Write(entry);
     }
 

@@ -17,7 +17,8 @@ public sealed class LocalizedPostgres : IAsyncDisposable
         PrivatePostgres.Require();
         Assert.SkipUnless(File.Exists("/usr/share/i18n/locales/ja_JP"), "the package 'locales' is not installed");
         await Task.WhenAll(GenerateAsync("ja_JP"), GenerateAsync("de_DE"), GenerateAsync("ar_KW"));
-        _locales.UnixFileMode |= UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+        if (!OperatingSystem.IsWindows())
+            _locales.UnixFileMode |= UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
         return _postgres = await PrivatePostgres.StartAsync("lc_monetary=ar_KW.UTF-8", locales: _locales.FullName);
     }
 
