@@ -14,9 +14,17 @@ public sealed class ConnectorException : Exception
     {
         Problem = string.Join("; ", findings.Select(f => f.Problem));
         Remedy = string.Join('\n', findings.Select(f => f.Cure));
+        Findings = findings;
     }
 
     public string Problem { get; }
 
     public string Remedy { get; }
+
+    private IReadOnlyList<Finding>? Findings { get; }
+
+    /// <summary>An error as lines for a terminal. A line break inside one of them may come from a name.</summary>
+    public static IEnumerable<string> LinesOf(Exception error) => error is not ConnectorException ours ? [error.Message]
+        : (ours.Findings?.Select(f => (f.Problem, f.Cure)) ?? [(ours.Problem, ours.Remedy)])
+            .SelectMany(f => new[] { f.Problem, $"  Fix: {f.Cure}" });
 }

@@ -172,12 +172,14 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         {
             if (_queue.Tables[0].IsResync)
                 throw new IOException(e.Message, e); // The gap is still open; the next start reports the fix.
-            notices.Failed(e.Message);
+            notices.Failed(_queue.Tables[0].Table, e.Problem, e.Remedy);
             await FinishTableAsync(e.Status, cancellation);
             return;
         }
         if (chunk is null)
         {
+            notices.Failed(_queue.Tables[0].Table, "the table does not exist or is not captured",
+                "check its name and table.include.list");
             await FinishTableAsync("UNKNOWN_SCHEMA", cancellation);
             return;
         }
@@ -262,7 +264,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            signal.Response?.TrySetResult(new SignalRefusal(failure.Message, IsUnknownTable: false));
+            signal.Response?.TrySetResult(SignalRefusal.Of(failure, isUnknownTable: false));
             throw;
         }
         if (signal.Response is { Task.IsCompleted: false } waiter)

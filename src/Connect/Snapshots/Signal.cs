@@ -2,13 +2,19 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Snapshots;
 
 /// <summary>The reason why a connector rejected a signal.</summary>
 /// <param name="Reason">The problem and its fix.</param>
 /// <param name="IsUnknownTable">Whether the signal names a table that does not exist or is not captured.</param>
-public sealed record SignalRefusal(string Reason, bool IsUnknownTable);
+public sealed record SignalRefusal(string Reason, bool IsUnknownTable)
+{
+    /// <summary>Clients print the reason line by line, so a line break in a name must not remain one.</summary>
+    internal static SignalRefusal Of(Exception why, bool isUnknownTable) => new(string.Join('\n',
+        ConnectorException.LinesOf(why).Select(line => line.ReplaceLineEndings(" | "))), isUnknownTable);
+}
 
 /// <summary>A command to a running connector, in Debezium's signal format.</summary>
 /// <param name="Id">Identifies the signal in notifications.</param>

@@ -168,7 +168,7 @@ internal sealed class Signals(
     private void Refuse(Signal signal, Exception why)
     {
         log($"signal {signal.Id.As("signal_id")}: {why.Message.As("why_message")}");
-        signal.Response?.TrySetResult(new SignalRefusal(why.Message, why is UnreadableTableException));
+        signal.Response?.TrySetResult(SignalRefusal.Of(why, why is UnreadableTableException));
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Millrace.Connect.Checks;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
@@ -8,6 +9,7 @@ namespace Millrace.Connect.Snapshots;
 internal sealed class SnapshotNotices(
     Notifications notifications, TransactionWriter writer, ConnectorProgress progress, Action<Notice> log)
 {
+    private const string FailureCode = "snapshot_failed";
     private static readonly TimeSpan WaitLogInterval = TimeSpan.FromSeconds(5);
     private DateTime _awaitedSince = DateTime.MaxValue;
 
@@ -40,6 +42,8 @@ internal sealed class SnapshotNotices(
     public async ValueTask TableCompletedAsync(SnapshotQueue queue, string status, CancellationToken cancellation)
     {
         var table = queue.Tables[0];
+        if (status == "SUCCEEDED")
+            ClearFailure(table.Table);
         log.Info($"incremental snapshot of {table.Table.As("table_table")}: {status.As("status")}, "
             + $"{table.Rows.As("table_rows")} rows");
         await SendAsync(table.Signal, "TABLE_SCAN_COMPLETED",
@@ -67,7 +71,13 @@ internal sealed class SnapshotNotices(
         log($"{gap.As("gap")}");
     }
 
-    public void Failed(string why) => log(why);
+    /// <summary>Reports a finding that stays until a snapshot of the table succeeds. Each failure is logged.</summary>
+    public void Failed(string table, string problem, string remedy)
+    {
+        ClearFailure(table);
+        progress.Findings.Add(new Finding(FailureCode, FailureOf(table) + problem,
+            $"{remedy.TrimEnd(';')}; then request the snapshot again") { Severity = Severity.Hint }, log);
+    }
 
     /// <summary>Logs periodically while older transactions block the snapshot.</summary>
     public void Awaits(IReadOnlyCollection<uint> transactions)
@@ -82,6 +92,11 @@ internal sealed class SnapshotNotices(
         log($"the incremental snapshot is waiting for older transactions: {string.Join(", ", transactions)}"
             + $" (pg_stat_activity.backend_xid)");
     }
+
+    private void ClearFailure(string table) => progress.Findings.Replace(
+        f => f.Name == FailureCode && f.Problem.StartsWith(FailureOf(table), StringComparison.Ordinal), [], log);
+
+    private static string FailureOf(string table) => $"the snapshot of {table} failed: ";
 
     private static string Names(SnapshotQueue queue, string signal) =>
         string.Join(',', queue.Tables.Where(t => t.Signal == signal).Select(t => t.Table));

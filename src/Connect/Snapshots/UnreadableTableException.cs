@@ -8,4 +8,8 @@ internal sealed class UnreadableTableException(string status, string problem, st
     : Exception($"{problem}; {remedy}")
 {
     public string Status { get; } = status;
+
+    public string Problem { get; } = problem;
+
+    public string Remedy { get; } = remedy;
 }

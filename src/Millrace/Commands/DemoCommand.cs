@@ -88,8 +88,7 @@ internal static class DemoCommand
         }
         catch (DemoException failure)
         {
-            Console.Error.WriteLine(failure.Message);
-            return ExitCode.Failure;
+            return Failure.Lines(failure.Message, ExitCode.Failure);
         }
         catch (OperationCanceledException) when (stop.Token.IsCancellationRequested)
         {

@@ -11,11 +11,14 @@ internal static class Failure
     private const int BrokenPipe = 32;
 
     /// <param name="message">One error per line.</param>
-    public static int Usage(string message)
+    public static int Usage(string message) => Lines(message, ExitCode.Usage);
+
+    /// <summary>Prints a message whose line breaks are all intended, and returns the exit code.</summary>
+    public static int Lines(string message, int code)
     {
         foreach (var line in message.Split('\n'))
             Console.Error.WriteLine(line);
-        return ExitCode.Usage;
+        return code;
     }
 
     /// <summary>Runs a command to its exit code.</summary>

@@ -39,8 +39,7 @@ internal static class BenchCommand
         }
         catch (BenchException failure)
         {
-            Console.Error.WriteLine(failure.Message);
-            return failure.Code;
+            return Failure.Lines(failure.Message, failure.Code);
         }
     }
 }

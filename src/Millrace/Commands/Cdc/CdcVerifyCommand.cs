@@ -62,13 +62,14 @@ internal static class CdcVerifyCommand
                 verified.Add((table, [.. differing]));
                 differing.Clear();
                 if (isTable)
-                    Print($"{table}");
+                    Print($"{table with { Problem = table.Problem?.ReplaceLineEndings(" | ") }}");
             }
         }
         catch (Exception away) when (away is NpgsqlException or ConnectorException or TimeoutException)
         {
             line.Clear();
-            Console.Error.WriteLine(away.Message);
+            foreach (var text in ConnectorException.LinesOf(away))
+                Console.Error.WriteLine(text);
             return ExitCode.Failure;
         }
 

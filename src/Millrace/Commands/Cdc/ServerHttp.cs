@@ -22,8 +22,9 @@ internal static class ServerHttp
     /// <summary>Prints the server's error message and returns the exit code.</summary>
     public static async Task<int> RefusedAsync(HttpResponseMessage response, CancellationToken cancelled)
     {
-        Console.Error.WriteLine(Message(await response.Content.ReadAsStringAsync(cancelled)) ?? response.ReasonPhrase);
-        return response.StatusCode == HttpStatusCode.NotFound ? ExitCode.NotFound : ExitCode.Failure;
+        var message = Message(await response.Content.ReadAsStringAsync(cancelled)) ?? $"{response.ReasonPhrase}";
+        return Failure.Lines(
+            message, response.StatusCode == HttpStatusCode.NotFound ? ExitCode.NotFound : ExitCode.Failure);
     }
 
     private static string? Message(string body)

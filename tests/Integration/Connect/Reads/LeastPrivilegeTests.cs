@@ -17,8 +17,15 @@ public sealed class MinPrivilegeTests(Servers servers)
             ALTER TABLE log REPLICA IDENTITY FULL; GRANT SELECT (id, name) ON log TO grants
             """, "column.exclude.list=.*hash");
         var refused = Assert.Single(await ErrorsAsync(scene));
-        Assert.Equal("""GRANT SELECT ("id", "name") ON "public"."users" TO "grants";""", refused.Cure);
-        await scene.SqlAsync(refused.Cure);
+        const string Grant = """GRANT SELECT ("name") ON "public"."users" TO "grants";""";
+        Assert.StartsWith($"{Grant} or keep public.users.name out of", refused.Cure, StringComparison.Ordinal);
+        await scene.SqlAsync(Grant);
+        scene.Set("column.exclude.list=users.hash");
+        Assert.Equal("""GRANT SELECT ("hash") ON "public"."log" TO "grants"; """
+            + """GRANT SELECT ("hash") ON "public"."users" TO "grants"; or keep public.log.hash, public.users.hash """
+            + "out of the topics with column.exclude.list (it matches schema.table.column)",
+            Assert.Single(await ErrorsAsync(scene)).Cure);
+        scene.Set("column.exclude.list=.*hash");
 
         await using var connector = scene.Start();
         await scene.SnapshotAsync(connector, servers, "public.log", "public.users");
@@ -53,6 +60,13 @@ public sealed class MinPrivilegeTests(Servers servers)
         Assert.Empty(await ErrorsAsync(scene));
         await using var connector = scene.Start();
         Assert.Equal("users:c2", await scene.EventsAsync(connector, "INSERT INTO users VALUES (2)"));
+
+        Assert.Null(await connector.AskAsync("execute-snapshot", "public.users"));
+        await CaptureScene.ReportsAsync(connector, "snapshot_failed", "may not read public.users");
+        await scene.SqlAsync($"GRANT SELECT ON users TO {name}");
+        Assert.Null(await connector.AskAsync("execute-snapshot", "public.users"));
+        await connector.LoggedAsync("incremental snapshot of public.users: SUCCEEDED");
+        Assert.DoesNotContain(connector.Status.Findings, f => f.Name == "snapshot_failed");
     }
 
     [Fact]

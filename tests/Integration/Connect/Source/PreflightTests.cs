@@ -90,7 +90,7 @@ public sealed class PreflightTests(Servers servers)
     {
         servers.Require();
         var properties = await CreateAsync("preflight_command",
-            "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)");
+            "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE \"c\nd\" (id int)");
         properties["table.include.list"] = "public.a";
         var file = Path.GetTempFileName();
         File.WriteAllLines(file, properties.Select(property => $"{property.Key}={property.Value}"));
@@ -108,16 +108,20 @@ public sealed class PreflightTests(Servers servers)
             "does not capture public.b; run 'millrace cdc add preflight_command public.b'", "snapshot", "b");
         await RefusedAsync("there is no table public.typo in database", "snapshot", "typo");
         await RefusedAsync("there is no table public.typo in database", "add", "typo");
+        await RefusedAsync("public.c | d once published\n  Fix: ALTER TABLE", "add", "c\nd", code: 1);
+        await RunAsync(0, "snapshot", "preflight_command", "public.a", "--filter", "nocol=1", "--http", server.Http);
+        await Poll.Until(() => server.Errors.Contains("snapshot_failed: the snapshot of public.a failed: public.a "
+            + "cannot be read: column \"nocol\" does not exist", StringComparison.Ordinal), () => server.Errors);
         await RunAsync(5, "status", "nobody", "--http", server.Http);
         await RunAsync(1, "preflight", file, "-b", server.Bootstrap, "--table.include.list", "public.typo");
         await RunAsync(2, "preflight", file, "--snapshot.mode", "sometimes");
         File.Delete(file);
 
-        async Task RefusedAsync(string said, string command, string table)
+        async Task RefusedAsync(string said, string command, string table, int code = 5)
         {
             await using var program = MillraceServer.Run(
                 "cdc", command, "preflight_command", $"public.{table}", "--http", server.Http);
-            Assert.Equal(5, await program.Exit(TestContext.Current.CancellationToken));
+            Assert.Equal(code, await program.Exit(TestContext.Current.CancellationToken));
             Assert.Contains(said, program.Errors, StringComparison.Ordinal);
         }
     }
