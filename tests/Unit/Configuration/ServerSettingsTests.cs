@@ -24,7 +24,7 @@ public sealed class ServerSettingsTests
             new("num.partitons", "3", "a.yaml:1"), new("num.partitions", "many", "KAFKA_NUM_PARTITIONS"));
 
         Assert.Contains("a.yaml:1: num.partitons=3: no such setting. Did you mean num.partitions?", wrong, Comparison);
-        Assert.Contains("KAFKA_NUM_PARTITIONS: num.partitions=many: must be a whole number", wrong, Comparison);
+        Assert.Contains("KAFKA_NUM_PARTITIONS: num.partitions=many: must be a 32-bit integer", wrong, Comparison);
     }
 
     [Fact]
