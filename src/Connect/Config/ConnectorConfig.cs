@@ -128,6 +128,15 @@ public sealed class ConnectorConfig
     internal static IEnumerable<string> Split(string list) => Regex.Split(list, @"(?<!\\),")
         .Select(e => e.Replace("\\,", ",", StringComparison.Ordinal).Trim()).Where(e => e.Length > 0);
 
+    /// <summary>Joins a list's items. In a list of expressions, commas are escaped for <see cref="Split"/>.</summary>
+    internal static string Join(string key, IEnumerable<string> items)
+    {
+        var isPatterns = PostgresProperties.Named(key)?.Type == PropertyType.RegexList || ColumnRules.IsRule(key)
+            || Regex.IsMatch(key, @"^(schema|table|column)\.(white|black)list$|^replica\.identity\.autoset\.values$"
+                + @"|^topic\.creation\..+\.(in|ex)clude$|\.reselect\.columns\.(in|ex)clude\.list$");
+        return string.Join(',', isPatterns ? items.Select(item => Regex.Replace(item, @"(?<!\\),", @"\,")) : items);
+    }
+
     /// <summary>Whether the key belongs to a family whose names contain a user-chosen name, number or salt.</summary>
     private static bool IsFamily(string key) => key.StartsWith("transforms.", StringComparison.Ordinal)
         || key.StartsWith("predicates.", StringComparison.Ordinal) || ColumnRules.IsRule(key)

@@ -142,7 +142,7 @@ public sealed class ConnectorJson
         var items = new List<string>();
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
             items.Add(Scalar(ref reader, key));
-        return string.Join(',', items);
+        return ConnectorConfig.Join(key, items);
     }
 
     private string Scalar(ref Utf8JsonReader reader, string key) => reader.TokenType switch

@@ -11,6 +11,13 @@ internal static class SnapshotSelect
     public static string? Override(ConnectorConfig config, TableDescription table) =>
         config.All.GetValueOrDefault(Prefix + table.FullName);
 
+    /// <summary>Returns a test of whether snapshot.include.collection.list lets a table's rows be read.</summary>
+    public static Func<TableDescription, bool> Included(ConnectorConfig config)
+    {
+        var chosen = config.Regexes("snapshot.include.collection.list");
+        return table => chosen.Count == 0 || chosen.Any(c => table.RuleNames.Any(c.IsMatch));
+    }
+
     /// <summary>Each table in the list needs its statement, and each statement its table in the list.</summary>
     public static void Check(ConnectorConfig config)
     {

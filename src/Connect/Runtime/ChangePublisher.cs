@@ -50,7 +50,7 @@ internal sealed class ChangePublisher
         _messages = new MessageEvents(source, config.ValueModes(), settings);
         _messageFilter = new MessageFilter(config);
         _control = new ControlRecords(settings);
-        _pipeline = new RecordPipeline(config, log);
+        _pipeline = new RecordPipeline(config, log, finding => progress.Findings.Add(finding, log));
         _failure = config.String("event.processing.failure.handling.mode");
         _unmapped = new UnmappedText(_failure, log);
         _log = log;

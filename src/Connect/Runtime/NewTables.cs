@@ -26,16 +26,42 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
 
     public PublicationState State => sink.Publication!;
 
-    /// <summary>Adds the snapshots of unread rows to a queue.</summary>
-    public static SnapshotQueue Queued(SnapshotQueue queue, IReadOnlyList<UnreadTable> unread)
+    /// <summary>Adds the snapshots of unread rows to a queue. New rows are filtered as in the initial snapshot.
+    /// </summary>
+    public static SnapshotQueue Queued(SnapshotQueue queue, IReadOnlyList<UnreadTable> unread, ConnectorConfig config)
     {
+        var isIncluded = SnapshotSelect.Included(config);
+        unread = [.. unread.Where(u => !u.IsNew || isIncluded(u.Table))];
         queue = queue.Add(unread.Where(u => u.Partition is null)
-            .Select(u => new TableSnapshot(u.Table.FullName, "resync") { IsResync = true }));
+            .Select(u => new TableSnapshot(u.Table.FullName, "resync") { IsResync = true, Select = SelectOf(u) }));
 
         // The snapshot of one partition must not replace another snapshot of the same table.
         var partitions = unread.Where(u => u.Partition is not null)
-            .Select(u => new TableSnapshot(u.Table.FullName, "attach") { Filter = u.Condition });
-        return queue with { Tables = [.. queue.Tables.Union(partitions)] };
+            .Select(u => new TableSnapshot(u.Table.FullName, "attach")
+            {
+                IsAttach = true,
+                Filter = u.Condition,
+                Select = SelectOf(u),
+            });
+
+        // A required read cannot be stopped, so a corrected SELECT must replace the stored one.
+        var queued = queue.Tables.Select(t => t is { IsRequired: true, Select: not null }
+            ? t with { Select = config.All.GetValueOrDefault(SnapshotSelect.Prefix + t.Table) } : t);
+        return queue with { Tables = [.. queued.Union(partitions)] };
+
+        string? SelectOf(UnreadTable rows) => rows.IsNew ? SnapshotSelect.Override(config, rows.Table) : null;
+    }
+
+    /// <summary>Logs which tables are captured from now on, and whether their existing rows are read.</summary>
+    public static void Announce(IEnumerable<UnreadTable> unread, ConnectorConfig config, Action<Notice> log)
+    {
+        var isIncluded = SnapshotSelect.Included(config);
+        foreach (var group in unread.GroupBy(u => !u.IsNew || isIncluded(u.Table)))
+        {
+            var names = TableChecks.Names(group.Select(u => (u.Partition ?? u.Table).FullName));
+            var reading = group.Key ? "read in an incremental snapshot" : "not read (snapshot.include.collection.list)";
+            log.Info($"now capturing {names.As("tables")}; the existing rows are {reading}");
+        }
     }
 
     /// <summary>
@@ -87,7 +113,7 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         published.RemoveAll(t => rejected.Contains(t.Oid));
         if (unread.Count + requested.Count > 0)
         {
-            queue = Queued(queue, unread);
+            queue = Queued(queue, unread, config);
             await sink.Writer.CommitAsync(position with { IncrementalSnapshot = queue.ToJson() }, cancellation);
         }
         var next = await new CoverageUpdate(sql, config, filter).NextAsync(before, now, all, published, cancellation);
@@ -139,9 +165,7 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
             progress.Found(gap);
             log($"{gap.As("gap")}");
         }
-        var names = TableChecks.Names(unread.Select(u => (u.Partition ?? u.Table).FullName));
-        if (unread.Count > 0)
-            log.Info($"now capturing {names.As("tables")}; the existing rows are read in an incremental snapshot");
+        Announce(unread, config, log);
     }
 }
 

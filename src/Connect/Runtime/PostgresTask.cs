@@ -168,11 +168,10 @@ internal sealed class PostgresTask : IAsyncDisposable
             var next = await CapturedTables.NextTransactionAsync(_sql, cancellation);
             await source.OpenAsync(start is null ? null : new PublishedTransactions(next), _log, cancellation);
         }
-        var chosen = _config.Regexes("snapshot.include.collection.list");
         return await new InitialSnapshot(_snapshots, source)
         {
             Rows = slots.ExportedSnapshot is null ? null : _rows,
-        }.RunAsync([.. tables.Where(t => chosen.Count == 0 || chosen.Any(c => t.RuleNames.Any(c.IsMatch)))
+        }.RunAsync([.. tables.Where(SnapshotSelect.Included(_config))
             .Select(t => new SnapshotTable(t, SnapshotSelect.Override(_config, t))
             {
                 IsKept = _filter.KeepsRows(t),
@@ -191,7 +190,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         var queue = NewTables.Queued(SnapshotQueue.FromJson(start.IncrementalSnapshot), [.. publication.Tables
             .Where(t => resync.Contains(t.FullName) || gaps.Any(gap => gap.Concerns(t)))
             .Select(t => new UnreadTable(t)).Concat(publication.Unread)
-            .DistinctBy(u => (u.Table.Oid, u.Partition?.Oid))]);
+            .DistinctBy(u => (u.Table.Oid, u.Partition?.Oid))], _config);
         start = start with
         {
             Resync = [],

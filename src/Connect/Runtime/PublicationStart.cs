@@ -105,7 +105,8 @@ internal sealed class PublicationStart(
         var isNoData = config.String("snapshot.mode") == "no_data";
         if (_before is null)
         {
-            Unread = isNoData && _history.AwaitsTables ? published.ConvertAll(t => new UnreadTable(t)) : [];
+            Unread = isNoData && _history.AwaitsTables
+                ? published.ConvertAll(t => new UnreadTable(t) { IsNew = true }) : [];
             return;
         }
         _history.AwaitsTables = false;
@@ -121,8 +122,9 @@ internal sealed class PublicationStart(
         if (!isNoData || _before.Coverage!.Lists == filter.Lists)
             Unread = unread;
         var names = TableChecks.Names(unread.Select(u => (u.Partition ?? u.Table).FullName));
-        var reading = Unread.Count == 0 ? "not read (snapshot.mode=no_data)" : "read in an incremental snapshot";
-        log.Info($"now capturing {names.As("tables")}; the existing rows are {reading}");
+        if (Unread.Count == 0)
+            log.Info($"now capturing {names.As("tables")}; the existing rows are not read (snapshot.mode=no_data)");
+        NewTables.Announce(Unread, config, log);
     }
 
     /// <summary>Throws on a blocking finding: errors fail the connector, other findings cause a retry.</summary>

@@ -172,13 +172,13 @@ internal sealed class Signals(
     }
 
     /// <summary>
-    /// Stops the named snapshots, or all if none is named. A resync is never stopped, because it is the only record of
-    /// its gap.
+    /// Stops the named snapshots, or all if none is named. A resync or the read of an attached partition is never
+    /// stopped, because it is the only record of the missing rows.
     /// </summary>
     private async Task<SnapshotQueue> StopAsync(Signal signal, SnapshotQueue queue, CancellationToken cancellation)
     {
         var names = await tables.MatchAsync(signal.DataCollections, cancellation);
-        var meant = queue.Tables.Where(t => names.Count == 0 || names.Contains(t.Table)).ToLookup(t => t.IsResync);
+        var meant = queue.Tables.Where(t => names.Count == 0 || names.Contains(t.Table)).ToLookup(t => t.IsRequired);
         if (meant[true].Any())
             Refuse(signal, new ConnectorException(
                 $"cannot stop the resync of {string.Join(", ", meant[true].Select(t => t.Table))}: the topics lack "

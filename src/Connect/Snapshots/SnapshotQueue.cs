@@ -32,12 +32,12 @@ internal sealed record SnapshotQueue
 
     public JsonObject ToJson() => JsonSerializer.SerializeToNode(this, Options)!.AsObject();
 
-    /// <summary>Adds tables; one that is already queued starts over. Only a resync replaces a queued resync.</summary>
+    /// <summary>Adds tables; one that is already queued starts over. Only a resync replaces a required read.</summary>
     public SnapshotQueue Add(IEnumerable<TableSnapshot> tables)
     {
         var added = tables.ToList();
         var byName = added.ToLookup(t => t.Table);
-        var staying = Tables.Where(t => byName[t.Table].All(a => t.IsResync && !a.IsResync));
+        var staying = Tables.Where(t => byName[t.Table].All(a => t.IsRequired && !a.IsResync));
         return this with { Tables = [.. staying, .. added] };
     }
 
@@ -56,6 +56,13 @@ internal sealed record TableSnapshot(string Table, string Signal)
     /// topic.
     /// </summary>
     public bool IsResync { get; init; }
+
+    /// <summary>Whether this reads the rows that an attached partition brought into the table.</summary>
+    public bool IsAttach { get; init; }
+
+    /// <summary>Whether this is the only record that the topic lacks rows, so a signal must not discard it.</summary>
+    [JsonIgnore]
+    public bool IsRequired => IsResync || IsAttach;
 
     /// <summary>A condition in SQL that chooses rows.</summary>
     public string? Filter { get; init; }

@@ -1,5 +1,6 @@
 using Confluent.Kafka;
 using Millrace.Connect.Changes;
+using Millrace.Connect.Checks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Converters;
 using Millrace.Connect.Runtime;
@@ -22,9 +23,9 @@ internal sealed class RecordPipeline
     private readonly IRecordConverter _headers;
     private (IReadOnlyList<RecordHeader> From, Headers Written) _last = ([], []);
 
-    public RecordPipeline(ConnectorConfig config, Action<Notice> log)
+    public RecordPipeline(ConnectorConfig config, Action<Notice> log, Action<Finding>? found = null)
     {
-        _transforms = TransformChain.Of(config.All, log);
+        _transforms = TransformChain.Of(config.All, log, found);
         _tolerates = config.String("errors.tolerance") == "all";
         _log = log;
         _isWritten = !config.ChangesRecords();

@@ -1,3 +1,4 @@
+using Millrace.Connect.Checks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms.Kafka;
 using Millrace.Protocol;
@@ -60,17 +61,18 @@ internal sealed class TransformChain
 
     /// <summary>Builds what <c>transforms</c> and <c>predicates</c> name; null if no transform is configured.</summary>
     /// <exception cref="ConfigException">Lists every invalid name, type and property.</exception>
-    public static TransformChain? Of(IReadOnlyDictionary<string, string> properties, Action<Notice> log)
+    public static TransformChain? Of(
+        IReadOnlyDictionary<string, string> properties, Action<Notice> log, Action<Finding>? found = null)
     {
         var report = new ConfigReport();
-        var chain = Of(properties, log, report);
+        var chain = Of(properties, log, report, found);
         report.ThrowIfWrong();
         return chain;
     }
 
     /// <summary>Builds the chain and adds errors to the report. The chain must not be used if there are any.</summary>
-    public static TransformChain? Of(
-        IReadOnlyDictionary<string, string> properties, Action<Notice> log, ConfigReport report)
+    public static TransformChain? Of(IReadOnlyDictionary<string, string> properties, Action<Notice> log,
+        ConfigReport report, Action<Finding>? found = null)
     {
         var predicates = new Dictionary<string, Func<ConnectRecord, bool>>(StringComparer.Ordinal);
         foreach (var name in Names(properties, "predicates", report))
@@ -105,7 +107,11 @@ internal sealed class TransformChain
             var package = Packages.FirstOrDefault(p => name.StartsWith(p, StringComparison.Ordinal)) ?? "";
             var parts = name[package.Length..].Split('$', 2);
             type = name == KafkaFilter ? name : parts[0];
-            return new TransformOptions(prefix, properties, log, report) { Part = parts.Length > 1 ? parts[1] : "" };
+            return new TransformOptions(prefix, properties, log, report)
+            {
+                Part = parts.Length > 1 ? parts[1] : "",
+                Found = found,
+            };
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Connect.Checks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Converters;
 using Millrace.Connect.Runtime;
@@ -40,6 +41,9 @@ internal sealed class TransformOptions(
     private readonly ConfigReport _report = report ?? new ConfigReport();
 
     public Action<Notice> Log { get; } = log;
+
+    /// <summary>Adds a finding to the connector's status; null if there is no status.</summary>
+    public Action<Finding>? Found { get; init; }
 
     /// <summary>The name used in the properties, such as transforms.unwrap.</summary>
     public string Name => prefix[..^1];

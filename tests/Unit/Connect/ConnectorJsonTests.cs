@@ -25,6 +25,16 @@ public sealed class ConnectorJsonTests
     }
 
     [Theory]
+    [InlineData("table.include.list")]
+    [InlineData("column.mask.with.3.chars")]
+    [InlineData("topic.creation.big.include")]
+    public void APatternInAnArrayKeepsItsCommas(string key)
+    {
+        var json = ConnectorJson.Parse(Encoding.UTF8.GetBytes($$"""{"{{key}}": ["a{1,2}", "b{1\\,2}"]}"""));
+        Assert.Equal(["a{1,2}", "b{1,2}"], ConnectorConfig.Split(json.Properties[key]!));
+    }
+
+    [Theory]
     [InlineData("{\n\"a\": \"hush\\.x\"}", "line 2, column 12", @"write \\ for a backslash")]
     [InlineData("{\r\"a\": \"hush\n}", "line 2, column 11", "closing \" is missing")]
     [InlineData("{\"a\": \"hush\",\n}", "line 2, column 1", "a comma precedes")]

@@ -17,7 +17,7 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
     public List<SnapshotTable> ReadByStart(SelectedTables selected, SourceOffset? position)
     {
         var mode = config.String("snapshot.mode");
-        var chosen = config.Regexes("snapshot.include.collection.list");
+        var isIncluded = SnapshotSelect.Included(config);
         var isInitial = mode != "no_data" && (position is not { SnapshotCompleted: true } || mode == "always");
         var queued = SnapshotQueue.FromJson(position?.IncrementalSnapshot).Tables
             .Where(t => t.IsResync || t.Signal == "initial").ToLookup(t => t.Table);
@@ -27,11 +27,16 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
         var read = new List<SnapshotTable>();
         foreach (var table in selected.Tables)
         {
-            if (isInitial && (chosen.Count == 0 || chosen.Any(c => table.RuleNames.Any(c.IsMatch))))
+            if (isInitial && isIncluded(table))
                 read.Add(new SnapshotTable(table, SnapshotSelect.Override(config, table)));
-            else if (queued.Contains(table.FullName) || resync.Contains(table.FullName)
-                || covered?.Contains(table.Oid) == false || gaps.Exists(gap => gap.Concerns(table)))
-                read.Add(new SnapshotTable(table, queued[table.FullName].FirstOrDefault()?.Select));
+            else if (queued[table.FullName].FirstOrDefault() is { } first)
+                read.Add(new SnapshotTable(table,
+                    first is { IsResync: true, Select: not null } ? SnapshotSelect.Override(config, table)
+                        : first.Select));
+            else if (resync.Contains(table.FullName) || gaps.Exists(gap => gap.Concerns(table)))
+                read.Add(new SnapshotTable(table));
+            else if (covered?.Contains(table.Oid) == false && isIncluded(table))
+                read.Add(new SnapshotTable(table, SnapshotSelect.Override(config, table)));
         }
         return read;
     }

@@ -11,6 +11,9 @@ internal sealed record UnreadTable(TableDescription Table)
 
     /// <summary>The bounds of that partition as a condition; null for all rows.</summary>
     public string? Condition { get; init; }
+
+    /// <summary>Whether the rows are new to the connector, rather than missing because of a gap.</summary>
+    public bool IsNew { get; init; }
 }
 
 /// <summary>
@@ -47,7 +50,7 @@ internal sealed class UnreadTables(NpgsqlConnection sql)
             .Where(t => !covered.Contains(t.Oid) && !attached.ContainsKey(t.Oid)), cancellation);
         var unread = tables.Where(t => unchosen.Contains(t.Oid) || !was.Names(t)
             || !(covered.Contains(t.Oid) || (!attached.ContainsKey(t.Oid) && WasAlwaysPublished(t))))
-            .Select(t => new UnreadTable(t)).ToList();
+            .Select(t => new UnreadTable(t) { IsNew = !covered.Contains(t.Oid) }).ToList();
         var moved = partitions.Where(p => attached.TryGetValue(p.Oid, out var by)
             ? by != p.AttachedBy : !origins.GetValueOrDefault(p.Oid).AsPartition).ToList();
         var read = unread.Select(u => u.Table).Concat(moved).Select(t => t.Oid).ToHashSet();
@@ -56,6 +59,7 @@ internal sealed class UnreadTables(NpgsqlConnection sql)
             await using var bounds = new NpgsqlCommand($"SELECT pg_get_partition_constraintdef({partition.Oid})", sql);
             unread.Add(new UnreadTable(roots[partition.Ancestors.First(roots.ContainsKey)])
             {
+                IsNew = true,
                 Partition = partition,
                 Condition = await bounds.ExecuteScalarAsync(cancellation) as string,
             });

@@ -15,7 +15,7 @@ internal sealed class MaskField(TransformOptions options) : PartTransform(option
     {
         if (value.Struct is not { Schema.Fields: { } fields } row)
             return (schema, value);
-        WarnIfNested(record, _fields);
+        WarnIfMissing(record, row, _fields);
         return Made(row.Schema, Read(row).Select((field, i) =>
             _fields.Contains(fields[i].Name) && !field.IsNull ? Masked(fields[i].Schema) : field));
     }

@@ -1,5 +1,7 @@
+using Millrace.Connect.Checks;
 using Millrace.Connect.Data;
 using Millrace.Connect.Runtime;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Transforms.Kafka;
 
@@ -7,8 +9,10 @@ namespace Millrace.Connect.Transforms.Kafka;
 /// </summary>
 internal abstract class PartTransform(TransformOptions options) : ITransform
 {
+    private const int MaxMissing = 10_000;
     private readonly bool _replaceNull = options.Flag("replace.null.with.default", true);
-    private bool _hasWarned;
+    private readonly HashSet<(string Field, string Topic)> _missing = [];
+    private readonly HashSet<string> _found = [];
 
     protected bool IsKey { get; } = options.Part switch
     {
@@ -54,16 +58,29 @@ internal abstract class PartTransform(TransformOptions options) : ITransform
     }
 
     /// <summary>
-    /// Warns once if the fields to hide are nested in a change event, where this transform cannot reach them.
+    /// Reports each field to hide that the row lacks, once for each topic. Only a field's first topic is a finding,
+    /// because a transform without a predicate may see thousands of tables.
     /// </summary>
-    protected void WarnIfNested(ConnectRecord record, IReadOnlyList<string> fields)
+    protected void WarnIfMissing(ConnectRecord record, Struct row, IReadOnlyList<string> fields)
     {
-        if (_hasWarned || IsKey || record.Envelope is not { } envelope || envelope.Child("after") is not { } row
-            || fields.FirstOrDefault(f => envelope.Schema.IndexOf(f) < 0 && row.Schema.IndexOf(f) >= 0) is not { } name)
+        // Heartbeats, transaction markers and logical messages have no columns.
+        if (row.Schema.Name?.StartsWith("io.debezium.connector.", StringComparison.Ordinal) == true)
             return;
-        _hasWarned = true;
-        options.Log($"{options.Name} does not hide column {name} in {record.Topic}: it sees only the top level of a "
-            + $"change event. Put ExtractNewRecordState before it, or use column.exclude.list");
+        for (var i = 0; i < fields.Count && _missing.Count < MaxMissing; i++)
+        {
+            var name = fields[i];
+            if (row.Schema.IndexOf(name) >= 0 || !_missing.Add((name, record.Topic)))
+                continue;
+            var (problem, remedy) = !IsKey && record.Envelope is not null
+                ? ($"{options.Name} does not hide column {name} in {record.Topic}: it sees only the top level of a "
+                    + "change event", "put ExtractNewRecordState before it, or use column.exclude.list")
+                : ($"{options.Name} does not hide field {name} in {record.Topic}: the {(IsKey ? "key" : "value")} has "
+                    + "no such field", "correct the name, or give the transform a predicate that leaves the topic out");
+            if (options.Found is { } found && _found.Add(name))
+                found(new Finding("transform_without_field", problem, remedy) { Severity = Severity.Hint });
+            else
+                options.Log($"{problem.As("problem")}. To fix it: {remedy.As("cure")}");
+        }
     }
 
     protected ConnectorException Failure(ConnectRecord record, string why, string remedy) =>

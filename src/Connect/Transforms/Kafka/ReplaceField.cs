@@ -24,7 +24,7 @@ internal sealed class ReplaceField : PartTransform
     {
         if (value.Struct is not { } row)
             return (schema, value);
-        WarnIfNested(record, _exclude);
+        WarnIfMissing(record, row, _exclude);
         var replaced = Schemas.Get(row.Schema, "", s => WithFields(record, s, s.Fields!.Where(Stays)
             .Select(f => f with { Name = _renames.GetValueOrDefault(f.Name, f.Name) })));
         return Made(replaced, Read(row).Where((_, i) => Stays(row.Schema.Fields![i])));

@@ -70,6 +70,21 @@ public sealed class MigrationTests(Servers servers)
     }
 
     [Fact]
+    public async Task ANewTableIsFilteredAsInTheInitialSnapshot()
+    {
+        const string Overrides = "snapshot.select.statement.overrides";
+        var scene = await CaptureScene.CreateAsync(servers, "new_filtered", A, "snapshot.include.collection.list="
+            + $"public.b {Overrides}=public.b {Overrides}.public.b=SELECT/**/*/**/FROM/**/b/**/WHERE(id>1)");
+        await using var connector = scene.Start();
+        await connector.StreamingAsync();
+        await scene.SqlAsync($"{B}INSERT INTO b VALUES (2); CREATE TABLE c (id int PRIMARY KEY); "
+            + "INSERT INTO c VALUES (3)");
+        await connector.LoggedAsync("public.c; the existing rows are not read");
+        await connector.LoggedAsync("incremental snapshot of public.b: SUCCEEDED");
+        Assert.Equal("b:r2 c:c4", await scene.EventsAsync(connector, "INSERT INTO c VALUES (4)"));
+    }
+
+    [Fact]
     public async Task OnlyWhatWasNotAlwaysInThePublishedSchemaIsRead()
     {
         var scene = await CaptureScene.CreateAsync(servers, "new_schema",

@@ -37,6 +37,15 @@ public sealed class SignalTests
     }
 
     [Fact]
+    public void OnlyAResyncReplacesTheReadOfAnAttachedPartition()
+    {
+        var attach = new TableSnapshot("public.r", "attach") { IsAttach = true, Filter = "id > 9" };
+        var queue = SnapshotQueue.FromJson(SnapshotQueue.Empty.Add([attach]).ToJson());
+        Assert.Contains(attach, queue.Add([new TableSnapshot("public.r", "s") { Filter = "id = 1" }]).Tables);
+        Assert.DoesNotContain(attach, queue.Add([new TableSnapshot("public.r", "s") { IsResync = true }]).Tables);
+    }
+
+    [Fact]
     public void QueueSurvivesItsJson()
     {
         var queue = SnapshotQueue.Empty.Add([new TableSnapshot("public.a", "s") { Last = ["5"], Rows = 9 }]) with

@@ -70,6 +70,21 @@ public sealed class KafkaTransformTests
         Assert.StartsWith("transforms.t does not hide column status", Assert.Single(log), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("MaskField$Key", "fields")]
+    [InlineData("ReplaceField$Key", "exclude")]
+    public void AMisspeltFieldIsReportedOnceForEachTopic(string type, string property)
+    {
+        var reports = new List<string>();
+        var chain = TransformChain.Of(new Dictionary<string, string>
+        {
+            ["transforms"] = "t", ["transforms.t.type"] = Kafka + type, [$"transforms.t.{property}"] = "id,idd",
+        }, notice => reports.Add(notice.Text.Split(':')[0]), finding => reports.Add(finding.Name))!;
+        foreach (var topic in new[] { "a", "b", "a", "b" })
+            chain.Apply(Records.Tombstone(1) with { Topic = topic });
+        Assert.Equal(["transform_without_field", "transforms.t does not hide field idd in b"], reports);
+    }
+
     private static string Data(string file) => Checkout.File("tests", "Data", "kafka-transforms", file);
 
     private static string Run(JsonElement input, Dictionary<string, string> properties)
