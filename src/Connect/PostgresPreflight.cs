@@ -92,7 +92,8 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             ?? (PostgresErrors.IsRetriable(error) ? null : PostgresErrors.Unexpected(error, _endpoint));
         return refused is not null ? new Finding("refused", refused.Problem, refused.Remedy)
             : new Finding("unreachable", PostgresErrors.Describe(error, _endpoint),
-                "start PostgreSQL, or correct database.hostname and database.port") { Severity = Severity.Wait };
+                "start PostgreSQL, or correct database.hostname and database.port")
+            { Severity = Severity.Wait };
     }
 
     /// <summary>Compares the slot and the publication with what the connector last stored.</summary>

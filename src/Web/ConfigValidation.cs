@@ -32,23 +32,23 @@ internal static class ConfigValidation
 
     private static object Entry(
         string key, string documentation, string? value, IReadOnlyList<ConfigException> problems) => new
-    {
-        definition = new
         {
-            name = Secrets.ShownKey(key),
-            type = "STRING",
-            required = false,
-            importance = "MEDIUM",
-            documentation,
-            display_name = Secrets.ShownKey(key),
-        },
-        value = new
-        {
-            name = Secrets.ShownKey(key),
-            value = value is null ? null : Secrets.Shown(key, value),
-            recommended_values = Array.Empty<string>(),
-            errors = problems.Where(problem => problem.Key == key).Select(problem => problem.Message),
-            visible = true,
-        },
-    };
+            definition = new
+            {
+                name = Secrets.ShownKey(key),
+                type = "STRING",
+                required = false,
+                importance = "MEDIUM",
+                documentation,
+                display_name = Secrets.ShownKey(key),
+            },
+            value = new
+            {
+                name = Secrets.ShownKey(key),
+                value = value is null ? null : Secrets.Shown(key, value),
+                recommended_values = Array.Empty<string>(),
+                errors = problems.Where(problem => problem.Key == key).Select(problem => problem.Message),
+                visible = true,
+            },
+        };
 }

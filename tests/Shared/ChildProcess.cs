@@ -60,6 +60,10 @@ internal sealed partial class ChildProcess : IAsyncDisposable
             StandardOutputEncoding = utf8,
             StandardErrorEncoding = utf8,
         };
+
+        // The program would take the test run's own variables, such as KAFKA_PEERS, for settings.
+        foreach (var name in start.Environment.Keys.Where(key => key.Split('_')[0] is "MILLRACE" or "KAFKA").ToList())
+            start.Environment.Remove(name);
         return new ChildProcess(Process.Start(start)!);
     }
 

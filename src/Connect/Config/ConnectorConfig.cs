@@ -129,7 +129,7 @@ public sealed class ConnectorConfig
         .Select(e => e.Replace("\\,", ",", StringComparison.Ordinal).Trim()).Where(e => e.Length > 0);
 
     /// <summary>Joins a list's items. In a list of expressions, commas are escaped for <see cref="Split"/>.</summary>
-    internal static string Join(string key, IEnumerable<string> items)
+    public static string Join(string key, IEnumerable<string> items)
     {
         var isPatterns = PostgresProperties.Named(key)?.Type == PropertyType.RegexList || ColumnRules.IsRule(key)
             || Regex.IsMatch(key, @"^(schema|table|column)\.(white|black)list$|^replica\.identity\.autoset\.values$"

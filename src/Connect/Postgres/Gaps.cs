@@ -57,7 +57,8 @@ internal static class Gaps
             return [Recreated(name) with { Risk = RiskOfRecreation(before, now, gaps) }];
         if (now.Row == before.Row && now.Xmin != before.Xmin)
             gaps.Add(new Gap("publication_altered", $"publication {name} was altered and restored: changes are "
-                + "missing only if it left out operations in between") { Risk = GapRisk.Unlikely });
+                + "missing only if it left out operations in between")
+            { Risk = GapRisk.Unlikely });
         return gaps;
     }
 

@@ -76,7 +76,8 @@ internal sealed class SnapshotNotices(
     {
         ClearFailure(table);
         progress.Findings.Add(new Finding(FailureCode, FailureOf(table) + problem,
-            $"{remedy.TrimEnd(';')}; then request the snapshot again") { Severity = Severity.Hint }, log);
+            $"{remedy.TrimEnd(';')}; then request the snapshot again")
+        { Severity = Severity.Hint }, log);
     }
 
     /// <summary>Logs periodically while older transactions block the snapshot.</summary>

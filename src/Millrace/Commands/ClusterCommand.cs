@@ -43,8 +43,11 @@ internal sealed record ClusterRun(
     ParseResult Arguments, KafkaCluster Cluster, Answer Answer, CancellationToken Cancelled)
 {
     /// <summary>The --execute option, for commands that are a dry run by default.</summary>
-    public static Option<bool> Execute() => new("--execute") { Description =
-        "Apply the changes; the default is a dry run." };
+    public static Option<bool> Execute() => new("--execute")
+    {
+        Description =
+        "Apply the changes; the default is a dry run."
+    };
 
     public T? Get<T>(Option<T> option) => Arguments.GetValue(option);
 

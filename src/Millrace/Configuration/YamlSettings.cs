@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 using Setting = (int Line, string Key, string Value);
@@ -93,7 +94,7 @@ internal sealed class YamlSettings(string path, string text)
         return node switch
         {
             Text scalar => [(node.Line, key, scalar.Value)],
-            Sequence list => [(node.Line, key, string.Join(',', list.Items.Select(item => Item(key, item))))],
+            Sequence list => [(node.Line, key, Join(key, [.. list.Items.Select(item => Item(key, item))]))],
             Mapping mapping => FlattenMapping(key, mapping, level, []),
             _ => [],
         };
@@ -105,6 +106,13 @@ internal sealed class YamlSettings(string path, string text)
         return item is Null ? ""
             : (item as Text)?.Value ?? throw Wrong(item.Line, $"{key}: an item of a list must be plain text");
     }
+
+    /// <summary>A connector's name may contain dots, so its property may begin after any dot of the key.</summary>
+    private static string Join(string key, List<string> items) =>
+        key.StartsWith("connectors.", StringComparison.Ordinal)
+            ? key.Index().Where(at => at.Item == '.').TakeLast(MaxLevels)
+                .Select(dot => ConnectorConfig.Join(key[(dot.Index + 1)..], items)).MaxBy(list => list.Length)!
+            : string.Join(',', items);
 
     /// <summary>The mapping's own settings, then the merged ones that it does not override.</summary>
     /// <param name="overridden">The names that the mappings which merge this one have already.</param>

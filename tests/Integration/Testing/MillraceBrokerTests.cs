@@ -135,7 +135,7 @@ public sealed class MillraceBrokerTests
         await using var broker = await MillraceBroker.StartAsync();
         await broker.CreateTopicAsync("orders");
         var twice = await Assert.ThrowsAsync<InvalidOperationException>(() => broker.CreateTopicAsync("orders"));
-        Assert.Equal("The topic orders can't be created: TopicAlreadyExists.", twice.Message);
+        Assert.Equal("Cannot create topic orders: TopicAlreadyExists.", twice.Message);
         Assert.Throws<ArgumentException>(() => broker.Next(ApiKey.Produce).FailsWith(ErrorCode.Local_TimedOut));
         Assert.Throws<NotSupportedException>(
             () => broker.Next(ApiKey.DescribeCluster).FailsWith(ErrorCode.NotController));

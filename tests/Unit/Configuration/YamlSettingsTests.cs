@@ -30,6 +30,11 @@ public sealed class YamlSettingsTests
             values);
     }
 
+    [Fact]
+    public void ACommaInAListedPatternIsKept() => Assert.Equal(
+        [(1, "connectors.shop.v2.column.exclude.list", @"a{1\,2},b")],
+        Read("connectors: {shop.v2: {column.exclude.list: ['a{1,2}', b]}}"));
+
     [Theory]
     [InlineData("")]
     [InlineData("# nothing\n")]

@@ -38,7 +38,8 @@ internal sealed class RecordChecks(NpgsqlConnection sql, ConnectorConfig config,
         ];
         if (config.String("topic.regex").Length > 0 && !new TopicNaming(config).IsRegex)
             found.Add(new Finding("topic_regex_unused", $"topic.regex has no effect with this {TopicNaming.Property}",
-                $"set {TopicNaming.Property}={TopicNaming.Strategies[2]}, or remove it") { Severity = Severity.Hint });
+                $"set {TopicNaming.Property}={TopicNaming.Strategies[2]}, or remove it")
+            { Severity = Severity.Hint });
         return found;
     }
 

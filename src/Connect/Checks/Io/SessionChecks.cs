@@ -55,7 +55,8 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
         }
         if (reader.GetBoolean(2) && (takesSnapshot || sql.PostgreSqlVersion.Major < FirstWithDecodingOnStandby))
             found.Add(new Finding("standby", "this server is a standby, and the connector needs the primary",
-                "name the primary in database.hostname, or list all servers there") { Severity = Severity.Wait });
+                "name the primary in database.hostname, or list all servers there")
+            { Severity = Severity.Wait });
         return found;
     }
 

@@ -93,7 +93,8 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
     /// <summary>The obstacles of postponed tables as findings that do not stop the connector.</summary>
     public static IEnumerable<Finding> Hints(IEnumerable<Finding> obstacles) => obstacles.Select(
         found => new Finding(Postponed, $"a table that the lists choose is not captured yet ({found.Name}): "
-            + found.Problem, found.Cure) { Severity = Severity.Hint });
+            + found.Problem, found.Cure)
+        { Severity = Severity.Hint });
 
     /// <summary>
     /// Finds the tables that have obstacles by bisection, because findings do not identify their tables.

@@ -31,8 +31,13 @@ internal static class Casts
             return Value.OfJson((from.Type == "string" ? text.Equals("true", StringComparison.OrdinalIgnoreCase)
                 : Integer(from, value, text, "int64") != 0) ? "true" : "false");
         var number = Integer(from, value, text, type);
-        long narrow = type switch { "int8" => (sbyte)number, "int16" => (short)number, "int32" => (int)number,
-            _ => number };
+        long narrow = type switch
+        {
+            "int8" => (sbyte)number,
+            "int16" => (short)number,
+            "int32" => (int)number,
+            _ => number
+        };
         return narrow == number || from.Type != "string" ? Value.Of(narrow) : throw new OverflowException();
     }
 

@@ -57,7 +57,8 @@ internal sealed class TimestampConverter : PartTransform
         "Date" => Schema.Int32.Named(LogicalTypes.Date),
         "Time" => Schema.Int32.Named(LogicalTypes.Time),
         _ => Schema.Int64.Named(LogicalTypes.Timestamp),
-    } with { Optional = source.Optional };
+    } with
+    { Optional = source.Optional };
 
     private Value Converted(ConnectRecord record, Schema schema, Value value)
     {

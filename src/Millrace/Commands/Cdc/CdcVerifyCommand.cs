@@ -77,7 +77,11 @@ internal static class CdcVerifyCommand
         new Answer(form, Console.Out).Show(
             verified.Select(it => new
             {
-                it.Table.Table, it.Table.Rows, Differences = it.Keys, it.Table.Problem, it.Table.Note,
+                it.Table.Table,
+                it.Table.Rows,
+                Differences = it.Keys,
+                it.Table.Problem,
+                it.Table.Note,
             }),
             _ => { }); // already printed, table by table
         return verified.Sum(it => it.Table.Wrong) == 0 ? ExitCode.Success : ExitCode.Failure;

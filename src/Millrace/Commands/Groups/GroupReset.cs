@@ -20,8 +20,11 @@ internal static class GroupReset
     };
 
     private static readonly Option<long?> ToOffset = new("--to-offset") { Description = "To this offset." };
-    private static readonly Option<long?> ShiftBy = new("--shift-by") { Description =
-        "Shift by N offsets; may be negative." };
+    private static readonly Option<long?> ShiftBy = new("--shift-by")
+    {
+        Description =
+        "Shift by N offsets; may be negative."
+    };
 
     private static readonly Option<DateTimeOffset?> ToDatetime = PositionText.Time(
         "--to-datetime", "To the first record at or after this time.");
@@ -36,8 +39,11 @@ internal static class GroupReset
     };
 
     private static readonly Option<bool> Execute = ClusterRun.Execute();
-    private static readonly Option<bool> DryRun = new("--dry-run") { Description =
-        "Only show the changes (the default)." };
+    private static readonly Option<bool> DryRun = new("--dry-run")
+    {
+        Description =
+        "Only show the changes (the default)."
+    };
 
     public static Command Create()
     {
