@@ -53,7 +53,7 @@ public sealed class SettingsTests : IDisposable
 
         Assert.Equal(2, code);
         Assert.Contains($"{file}:1: num.partitons=3: no such setting. Did you mean num.partitions?", output, Exact);
-        Assert.Contains($"{file}:3: log.retention.hours=soon: must be a whole number", output, Exact);
+        Assert.Contains($"{file}:3: log.retention.hours=soon: must be a 32-bit integer", output, Exact);
     }
 
     [Fact]
