@@ -232,7 +232,7 @@ public sealed class SnapshotTests(Servers servers)
     }
 
     [Fact]
-    public async Task VerifyTellsTablesApartWhoseNamesGiveOneTopic()
+    public async Task VerifyTellsTablesApartThatAreRoutedToOneTopic()
     {
         servers.Require();
         const string Name = "one_topic";
@@ -242,6 +242,8 @@ public sealed class SnapshotTests(Servers servers)
             CREATE TABLE x_y (id int PRIMARY KEY); INSERT INTO x_y VALUES (2)
             """);
         var properties = ConnectorUnderTest.Properties(servers.Postgres, Name, $"s_{Name}");
+        (properties["transforms"], properties["transforms.r.type"]) = ("r", "RegexRouter");
+        (properties["transforms.r.regex"], properties["transforms.r.replacement"]) = (@"(.*)\.public\..*", "$1.all");
         await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
         await connector.CaughtUpAsync(servers.Postgres, Name);
 
