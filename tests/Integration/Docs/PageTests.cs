@@ -158,7 +158,7 @@ public sealed class PageTests
         await Follow("performance", new()
         {
             ["bench/goals"] = Checkout.File("bench", "goals"),
-            ["--warm-up 1 --seconds 2"] = "--warm-up 0 --seconds 0.2 --limit-seconds 0.1 --rows produce-100B-16K",
+            ["--warm-up 1 --seconds 2"] = "--warm-up 0 --seconds 3 --limit-seconds 0 --rows produce-100B-16K",
             [" DIR"] = " " + Path.GetTempPath(),
         }, $"""
             mkdir -p kafka && ln -sfn {jars} kafka/libs
