@@ -58,7 +58,22 @@ internal sealed class LogDirs
     public List<Uuid> OfflineIds => [.. Opened.Where(dir => dir.IsOffline).Select(dir => dir.Id)];
 
     /// <summary>Whether every log that will be served ends as it did at the last shutdown.</summary>
-    public bool WereLogsClosed => !_hasLostReplicas && Online.All(dir => dir.WereLogsClosed);
+    public bool WereLogsClosed => !_hasLostReplicas && !HasOutdated && Online.All(dir => dir.WereLogsClosed);
+
+    /// <summary>Whether a directory is an older copy of the one that the node last ran with.</summary>
+    public bool HasOutdated => Generations is { Outdated.Count: > 0 };
+
+    /// <summary>Null before <see cref="Identify"/>, and on a node that has only ever had one directory.</summary>
+    public DirectoryGenerations? Generations { get; private set; }
+
+    /// <summary>Sets the id of the directory with the metadata, and looks for outdated directories.</summary>
+    /// <exception cref="IOException">The node must not start; the message has the remedy.</exception>
+    public void Identify(Uuid metadataId, bool isSingleNode)
+    {
+        Metadata.Id = metadataId;
+        Generations = Several is null ? null : new DirectoryGenerations(Opened);
+        Generations?.Report(isSingleNode, _log);
+    }
 
     public PartitionFolders FoldersOf(LogDir dir) => _folders[dir];
 

@@ -19,7 +19,8 @@ namespace Millrace.Broker.Cluster;
 /// 1. A partition that a lookup returns has an open log.
 /// 2. A deleted topic disappears from lookups before its files are deleted.
 /// 3. A topic never gets the records of an earlier topic with the same name.
-/// 4. A disk error affects one partition: it is logged, the lookup fails, and the next lookup retries.
+/// 4. A disk error affects one partition: it is logged, the lookup fails, and the next lookup retries. If the whole
+/// topic waits for that log, its directory goes offline instead, unless that has the metadata.
 /// 5. On a single node a coordinator's topic is hosted only when all its logs are open or offline.
 /// 6. A replica has its role before the metadata that names it is visible in lookups.
 /// </summary>
@@ -131,7 +132,7 @@ internal sealed class MetadataPublisher(
 
         foreach (var replica in removed)
             Assign(replica, topic.Partitions[replica.Id.Partition], replica.ReplicaSettings);
-        if (!TryOpenEarly(topic.Name, added))
+        if (!TryOpenEarly(added))
             return false;
         foreach (var replica in added)
             Announce(replica, PartitionImage.Unknown);
@@ -195,14 +196,17 @@ internal sealed class MetadataPublisher(
     private ICoordinators? CoordinatorsOf(string topic) => coordinators.FirstOrDefault(kind => kind.Topic == topic);
 
     /// <summary>
-    /// Opens the logs that cannot wait for first use: those of a single node's coordinators, and all logs while the
-    /// offset gaps left by compaction are unknown.
+    /// Whether a log cannot wait for first use: those of a single node's coordinators, and all logs while the offset
+    /// gaps left by compaction are unknown.
     /// </summary>
-    private bool TryOpenEarly(string topic, List<Partition> added)
+    private bool OpensEarly(Partition replica) =>
+        (Replication is null && CoordinatorsOf(replica.Id.Topic) is not null)
+        || !replica.Directory!.Checkpoints.AreGapsKnown;
+
+    private bool TryOpenEarly(List<Partition> added)
     {
-        var canWait = Replication is not null || CoordinatorsOf(topic) is null;
-        if (added.TrueForAll(replica => replica.IsOffline || (canWait && replica.Directory!.Checkpoints.AreGapsKnown)
-            || replica.TryOpen()))
+        // A failed attempt can take the directory offline.
+        if (added.TrueForAll(it => it.IsOffline || !OpensEarly(it) || it.TryOpen() || it.IsOffline))
             return true;
         foreach (var replica in added)
         {
@@ -223,11 +227,19 @@ internal sealed class MetadataPublisher(
             throw new IOException($"{partition.Id} can't be opened yet.");
         PartitionLog? log = null;
         Work.Try(
-            () => log = OpenLog(partition, logSettings), partition.Id.ToString(), "can't be opened", "is open");
+            () => log = OpensEarly(partition) ? OpenGuarded(partition, logSettings) : OpenLog(partition, logSettings),
+            partition.Id.ToString(), "can't be opened", "is open");
         if (log is not null)
             return log;
         partition.OpensAgainAt = clock.Now + ReopenBackoffMs;
         throw new IOException($"{partition.Id} can't be opened.");
+    }
+
+    private PartitionLog OpenGuarded(Partition partition, LogSettings logSettings)
+    {
+        PartitionLog? log = null;
+        partition.Directory!.Guard(() => log = OpenLog(partition, logSettings));
+        return log ?? throw new IOException(partition.Directory.Disk.Failure!.Message);
     }
 
     private PartitionLog OpenLog(Partition partition, LogSettings logSettings)

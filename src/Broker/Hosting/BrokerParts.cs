@@ -167,6 +167,7 @@ internal sealed class BrokerParts
 
         Directories.Metadata.IsClosed &= _single?.Stop() ?? true;
         _tasks.Save();
+        Directories.Generations?.Advance(); // This outdates the snapshots that were taken while the node ran.
         _control.Dispose();
         return Directories.Metadata.IsClosed;
     }

@@ -93,7 +93,7 @@ internal sealed class ControlParts : IDisposable
     /// <summary>Begins to join the cluster, and returns at once.</summary>
     public ClusterMember Join(MemberStart host, PublishingQueue queue, LocalReplicas replicas)
     {
-        _directories.Metadata.Id = host.DirectoryId;
+        _directories.Identify(host.DirectoryId, isSingleNode: false);
         var (membership, copy, session) = _quorum!.Value;
         var (cluster, _, loop) = _machine.Cluster!;
         var log = (QuorumMetadataLog)_log;
@@ -115,7 +115,8 @@ internal sealed class ControlParts : IDisposable
             Metadata = Metadata,
             Channel = Channel,
             Duties = new ControllerDuties(loop, cluster, _core, Controller, log, _machine.Log),
-            AreLogsWhole = _directories.WereLogsClosed || !_settings.Boolean("log.flush.relaxed"),
+            AreLogsWhole = !_directories.HasOutdated
+                && (_directories.WereLogsClosed || !_settings.Boolean("log.flush.relaxed")),
             Log = _machine.Log,
         };
         member.Start();

@@ -41,6 +41,12 @@ internal sealed record PartitionImage(
 
     public ImmutableArray<int> LastKnownElr { get; init; } = [];
 
+    /// <summary>
+    /// The replicas that were lost, have a directory again, and have not been in sync since. Kafka's records have no
+    /// field for this, so it is derived from the change records, and an image that is read from a snapshot lacks it.
+    /// </summary>
+    public ImmutableArray<int> Refilling { get; private init; } = [];
+
     /// <summary>1 while the leader of an unclean election recovers.</summary>
     public sbyte LeaderRecoveryState { get; init; }
 
@@ -70,8 +76,11 @@ internal sealed record PartitionImage(
     public PartitionImage WithDirectory(int broker, Uuid directory) =>
         this with { Directories = [.. Replicas.Select(id => id == broker ? directory : DirectoryOf(id))] };
 
-    /// <summary>Whether the broker lost its log of the partition and has not been in sync since.</summary>
+    /// <summary>Whether the broker lost its log of the partition, and the new one has no directory yet.</summary>
     public bool IsLost(int broker) => DirectoryOf(broker) == LostDirectory;
+
+    /// <summary>Whether the broker lost its log of the partition and has not been in sync since.</summary>
+    public bool MayBeEmpty(int broker) => IsLost(broker) || Refilling.Contains(broker);
 
     /// <summary>Whether the broker could become leader without an unclean election.</summary>
     public bool MayLead(int broker) =>
@@ -103,7 +112,15 @@ internal sealed record PartitionImage(
         EligibleLeaderReplicas = change.EligibleLeaderReplicas is { } eligible ? [.. eligible] : EligibleLeaderReplicas,
         LastKnownElr = change.LastKnownElr is { } lastKnown ? [.. lastKnown] : LastKnownElr,
         LeaderRecoveryState = change.LeaderRecoveryState < 0 ? LeaderRecoveryState : change.LeaderRecoveryState,
+        Refilling = Refilling.IsEmpty && !Directories.Contains(LostDirectory) ? [] : RefillingAfter(change),
     };
+
+    private ImmutableArray<int> RefillingAfter(PartitionChangeRecord change) =>
+    [
+        .. (change.Replicas ?? [.. Replicas]).Where((id, i) => MayBeEmpty(id)
+            && (change.Directories?.ElementAtOrDefault(i) ?? DirectoryOf(id)) != LostDirectory
+            && !(change.Isr?.Contains(id) ?? Isr.Contains(id))),
+    ];
 
     public PartitionRecord Record(Uuid topic, int partition) => new()
     {

@@ -18,6 +18,8 @@ internal sealed class BatchCipher
     /// <summary>A run ends after this many bytes, far below the limit of one AES-GCM key.</summary>
     private const long MaxRunBytes = 64L << 30;
 
+    private const long RotationRetryMs = 60_000;
+
     [ThreadStatic]
     private static RunKey? s_writing;
 
@@ -31,6 +33,7 @@ internal sealed class BatchCipher
     private readonly long _rotationMs;
     private volatile DataKey[] _keys;
     private volatile Run? _run;
+    private long _postponedUntil = long.MinValue;
 
     private BatchCipher(IDisk disk, MasterKeys master, DataKey[] keys, IRandomness? randomness, long rotationMs) =>
         (_disk, _master, _keys, _randomness, _rotationMs) = (disk, master, keys, randomness, rotationMs);
@@ -138,7 +141,9 @@ internal sealed class BatchCipher
 
     private bool IsOver(Run run, Instant now) => run.Bytes >= MaxRunBytes || IsExpired(run.Key, now);
 
-    private bool IsExpired(DataKey key, Instant now) => now.Milliseconds - key.Created.Milliseconds >= _rotationMs;
+    private bool IsExpired(DataKey key, Instant now) =>
+        now.Milliseconds - key.Created.Milliseconds >= _rotationMs
+        && now.Milliseconds >= Volatile.Read(ref _postponedUntil);
 
     private Run NextRun(Instant now)
     {
@@ -163,7 +168,23 @@ internal sealed class BatchCipher
         }
         while (_keys.Any(known => known.Id == key.Id));
         DataKey[] keys = [.. _keys, key];
-        DataKeys.Write(_disk, keys, _master, _randomness!);
+        try
+        {
+            DataKeys.Write(_disk, keys, _master, _randomness!);
+        }
+        catch (IOException failure) when (Mirrors.Count > 0)
+        {
+            // The caller's log may be on a healthy disk, and would take this error for its own.
+            if (_keys.Length == 0)
+            {
+                throw new MissingKeyException(
+                    $"Cannot store the first data key in the directory with the metadata: {failure.Message}");
+            }
+
+            Volatile.Write(ref _postponedUntil, now.Milliseconds + RotationRetryMs);
+            return;
+        }
+
         TryEach(Mirrors, mirror => DataKeys.Write(mirror, keys, _master, _randomness!));
         _keys = keys;
     }

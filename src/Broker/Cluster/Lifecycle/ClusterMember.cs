@@ -215,6 +215,7 @@ internal sealed class ClusterMember
         var publish = Listener.StartPublishing();
         Background.Post(() => Session.Run(() =>
         {
+            Directories.Generations?.Advance();
             publish();
             Host.OnRecovered();
             _isRecovered = true;

@@ -17,7 +17,7 @@ internal sealed class SingleNode(
     {
         metadataLog.Start(listener);
         var records = new List<IMessage>();
-        directories.Metadata.Id = node.DirectoryId;
+        directories.Identify(node.DirectoryId, isSingleNode: true);
         var adopted = node.IsLogEmpty ? directories.Adopt() : [];
         directories.Survey(core.Image);
         core.Activate(
@@ -33,6 +33,7 @@ internal sealed class SingleNode(
         if (!TryAppend(records))
             throw new IOException("The disk is full: free some space, then restart the broker.");
         directories.OnAgreed();
+        directories.Generations?.Advance();
         listener.StartPublishing()();
     }
 

@@ -57,7 +57,7 @@ internal sealed record PartitionRules(BrokersImage Brokers, int MinInSync, bool 
     /// <summary>Names a replica's directory. If every log was lost, this replica is as good as any and may lead.
     /// </summary>
     public static PartitionImage Relocate(PartitionImage partition, int broker, Uuid directory) =>
-        partition.Replicas.All(partition.IsLost)
+        partition.Replicas.All(partition.MayBeEmpty)
             ? partition.WithDirectory(broker, directory) with { LastKnownElr = [broker] }
             : partition.WithDirectory(broker, directory);
 
@@ -130,9 +130,9 @@ internal sealed record PartitionRules(BrokersImage Brokers, int MinInSync, bool 
 
         // If every log is lost, waiting cannot save a record. That includes a partition whose folders were never made.
         var isUncleanAllowed = election == Election.Unclean || AllowsUnclean
-            || partition.Replicas.All(partition.IsLost);
+            || partition.Replicas.All(partition.MayBeEmpty);
         var byCompleteness =
-            partition.Replicas.OrderBy(id => (partition.IsLost(id), !partition.LastKnownElr.Contains(id)));
+            partition.Replicas.OrderBy(id => (partition.MayBeEmpty(id), !partition.LastKnownElr.Contains(id)));
         return isUncleanAllowed && FirstActive(partition, byCompleteness) is { } unclean
             ? partition with { Leader = unclean, Isr = [unclean], EligibleLeaderReplicas = [], LastKnownElr = [] }
             : partition with { Leader = PartitionImage.NoLeader };

@@ -163,7 +163,8 @@ internal sealed class DirectoryVerifier(
             findings.Note("leftover", "An incomplete temporary file; it is never read.");
         else if (!_checkpoints.ContainsKey(name)
             && name is not (MetaProperties or CleanShutdown or ".lock" or "bootstrap.checkpoint" or "lost+found")
-            && name is not (DataKeys.FileName or DataKeys.CopyName or "connector-secrets.key" or "log-dirs.list"))
+            && name is not (DataKeys.FileName or DataKeys.CopyName or "connector-secrets.key")
+            && name is not ("log-dirs.list" or "log-dirs.generations"))
             findings.Note("unknown-file", "Not a partition folder or a known data directory file.");
     }
 

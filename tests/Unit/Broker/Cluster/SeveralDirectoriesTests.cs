@@ -1,7 +1,9 @@
+using Millrace.Broker.Cluster;
 using Millrace.Broker.Io;
 using Millrace.Broker.Partitions;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
+using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
@@ -136,6 +138,90 @@ public sealed class SeveralDirectoriesTests
         AssertSecondIsOffline();
     }
 
+    [Theory]
+    [InlineData("/data2", false)]
+    [InlineData("/data2", true)]
+    [InlineData("/data", false)]
+    public void AnOutdatedCopyOfADirectoryIsRefusedUntilItIsAccepted(string path, bool isOfLastRun)
+    {
+        var copy = (path == "/data" ? Node.Disk : Second).Crash();
+        if (!isOfLastRun)
+            Restart();
+        Assert.Equal(ErrorCode.None, Produce(1, "c"));
+        if (isOfLastRun)
+            Node.Parts.Close();
+        Node.IsSecondAbsent = true;
+        Restart();
+        Node.Kill();
+        Node.IsSecondAbsent = false;
+        (Node.Disk, Node.Second) = path == "/data" ? (copy, Node.Second) : (Node.Disk, (_secondId, copy));
+
+        var refusal = Assert.Throws<IOException>(Node.StartAlone);
+        Assert.Contains($"delete {path}/{DirectoryGenerations.FileName}", refusal.Message, StringComparison.Ordinal);
+
+        copy.Delete(DirectoryGenerations.FileName);
+        Node.StartAlone();
+        Restart();
+        Assert.Single(Node.Log, line => line.Contains($"{path} is an outdated copy", StringComparison.Ordinal));
+        Assert.Equal(ErrorCode.None, Produce(1, "d"));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void ACrashBetweenTheWritesOfAGenerationOutdatesNoDirectory(int fatalWrite)
+    {
+        Node.Kill();
+        Node.Disk.Before = Second.Before = (call, path) =>
+        {
+            if (call == DiskCall.Rename && path == DirectoryGenerations.FileName && --fatalWrite == 0)
+                throw new OperationCanceledException();
+        };
+        Assert.Throws<OperationCanceledException>(Node.StartAlone);
+
+        Restart();
+
+        Assert.False(Node.Parts.Directories.HasOutdated);
+    }
+
+    [Fact]
+    public void ADirectoryThatWasFullAtAStartIsNotOutdated()
+    {
+        Node.Kill();
+        Second.IsFull = true;
+        Node.StartAlone();
+        Second.IsFull = false;
+
+        Restart();
+
+        Assert.False(Node.Parts.Directories.HasOutdated);
+    }
+
+    [Fact]
+    public void ACoordinatorLogThatCannotBeOpenedStopsOnlyTheGroupsOfItsDirectory()
+    {
+        List<string> groups = [.. Enumerable.Range(0, 10).Select(i => $"g{i}")];
+        var find = new FindCoordinatorRequest { CoordinatorKeys = groups };
+        _cluster.Ask<FindCoordinatorResponse>(Node, ApiKey.FindCoordinator, find);
+        _cluster.Run(500);
+        Node.Kill();
+        Second.Refuses = path => path.StartsWith("__consumer_offsets-7/0", StringComparison.Ordinal);
+        Node.StartAlone();
+        _cluster.Run(1000);
+
+        var found = _cluster.Ask<FindCoordinatorResponse>(Node, ApiKey.FindCoordinator, find).Coordinators;
+        Assert.Equal(
+            [ErrorCode.None, ErrorCode.CoordinatorNotAvailable], found.Select(it => it.ErrorCode).Distinct().Order());
+        var offsets = _cluster.Ask<OffsetFetchResponse>(Node, ApiKey.OffsetFetch, new OffsetFetchRequest
+        {
+            Groups = [new() { GroupId = found.First(it => it.ErrorCode == ErrorCode.None).Key }],
+        });
+        Assert.Equal(ErrorCode.None, offsets.Groups[0].ErrorCode);
+        AssertSecondIsOffline();
+    }
+
     [Fact]
     public void ATopicThatWasDeletedWhileItsDirectoryWasAbsentDoesNotReturn()
     {
@@ -189,6 +275,31 @@ public sealed class SeveralDirectoriesTests
         BatchCipher.Open(replacement, master, Randomness.Machine, long.MaxValue, [second.Crash()]);
 
         Assert.Equal(key.Bytes, Assert.Single(DataKeys.Read(replacement.Crash(), master, out _)).Bytes);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void ADataKeyThatCannotBeStoredTakesNoLogOfAnotherDirectoryOffline(bool hasKey)
+    {
+        var master = Millrace.Protocol.Encryption.MasterKeys.Parse(new string('1', 64));
+        SimDisk first = new(), second = new();
+        var cipher = BatchCipher.Open(first, master, Randomness.Machine, rotationMs: 1000, [second]);
+        var log = PartitionLog.Open(
+            second, new TopicPartition("t", 0), LogSettings.Default with { Encrypts = true, Cipher = cipher },
+            LogFixture.Now, new LogOpening(false, Offset.Zero, Offset.Zero));
+        ErrorCode Append(long afterMs) => log.Append(
+            LogFixture.Batch(["v"]), new LeaderEpoch(0), LogFixture.Now + afterMs, AppendOrigin.Client).Error;
+        if (hasKey)
+            Append(0);
+
+        first.FailWrites = true;
+        Assert.Equal(hasKey ? ErrorCode.None : ErrorCode.KafkaStorageError, Append(2000));
+        Assert.False(log.IsOffline);
+
+        first.FailWrites = false;
+        Assert.Equal(ErrorCode.None, Append(100_000));
+        Assert.Equal(hasKey ? 2 : 1, DataKeys.Read(second, master, out _).Length);
     }
 
     private void AssertSecondIsOffline()

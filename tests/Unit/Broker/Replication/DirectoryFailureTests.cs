@@ -104,6 +104,32 @@ public sealed class DirectoryFailureTests
         Assert.Equal(2, End(topic, 1));
     }
 
+    [Fact]
+    public void AnOutdatedCopyOfADirectoryMakesNoOtherReplicaDropCommittedRecords()
+    {
+        var topic = Topic([1, 2]);
+        var copy = topic[1].Second!.Value.Disk.Crash();
+        Restart(topic, 1);
+        AwaitInSync(topic, 1);
+        Assert.Equal(ErrorCode.None, Produce(topic, Second(topic).Leader));
+        topic[2].IsSecondAbsent = true;
+        Restart(topic, 2);
+        Assert.Equal([1], Second(topic).Isr);
+
+        topic[1].Second = (topic[1].Second!.Value.Id, copy);
+        Restart(topic, 1);
+        Assert.False(Second(topic).HasLeader);
+
+        topic[2].IsSecondAbsent = false;
+        Restart(topic, 2);
+        AwaitInSync(topic, 1);
+        Assert.Equal(2, End(topic, 1));
+        Restart(topic, 1);
+        Assert.Single(
+            topic.Cluster.Nodes.SelectMany(node => node.Log),
+            line => line.Contains("/data2 is an outdated copy", StringComparison.Ordinal));
+    }
+
     /// <summary>Partition 1 has one record.</summary>
     private static ReplicatedTopic Topic(int[] replicas)
     {

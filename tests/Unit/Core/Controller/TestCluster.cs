@@ -206,7 +206,9 @@ internal sealed class TestCluster
         return response.ReplicaElectionResults[0].PartitionResult[0].ErrorCode;
     }
 
-    public ErrorCode ReportLost(int broker, int index = 0)
+    public ErrorCode ReportLost(int broker, int index = 0) => Report(broker, PartitionImage.LostDirectory, index);
+
+    public ErrorCode Report(int broker, Uuid directory, int index = 0)
     {
         var topic = new AssignReplicasToDirsRequest.TopicData
         {
@@ -216,7 +218,7 @@ internal sealed class TestCluster
         {
             BrokerId = broker,
             BrokerEpoch = Epoch(broker),
-            Directories = [new() { Id = PartitionImage.LostDirectory, Topics = [topic] }],
+            Directories = [new() { Id = directory, Topics = [topic] }],
         };
         var response = Decide((core, records) => core.AssignReplicasToDirs(request, records));
         return response.Directories[0].Topics[0].Partitions[0].ErrorCode;

@@ -102,6 +102,35 @@ public sealed class ElectionTests
         Assert.Equal("leader 1 replicas 123 isr 1 lost 23", _cluster.State());
     }
 
+    [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 1)]
+    public void AReplicaOnAReplacedDiskIsTheLastChoiceUntilItHasBeenInSync(bool hasCaughtUp, int leader)
+    {
+        _cluster.Kill(2);
+        ReplaceDisk(1);
+        _cluster.AlterIsr(hasCaughtUp ? [3, 1] : [3]);
+        _cluster.Configure(ConfigResource.Topic, "t", "min.insync.replicas", "1");
+        _cluster.AlterIsr([3]);
+        _cluster.Kill(3);
+        _cluster.FailOver();
+        _cluster.Start(2);
+
+        Assert.Equal(ErrorCode.None, _cluster.Elect(isUnclean: true));
+
+        Assert.Equal(leader, _cluster.Partition().Leader);
+    }
+
+    [Fact]
+    public void APartitionWhoseDisksAreAllReplacedInTurnGetsALeader()
+    {
+        ReplaceDisk(1);
+        ReplaceDisk(2);
+        ReplaceDisk(3);
+
+        Assert.Equal("leader 1 replicas 123 isr 1", _cluster.State());
+    }
+
     [Fact]
     public void AReplicaThatMayHaveLostItsTailLeadsOnlyIfNoneIsKnownToBeWhole()
     {
@@ -166,6 +195,16 @@ public sealed class ElectionTests
             Assert.Equal(ErrorCode.None, _cluster.Elect(isUnclean: false));
 
         Assert.Equal(1, _cluster.Partition().Leader);
+    }
+
+    /// <summary>Restarts a broker with two directories, neither of which has its replica.</summary>
+    private void ReplaceDisk(int broker)
+    {
+        Uuid[] directories = [new(8, (ulong)broker), new(9, (ulong)broker)];
+        _cluster.Kill(broker);
+        _cluster.Start(broker, it => it.LogDirs = [.. directories, PartitionImage.UnassignedDirectory]);
+        _cluster.ReportLost(broker);
+        _cluster.Report(broker, directories[0]);
     }
 
     private void KillInTurn(params int[] brokers)
