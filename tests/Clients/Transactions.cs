@@ -68,7 +68,10 @@ public sealed class Transactions(BrokerUnderTest broker)
         Assert.Equal(1, consumer.Committed([input], WaitTimeout)[0].Offset.Value);
     }
 
-    /// <summary>All values up to the end.</summary>
+    /// <summary>
+    /// All values up to the first end that follows a value. A commit is acknowledged before its markers are written,
+    /// and until then the end of a read_committed consumer is before the transaction's record.
+    /// </summary>
     private List<string> Read(TopicPartition partition, IsolationLevel isolation)
     {
         using var consumer = broker.Consumer(config =>
@@ -78,8 +81,13 @@ public sealed class Transactions(BrokerUnderTest broker)
         });
         consumer.Assign(new TopicPartitionOffset(partition, Offset.Beginning));
         var values = new List<string>();
-        while (consumer.Take(1)[0] is { IsPartitionEOF: false } record)
-            values.Add(System.Text.Encoding.UTF8.GetString(record.Message.Value!));
-        return values;
+        while (true)
+        {
+            var record = consumer.Take(1)[0];
+            if (!record.IsPartitionEOF)
+                values.Add(System.Text.Encoding.UTF8.GetString(record.Message.Value!));
+            else if (values.Count > 0)
+                return values;
+        }
     }
 }

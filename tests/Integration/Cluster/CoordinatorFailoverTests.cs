@@ -55,6 +55,7 @@ public sealed class CoordinatorFailoverTests
         }
 
         await member.Leave();
+        await CommitMarkers.AwaitAsync(cluster.Bootstrap, "copy-out");
         Assert.Equal(
             Enumerable.Range(0, _written).Select(Number),
             TopicReader.Read(cluster.Bootstrap, ["copy-out"]).Select(record => record.Value));

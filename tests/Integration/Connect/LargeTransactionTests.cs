@@ -39,6 +39,7 @@ public sealed class LargeTransactionTests
         using var process = Process.GetProcessById(server.Process.Id);
         FaultRun.Report($"{Rows} rows in one transaction: peak {process.PeakWorkingSet64 >> 20} MB");
         Assert.True(process.PeakWorkingSet64 < MaxMemory, $"{process.PeakWorkingSet64 >> 20} MB");
+        await CommitMarkers.AwaitAsync(server.Bootstrap, "large.public.large", "large.public.small");
         Assert.Equal(Rows, TopicReader.Count(server.Bootstrap, "large.public.large"));
         Assert.Equal(2, TopicReader.Count(server.Bootstrap, "large.public.small"));
         File.Delete(file);

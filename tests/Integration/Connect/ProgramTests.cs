@@ -69,6 +69,7 @@ public sealed class ProgramTests
 
         await workload.Finish();
         await CaughtUp(server, postgres);
+        await CommitMarkers.AwaitAsync(server.Bootstrap, $"{Connector}.public.t", $"{Connector}.transaction");
         try
         {
             await workload.AssertTopicIsTable(server.Bootstrap, Connector);

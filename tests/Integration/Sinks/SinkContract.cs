@@ -138,6 +138,7 @@ public abstract class SinkContract(Servers servers)
             ("errors.deadletterqueue.topic.replication.factor", "1"),
             ("errors.deadletterqueue.context.headers.enable", "true"));
         await CheckAsync(scene, "poison records");
+        await CommitMarkers.AwaitAsync(scene.Bootstrap, dead);
         var letters = TopicReader.Read(scene.Bootstrap, [dead]).Select(letter =>
             (Header(letter, "topic"), Header(letter, "partition"), Header(letter, "offset"), letter.Value));
         Assert.Equal(

@@ -47,6 +47,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
         await Put(server, "resume", null);
         await postgres.SqlAsync("postgres", "DELETE FROM items WHERE id = 1");
         await postgres.ConfirmedAsync("debezium", () => server.Errors);
+        await CommitMarkers.AwaitAsync(server.Bootstrap, "shop.public.items");
         // The table's replica identity is its key, so the old names can only come from the stored row state.
         Assert.Equal(["r  one", "r  two", "u one uno", "u two dos", "d uno "], Changes(server));
 
@@ -55,6 +56,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
             TopicReader.Read(server.Bootstrap, ["orders"]).Select(r => (r.Partition, r.Key, r.Value)));
         using var producer = StartTransactions(server); // aborts the transaction that was left open
         Transact(producer, "after", producer.CommitTransaction);
+        await CommitMarkers.AwaitAsync(server.Bootstrap, "ledger");
         Assert.Equal(["committed", "after"], TopicReader.Read(server.Bootstrap, ["ledger"]).Select(r => r.Value));
         using var consumer = Consumer(server);
         Assert.Equal(1, consumer.Committed([new TopicPartition("orders", 1)], TimeSpan.FromMinutes(1))[0].Offset);

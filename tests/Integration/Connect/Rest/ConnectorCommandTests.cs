@@ -45,6 +45,7 @@ public sealed class ConnectorCommandTests(Servers servers) : IAsyncLifetime
         await servers.Postgres.SqlAsync(Database, "INSERT INTO a VALUES (2)");
         Assert.Equal("resumed shop\n", await RunAsync(0, "resume shop"));
         await servers.Postgres.ConfirmedAsync(Database, () => _server.Errors);
+        await CommitMarkers.AwaitAsync(_server.Bootstrap, $"{Database}.public.a");
         Assert.Equal(2, TopicReader.Read(_server.Bootstrap, [$"{Database}.public.a"]).Count);
 
         var line = $"millrace connector pause --http {_server.Http} sh";

@@ -24,11 +24,13 @@ internal sealed class MirrorTarget(MillraceServer server, int maxBytes) : SinkTa
             ["target.cluster.bootstrap.servers"] = server.Bootstrap,
         });
 
-    public override Task<IReadOnlyList<TargetRow>> ReadAsync(string topic) => Task.FromResult<IReadOnlyList<TargetRow>>(
-    [
-        .. TopicReader.Read(server.Bootstrap, [$"east.{topic}"]).Where(record => record.Value is not null)
-            .Select(record => JsonNode.Parse(record.Value!)!).SelectMany(it => Envelopes.RowOf(it["payload"] ?? it)),
-    ]);
+    public override async Task<IReadOnlyList<TargetRow>> ReadAsync(string topic)
+    {
+        await CommitMarkers.AwaitAsync(server.Bootstrap, $"east.{topic}");
+        var events = TopicReader.Read(server.Bootstrap, [$"east.{topic}"]).Where(record => record.Value is not null)
+            .Select(record => JsonNode.Parse(record.Value!)!);
+        return [.. events.SelectMany(it => Envelopes.RowOf(it["payload"] ?? it))];
+    }
 
     public override ContractRow Poisoned(ContractRow row) => row with { Body = new string('b', maxBytes) };
 

@@ -33,6 +33,7 @@ public sealed class MirrorTests(Servers servers)
         Assert.Empty(await neighbour.StoredOffsetsAsync(Cancellation));
         await successor.WriteAsync(Batch(null, Record(1, null, "1", topic)), Cancellation);
 
+        await CommitMarkers.AwaitAsync(servers.Bootstrap, $"east.{topic}");
         Assert.Equal(["0", "1"], TopicReader.Read(servers.Bootstrap, [$"east.{topic}"]).Select(record => record.Value));
     }
 
