@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Millrace.Admin.Access;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Http;
 using Millrace.Integration.Sinks.Objects;
@@ -127,6 +128,11 @@ public sealed class RegistryConverterTests(Servers servers, SecuredServer secure
     public async Task AnotherRegistryIsReachedWithTlsAndALogin()
     {
         var other = await secured.StartedAsync();
+
+        // The server is shared, and SubjectAccessTests lists all subjects of the topics shop*.
+        await other.Admin.Acls.CreateAsync(
+            [SecuredServer.Running.Allow("writer", AclOperation.All, "converted")],
+            TestContext.Current.CancellationToken);
         var settings = new Dictionary<string, string>
         {
             ["schema.registry.url"] = other.Url,
@@ -134,10 +140,10 @@ public sealed class RegistryConverterTests(Servers servers, SecuredServer secure
         };
         byte[]? Write(string topic) => Create(Avro, "value", settings).Write(topic, Schema.String, Value.Of("hi"));
 
-        Assert.Throws<IOException>(() => Write("shop.converted"));
+        Assert.Throws<IOException>(() => Write("converted"));
         settings["schema.registry.ssl.truststore.location"] = other.Certificates.CaFile;
         Assert.Contains("basic.auth.user.info", Assert.Throws<SubjectException>(() => Write("payroll")).Remedy);
-        Assert.Equal("hi", Create(Avro, "value", settings).Read("shop.converted", Write("shop.converted")).Value.Text);
+        Assert.Equal("hi", Create(Avro, "value", settings).Read("converted", Write("converted")).Value.Text);
     }
 
     private async Task ADeadLetterIsReplayedAsync(RegistryScene scene)
