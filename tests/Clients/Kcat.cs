@@ -72,9 +72,13 @@ public sealed class Kcat(BrokerUnderTest broker)
     {
         var topic = await broker.CreateTopic();
         await Run("1\n2\n", "-P", "-t", topic, "-X", $"transactional.id={topic}");
+
+        // The commit is acknowledged before its marker, at offset 2, is written.
+        var end = "";
+        await Poll.Until(
+            async () => (end = await Run("", "-Q", "-t", $"{topic}:0:-1")) == $"{topic} [0] offset 3\n", () => end);
         Assert.Equal(
             "1\n2\n", await Run("", "-C", "-t", topic, "-e", "-q", "-X", "isolation.level=read_committed"));
-        Assert.Equal($"{topic} [0] offset 3\n", await Run("", "-Q", "-t", $"{topic}:0:-1"));
     }
 
     private async Task<string> Filled()

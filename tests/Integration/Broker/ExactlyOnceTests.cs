@@ -62,9 +62,10 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
                 + $"{servers} kills of the server; {copy}");
         }
 
-        using (var reader = Reader(server.Bootstrap))
-            Assert.Equal(Enumerable.Range(0, written).Select(Number), ReadAll(reader));
+        // The marker that commits the position may be written before the one that commits the last copies.
         await AssertNoneIsOpen(server.Bootstrap);
+        using var reader = Reader(server.Bootstrap);
+        Assert.Equal(Enumerable.Range(0, written).Select(Number), ReadAll(reader));
     }
 
     private static string Number(int number) => number.ToString(CultureInfo.InvariantCulture);

@@ -115,6 +115,7 @@ public sealed class SourceWriterTests(Servers servers)
             await sink.Writer.WriteAsync(new SourceRecord(topic, default, value), Cancellation);
             await sink.Writer.CommitAsync(new SourceOffset(new Lsn(5), default, 0, 0), Cancellation);
         }
+        await CommitMarkers.AwaitAsync(servers.Bootstrap, topic);
         Assert.Equal(value.Length, Assert.Single(Logs.ReadBytes(servers.Bootstrap, topic, 1)[0]).Message.Value.Length);
         using var cluster = new KafkaCluster(servers.Bootstrap);
         var directories = await cluster.LogDirectoriesAsync(Cancellation);
