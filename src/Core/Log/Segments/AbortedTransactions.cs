@@ -14,6 +14,7 @@ internal sealed class AbortedTransactions(IDisk disk, string path)
 {
     private const int Unknown = -1;
 
+    private readonly Lock _saving = new(); // a checkpoint and a roll may save at the same time
     private AbortedTransaction[]? _transactions; // null until they are read
     private int _inFile; // number of leading entries in the file; Unknown if it must be rewritten
 
@@ -85,7 +86,8 @@ internal sealed class AbortedTransactions(IDisk disk, string path)
     /// </summary>
     public void Save()
     {
-        if (_transactions is not { } known || _inFile == known.Length)
+        using Lock.Scope saving = _saving.EnterScope();
+        if (Volatile.Read(ref _transactions) is not { } known || _inFile == known.Length)
             return;
         if (_inFile == Unknown)
         {
