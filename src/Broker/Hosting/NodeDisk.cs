@@ -21,7 +21,7 @@ internal sealed class NodeDisk : IDisposable
         Directory = directory;
         Files = new FileDisk(directory.Path, Math.Max(OpenFiles.ForLogs / among, 2), cache < 0 ? cache : cache / among);
         Disk = new FailStopDisk(Files, directory.Path);
-        _shared = new SharedFlush(directory.Path, Files, Disk);
+        _shared = new SharedFlush(directory.Path, Files, Disk, log);
         Flusher = new LogFlusher(FlusherThreads, log) { AfterFlush = Files.TrimCache, Shared = _shared };
         Maintenance = new Loop("maintenance", log);
         Cleaner = new Loop("log-cleaner", log);

@@ -80,6 +80,14 @@ internal sealed partial class Partition
         marker.Encode(producer, now), AppendOrigin.Coordinator, now, durable,
         unlessOpen: raisesEpoch ? producer : null).Error;
 
+    /// <summary>
+    /// Shows a transaction's records before its commit marker is flushed, because the coordinator has stored the
+    /// decision and writes a lost marker again. Only a sole replica may: a deposed leader could get the marker of a
+    /// later transaction than the one that it has open. Call under the lock.
+    /// </summary>
+    private Progress ShowCommitted(PartitionLog log) =>
+        new(HasRisen: log.TryStabilizeCommits(new Offset(_highWatermark)), IsReleasing: false);
+
     /// <summary>Describes the tracked producers of this partition, by id.</summary>
     public List<DescribeProducersResponse.ProducerState> DescribeProducers()
     {

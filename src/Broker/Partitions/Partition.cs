@@ -10,8 +10,8 @@ namespace Millrace.Broker.Partitions;
 /// <summary>
 /// This node's replica of a partition: its log, its role, its high watermark and its waiters. Owned by
 /// <see cref="LocalReplicas"/>. Until the metadata is assigned, it is the partition's sole replica.
-/// 1. One lock serialises appends and changes of role. It is never held while waiting, except while the log is being
-/// opened or a follower's log is being truncated.
+/// 1. One lock serialises appends and changes of role. It is never held during a flush of records, except while the log
+/// is being opened or a follower's log is being truncated.
 /// 2. Readers take no lock.
 /// 3. The high watermark never passes the log end offset, and only the truncation of a follower's log lowers it.
 /// 4. With several replicas, records become visible once every in-sync replica has them on stable storage.
@@ -122,6 +122,10 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             {
                 SetHighWatermark(result.NextOffset);
                 progress = new Progress(HasRisen: true, IsReleasing: false);
+            }
+            else if (origin == AppendOrigin.Coordinator)
+            {
+                progress = ShowCommitted(log);
             }
         }
 

@@ -36,7 +36,7 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
     public void FlushDirectory(string path) => Guarded(() => disk.FlushDirectory(path));
 
     /// <summary>Runs a flush of this disk, whose failure takes it offline.</summary>
-    public void Guarded(Action flush)
+    private void Guarded(Action flush)
     {
         ThrowIfFailed();
         try

@@ -100,7 +100,7 @@ internal sealed partial class PartitionLog
         LimitGaps(Offset.Min(opening.GapsBelow.Value, recovery.FoundEnd));
         _logEndOffset = _endAtOpening = _segments[^1].NextOffset.Value;
         if (opening.CleanlyClosed && !recovery.HasNewFiles)
-            _newNames = 0; // the clean shutdown flushed the directory
+            (_newNames, _isDirectoryDurable) = (0, true); // the clean shutdown flushed the directory
         if (_epochs.WasLost && _logEndOffset > _segments[0].BaseOffset.Value)
             RestoreEpochs(recovery.Repaired, opening);
         _epochs.TruncateTo(new Offset(_logEndOffset + 1));
@@ -222,7 +222,7 @@ internal sealed partial class PartitionLog
 
     /// <summary>
     /// The end of what read_committed consumers see: the high watermark, or the first offset of the earliest
-    /// transaction that is open or whose marker is not below the high watermark.
+    /// transaction that is open or not yet stable.
     /// </summary>
     public Offset LastStableOffset(Offset highWatermark) =>
         Offset.Min(highWatermark, new Offset(Volatile.Read(ref _firstUnstableOffset)));
@@ -232,6 +232,16 @@ internal sealed partial class PartitionLog
     {
         if (_producers.HasTransactions)
             Volatile.Write(ref _firstUnstableOffset, _producers.FirstUnstable(highWatermark));
+    }
+
+    /// <summary>Makes committed transactions stable before the high watermark passes their markers.</summary>
+    /// <returns>False if no transaction became stable.</returns>
+    public bool TryStabilizeCommits(Offset highWatermark)
+    {
+        if (!_producers.TryStabilizeCommits())
+            return false;
+        Volatile.Write(ref _firstUnstableOffset, _producers.FirstUnstable(highWatermark));
+        return true;
     }
 
     /// <summary>Removes producers that have been inactive for longer than producer.id.expiration.ms.</summary>
@@ -269,31 +279,43 @@ internal sealed partial class PartitionLog
         }
     }
 
-    /// <summary>Call before a flush of the whole disk, and pass the result to <see cref="OnDiskFlushed"/>.</summary>
-    public FlushMark MarkForFlush()
+    /// <summary>
+    /// Call before a flush of the whole disk, and pass the result to <see cref="TryConfirm"/>. Returns null rather than
+    /// wait for a flush, truncation or deletion of this log, because the disk's other logs would wait too.
+    /// </summary>
+    public FlushMark? TryMarkForFlush()
     {
-        lock (_flushing)
-        {
-            long bytes = Volatile.Read(ref _appendedBytes);
-            return new FlushMark(Volatile.Read(ref _logEndOffset), bytes, _truncations);
-        }
+        if (!_flushing.TryEnter())
+            return null;
+        long bytes = Volatile.Read(ref _appendedBytes);
+        var mark = new FlushMark(Volatile.Read(ref _logEndOffset), bytes, _truncations);
+        _flushing.Exit();
+        return mark;
     }
 
     /// <summary>
     /// Takes the place of <see cref="Flush"/> after all files and directories of the disk were flushed. The auxiliary
-    /// files stay queued for the log's own next flush, which closes them.
+    /// files stay queued for the log's own next flush, which closes them. Never waits.
     /// </summary>
-    public ErrorCode OnDiskFlushed(FlushMark mark)
+    /// <returns>Null if the log needs another flush, because it is busy or was truncated.</returns>
+    public ErrorCode? TryConfirm(FlushMark mark)
     {
-        lock (_flushing)
+        if (IsOffline)
+            return ErrorCode.KafkaStorageError;
+        if (!_flushing.TryEnter())
+            return null;
+
+        // After a truncation, other records may have the offsets below the mark.
+        bool isValid = mark.Truncations == _truncations;
+        if (isValid)
         {
-            if (IsOffline || mark.Truncations != _truncations)
-                return Flush(); // After a truncation, other records may have the offsets below the mark.
             Volatile.Write(ref _flushedBytes, Math.Max(_flushedBytes, mark.AppendedBytes));
             Volatile.Write(ref _flushedOffset, Math.Max(_flushedOffset, mark.EndOffset));
             Volatile.Write(ref _durableBytes, _flushedBytes);
-            return ErrorCode.None;
         }
+
+        _flushing.Exit();
+        return isValid ? ErrorCode.None : null;
     }
 
     /// <summary>

@@ -10,7 +10,7 @@ namespace Millrace.Core.Log;
 /// 2. An unknown producer may begin at any sequence; a known one must continue with its next sequence.
 /// 3. At most <see cref="MaxProducers"/> are tracked; the longest idle without an open transaction are evicted.
 /// 4. A transaction is open from its first batch to its marker, and unstable until the high watermark has passed the
-/// marker.
+/// marker or <see cref="TryStabilizeCommits"/> is called.
 /// </summary>
 internal sealed class ProducerStates
 {
@@ -133,6 +133,15 @@ internal sealed class ProducerStates
         foreach (EndedTransaction ended in _ended)
             first = Math.Min(first, ended.FirstOffset);
         return first;
+    }
+
+    /// <summary>Makes the commits before the first unstable abort stable. Returns false if there is none.</summary>
+    public bool TryStabilizeCommits()
+    {
+        int before = _ended.Count;
+        while (_ended.TryPeek(out EndedTransaction ended) && !ended.IsAborted)
+            _ended.Dequeue();
+        return _ended.Count < before;
     }
 
     /// <summary>The last stable offset after a transaction ends, counting only the transactions still open.</summary>

@@ -13,7 +13,7 @@ namespace Millrace.Broker.Io.Disk;
 /// 1. A partition is queued at most once and is flushed by one thread at a time.
 /// 2. An append that is enqueued before a flush starts is covered by that flush or the next.
 /// 3. Scheduling is fair: a continuously written partition is requeued after those that are waiting.
-/// 4. A hanging flush of one log blocks only its own thread.
+/// 4. A hanging flush of one log blocks only its own thread. A shared flush leaves a busy log for the next round.
 /// 5. An idle thread sleeps and never spins.
 /// 6. When many partitions are queued, one thread flushes the whole disk for them. No other flush starts meanwhile, so
 /// that the next group can gather.
@@ -164,7 +164,7 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
             // A full fence: a thread that saw the partition as queued has appended before the flush starts.
             Interlocked.Exchange(ref partition.FlushState, Flushing);
             var begin = Stopwatch.GetTimestamp();
-            Flush(partition, flushedTo: null, begin);
+            Flush(partition, begin);
             Finish(durations, begin);
         }
         while (IsWantedAgain(partition) && !TryRequeue(partition));
@@ -179,14 +179,16 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
             foreach (ref var member in CollectionsMarshal.AsSpan(_group))
             {
                 Interlocked.Exchange(ref member.Partition.FlushState, Flushing);
-                member.Mark = member.Partition.IsOpen ? member.Partition.Log.MarkForFlush() : null;
+                member.Mark = member.Partition.IsOpen ? member.Partition.Log.TryMarkForFlush() : null;
             }
 
             var isFlushed = Shared!.TryFlush();
             foreach (var (partition, mark) in _group)
             {
-                Flush(partition, isFlushed ? mark : null, begin);
-                if (IsWantedAgain(partition))
+                var isDone = isFlushed && partition.IsOpen
+                    ? mark is not null && Flush(partition, begin, mark)
+                    : Flush(partition, begin);
+                if (!isDone || IsWantedAgain(partition))
                     Requeue(partition);
             }
 
@@ -230,13 +232,16 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
     }
 
     /// <summary>Flushes the log, unless a shared flush has covered it up to a mark, and notifies its waiters.</summary>
-    private void Flush(Partition partition, FlushMark? flushedTo, long begin)
+    /// <returns>False if the mark could not be confirmed, so that the log needs another flush.</returns>
+    private bool Flush(Partition partition, long begin, FlushMark? flushedTo = null)
     {
         try
         {
             var log = partition.Log;
             var durable = log.DurableBytes;
-            partition.OnFlushed(flushedTo is { } mark ? log.OnDiskFlushed(mark) : log.Flush());
+            if ((flushedTo is { } mark ? log.TryConfirm(mark) : log.Flush()) is not { } outcome)
+                return false;
+            partition.OnFlushed(outcome);
             partition.Pacer.OnFlushed(log.DurableBytes - durable, Stopwatch.GetElapsedTime(begin), log.Settings);
             if (partition.TakeFailure() is { } notice)
                 _log(notice);
@@ -245,6 +250,8 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
         {
             _log.Error($"Flushing {partition.Id.As("partition_id")} failed: {failure.As("failure")}");
         }
+
+        return true;
     }
 
     private void Finish(Histogram durations, long begin)

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using Millrace.Broker.Io.Linux;
 using Millrace.Core.Log;
+using Millrace.Protocol;
 
 namespace Millrace.Broker.Io.Disk;
 
@@ -22,7 +23,8 @@ internal interface ISharedFlush
 /// first write.
 /// 1. It is used only where syncfs is durable and reports every failed write: on ext4 and XFS, from Linux 5.17 on.
 /// 2. Its descriptor is older than all writes, so no other process can consume an error that concerns them.
-/// 3. A failure takes the directory offline, whichever file of the file system it concerns.
+/// 3. After a failure it is never used again: a later call would not repeat the error, which may concern any file of
+/// the file system. Each log's own flush then tells whether that log has lost a write.
 /// 4. It is not used if any file of the directory is on another file system.
 /// </summary>
 internal sealed class SharedFlush : ISharedFlush, IDisposable
@@ -39,18 +41,22 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
     private readonly FailStopDisk _disk;
     private readonly int _directory;
     private readonly bool _isReliable;
-    private readonly Action _syncfs;
+    private readonly Action<Notice> _log;
     private readonly List<FileDiskFile> _unflushed = [];
     private long _checkedAt;
+    private volatile bool _hasFailed;
     private volatile bool _isLittleDirty;
 
-    public SharedFlush(string root, FileDisk files, FailStopDisk disk)
+    public SharedFlush(string root, FileDisk files, FailStopDisk disk, Action<Notice> log)
     {
-        (_files, _disk, _directory) = (files, disk, Native.OpenReadOnly(root));
+        (_files, _disk, _log, _directory) = (files, disk, log, Native.OpenReadOnly(root));
         _isReliable = Environment.OSVersion.Version >= new Version(5, 17)
             && Native.FileSystemType(_directory) is Ext4 or Xfs;
-        _syncfs = () => Native.Syncfs(_directory, root);
+        Syncfs = () => Native.Syncfs(_directory, root);
     }
+
+    /// <summary>The system call, which a test can make fail.</summary>
+    public Action Syncfs { get; init; }
 
     public bool IsWorthwhile
     {
@@ -62,26 +68,28 @@ internal sealed class SharedFlush : ISharedFlush, IDisposable
                 _isLittleDirty = DirtyKiB() <= MaxDirtyKiB;
             }
 
-            return _isLittleDirty && _files.IsOneFileSystem && _disk.Failure is null;
+            return _isLittleDirty && !_hasFailed && _files.IsOneFileSystem && _disk.Failure is null;
         }
     }
 
     public bool TryFlush()
     {
-        if (!_files.IsOneFileSystem)
+        if (_hasFailed || !_files.IsOneFileSystem)
             return false;
         _files.ListUnflushed(_unflushed);
         _unflushed.RemoveAll(static file => !file.TryBeginSharedFlush());
-        var hasSucceeded = true;
         try
         {
-            _disk.Guarded(_syncfs);
+            Syncfs();
         }
-        catch (IOException)
+        catch (IOException failure)
         {
-            hasSucceeded = false; // The disk keeps the failure, and each log's own flush reports it.
+            _hasFailed = true;
+            _log($"A write has failed in the file system of a data directory: {failure.Message.As("failure")}. "
+                + $"It may concern another program. Logs are flushed separately until the restart; check the disk.");
         }
 
+        var hasSucceeded = !_hasFailed && _disk.Failure is null;
         foreach (var file in _unflushed)
             file.EndSharedFlush(hasSucceeded);
         _unflushed.Clear();

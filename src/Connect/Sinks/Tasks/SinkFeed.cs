@@ -20,6 +20,9 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
     /// <summary>What a parsed record occupies besides its bytes, roughly.</summary>
     private const int RecordOverhead = 400;
 
+    /// <summary>A transaction's marker that arrives alone waits this long to share a write with records.</summary>
+    private static readonly TimeSpan MarkerWait = TimeSpan.FromMilliseconds(20);
+
     private readonly Channel<List<SinkItem>> _chunks = Channel.CreateBounded<List<SinkItem>>(MaxChunks);
     private Task<bool>? _waiting;
     private volatile bool _isAtEnd;
@@ -58,17 +61,24 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
     /// <summary>Returns the items that have arrived; none if there are none when the wait is over.</summary>
     public async Task<SinkItem[]> NextAsync(TimeSpan wait, CancellationToken cancellation)
     {
+        var items = new List<SinkItem>();
+        await TakeAsync(items, wait, cancellation);
+        if (items is [{ Record: null, Failure: null }])
+            await TakeAsync(items, MarkerWait, cancellation);
+        return [.. items];
+    }
+
+    private async Task TakeAsync(List<SinkItem> items, TimeSpan wait, CancellationToken cancellation)
+    {
         _waiting ??= _chunks.Reader.WaitToReadAsync(CancellationToken.None).AsTask();
         await ((Task)_waiting.WaitAsync(wait, cancellation)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!_waiting.IsCompleted || cancellation.IsCancellationRequested)
-            return [];
+        if (!_waiting.IsCompleted || cancellation.IsCancellationRequested || (_waiting.IsFaulted && items.Count > 0))
+            return;
         await _waiting;
         _waiting = null;
-        var items = new List<SinkItem>();
         for (var taken = 0; taken < MaxChunks && _chunks.Reader.TryPeek(out var chunk)
             && items.Count + chunk.Count <= batchSize && _chunks.Reader.TryRead(out _); taken++)
             items.AddRange(chunk);
-        return [.. items];
     }
 
     private async Task QueueAsync(TopicPartition id, FetchedData data, long end, CancellationToken cancellation)

@@ -49,7 +49,7 @@ public sealed class FileDiskTests : IDisposable
     {
         var files = new FileDisk(_folder);
         var disk = new FailStopDisk(files, _folder);
-        using var shared = new SharedFlush(_folder, files, disk);
+        using var shared = new SharedFlush(_folder, files, disk, _ => { });
         using IDiskFile file = disk.Open("a");
         file.Write(0, [1]);
         Assert.Equal(1, HandlesWhenIdle());
@@ -58,7 +58,7 @@ public sealed class FileDiskTests : IDisposable
         Assert.Equal(0, HandlesWhenIdle());
 
         file.Write(1, [2]);
-        Assert.Throws<IOException>(() => disk.Guarded(() => throw new IOException("failed")));
+        disk.Fail(new IOException("failed"));
         Assert.False(shared.TryFlush());
         Assert.Equal(1, HandlesWhenIdle());
 
@@ -70,11 +70,28 @@ public sealed class FileDiskTests : IDisposable
         }
     }
 
+    /// <summary>The kernel reports an error once, so the second call would succeed.</summary>
+    [Fact]
+    public void A_failed_shared_flush_ends_the_sharing_and_leaves_the_disk_online()
+    {
+        var (files, calls, told) = (new FileDisk(_folder), 0, new List<string>());
+        var disk = new FailStopDisk(files, _folder);
+        using var shared = new SharedFlush(_folder, files, disk, notice => told.Add(notice.Text))
+        {
+            Syncfs = () => _ = calls++ == 0 ? throw new IOException("Input/output error") : 0,
+        };
+
+        Assert.Equal((false, false, false), (shared.TryFlush(), shared.TryFlush(), shared.IsWorthwhile));
+
+        Assert.Null(disk.Failure);
+        Assert.Contains("Input/output error", Assert.Single(told), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void No_flush_is_shared_with_a_file_on_another_file_system()
     {
         var files = new FileDisk(_folder);
-        using var shared = new SharedFlush(_folder, files, new FailStopDisk(files, _folder));
+        using var shared = new SharedFlush(_folder, files, new FailStopDisk(files, _folder), _ => { });
         files.Open("here").Dispose();
         Assert.True(files.IsOneFileSystem);
 

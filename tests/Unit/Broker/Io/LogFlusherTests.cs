@@ -117,6 +117,39 @@ public sealed class LogFlusherTests
         Assert.Equal([partitions[0]], partitions.Where(partition => partition.Disk.Flushes > 0));
     }
 
+    [Fact]
+    public async Task ASharedFlushDoesNotWaitForABusyLog()
+    {
+        using var flusher = new LogFlusher(1, _told.Add) { Shared = new CountedFlush() };
+        using var isBusy = new ManualResetEventSlim();
+        using var release = new ManualResetEventSlim();
+        var (partitions, waiters) = (Many(flusher), new List<FlushAwaited>());
+        var busy = partitions[0];
+        busy.Append(durable: null);
+        busy.Disk.DuringFlush = _ =>
+        {
+            isBusy.Set();
+            release.Wait();
+        };
+        var checkpoint = new Thread(() => busy.Log.Flush()) { IsBackground = true };
+        checkpoint.Start();
+        Assert.True(isBusy.Wait(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken));
+        try
+        {
+            var all = AppendToAll(flusher, partitions, waiters);
+            await Task.WhenAll(waiters.Skip(1).Select(waiter => waiter.Outcome))
+                .WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
+            Assert.False(waiters[0].Outcome.IsCompleted);
+            release.Set();
+            Assert.All(await all, outcome => Assert.Equal(ErrorCode.None, outcome));
+        }
+        finally
+        {
+            release.Set();
+            checkpoint.Join();
+        }
+    }
+
     [Theory]
     [InlineData(true, 1)]
     [InlineData(false, 0)]
@@ -137,9 +170,10 @@ public sealed class LogFlusherTests
         [.. Enumerable.Range(0, 50).Select(i => new PartitionOnDisk($"p{i}", flusher))];
 
     /// <summary>Appends during another partition's flush, so that all are queued when the one thread is free.</summary>
-    private static Task<ErrorCode[]> AppendToAll(LogFlusher flusher, List<PartitionOnDisk> partitions)
+    private static Task<ErrorCode[]> AppendToAll(
+        LogFlusher flusher, List<PartitionOnDisk> partitions, List<FlushAwaited>? waiters = null)
     {
-        var waiters = partitions.ConvertAll(_ => new FlushAwaited());
+        (waiters ??= []).AddRange(partitions.Select(_ => new FlushAwaited()));
         var first = new PartitionOnDisk("first", flusher);
         first.Disk.DuringFlush = _ =>
         {
@@ -184,7 +218,9 @@ public sealed class LogFlusherTests
 
         public SimDisk Disk { get; } = new();
 
-        public void Append(ICommitListener durable) => Assert.Equal(
+        public PartitionLog Log => _partition.Log;
+
+        public void Append(ICommitListener? durable) => Assert.Equal(
             ErrorCode.None,
             _partition.Append(LogFixture.Batch(["v"]), AppendOrigin.Client, LogFixture.Now, durable).Error);
     }

@@ -1,7 +1,11 @@
+using Millrace.Broker.Partitions;
 using Millrace.Core.Controller;
+using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Core.Replication;
 using Millrace.Protocol;
+using Millrace.Protocol.Records;
+using Millrace.Unit.Broker.Replication;
 using Millrace.Unit.Core.Log;
 
 namespace Millrace.Unit.Broker.Partitions;
@@ -33,6 +37,39 @@ public sealed class PartitionTests
 
         Assert.Equal(new Offset(1), _fixture.Partition.HighWatermark);
         Assert.Equal(ErrorCode.None, heard.Outcome);
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 0)]
+    public void OnlyACommitIsStableBeforeItsMarkerIsFlushed(bool commits, long stable)
+    {
+        var partition = _fixture.Partition;
+        AppendInTransaction(partition);
+        _fixture.Flush();
+        Assert.Equal(Offset.Zero, partition.LastStableOffset);
+
+        var heard = AppendMarker(partition, commits);
+
+        Assert.Equal((stable, 1), (partition.LastStableOffset.Value, partition.HighWatermark.Value));
+        Assert.Null(heard.Outcome);
+        _fixture.Flush();
+        Assert.Equal((2, ErrorCode.None), (partition.LastStableOffset.Value, heard.Outcome));
+    }
+
+    [Fact]
+    public void WithSeveralReplicasACommitWaitsForItsMarker()
+    {
+        var topic = new ReplicatedTopic();
+        var partition = topic[1].Parts.Topics.Find("t")!.Replica(0)!;
+        topic.Produce(1, "first");
+        AppendInTransaction(partition);
+        topic.AwaitRecords("0:first 1:a");
+        topic.Produce(1, "last");
+
+        AppendMarker(partition, commits: true);
+
+        Assert.Equal((1, 3), (partition.LastStableOffset.Value, partition.HighWatermark.Value));
     }
 
     [Fact]
@@ -227,5 +264,26 @@ public sealed class PartitionTests
             var (found, end) = _fixture.Partition.EndOffsetForEpoch(new LeaderEpoch(epoch));
             return (found.Value, end.Value);
         }));
+    }
+
+    private void AppendInTransaction(Partition partition)
+    {
+        using var batch = new RecordBatchBuilder
+        {
+            ProducerId = 1,
+            ProducerEpoch = 0,
+            BaseSequence = 0,
+            IsTransactional = true,
+        };
+        batch.Append(LogFixture.Now.Milliseconds, "k"u8, "a"u8);
+        partition.Append(batch.Build(), AppendOrigin.VerifiedClient, LogFixture.Now, new Heard(_order));
+    }
+
+    private Heard AppendMarker(Partition partition, bool commits)
+    {
+        var heard = new Heard(_order);
+        Assert.Equal(ErrorCode.None, partition.AppendMarker(
+            new(1, 0), new TransactionMarker(commits, 0), raisesEpoch: false, LogFixture.Now, heard));
+        return heard;
     }
 }

@@ -1,3 +1,4 @@
+using Millrace.Core.Log.Segments;
 using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Shared.Simulated;
@@ -53,14 +54,14 @@ public sealed class ConcurrentFlushTests
     {
         var log = _fixture.Log;
         _fixture.Fill(2);
-        var (mark, end, bytes) = (log.MarkForFlush(), log.LogEndOffset, log.AppendedBytes);
+        var (mark, end, bytes) = (log.TryMarkForFlush()!.Value, log.LogEndOffset, log.AppendedBytes);
         _fixture.Fill(1);
 
-        Assert.Equal(ErrorCode.None, log.OnDiskFlushed(mark));
+        Assert.Equal(ErrorCode.None, log.TryConfirm(mark));
 
         Assert.Equal((end, bytes, 0), (log.FlushedOffset, log.DurableBytes, _fixture.Disk.Flushes));
         log.Flush();
-        log.OnDiskFlushed(mark);
+        log.TryConfirm(mark);
         Assert.Equal((log.LogEndOffset, 0), (log.FlushedOffset, log.PendingBytes));
     }
 
@@ -68,13 +69,49 @@ public sealed class ConcurrentFlushTests
     public void AMarkDoesNotCoverRecordsThatReplacedTruncatedOnes()
     {
         _fixture.Fill(3);
-        var mark = _fixture.Log.MarkForFlush();
+        var mark = _fixture.Log.TryMarkForFlush()!.Value;
         _fixture.Log.TruncateTo(new Offset(3), LogFixture.Now);
         _fixture.Fill(2);
-        _fixture.Disk.FailFlushes = true;
 
-        Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Log.OnDiskFlushed(mark));
+        Assert.Null(_fixture.Log.TryConfirm(mark));
         Assert.InRange(_fixture.Log.FlushedOffset.Value, 0, 3);
+    }
+
+    [Fact]
+    public void ARollAfterACleanStartFlushesNothing()
+    {
+        _fixture.Fill(1);
+        Assert.True(_fixture.Log.Close(clean: true));
+        var reopened = new LogFixture(disk: _fixture.Disk);
+        var calls = new List<DiskCall>();
+        reopened.Disk.Before = (call, _) => calls.Add(call);
+
+        reopened.Log.Roll(LogFixture.Now);
+
+        Assert.Equal(2, reopened.Log.Segments.Count);
+        Assert.DoesNotContain(calls, call => call is DiskCall.Flush or DiskCall.FlushDirectory);
+    }
+
+    /// <summary>A checkpoint is interrupted by an abort and a roll, which saves the same file.</summary>
+    [Fact]
+    public void ConcurrentSavesKeepEveryAbortedTransaction()
+    {
+        var disk = _fixture.Disk;
+        var aborted = new AbortedTransactions(disk, "orders-0/0.txnindex");
+        var roll = new Thread(aborted.Save) { IsBackground = true };
+        aborted.Add(new AbortedTransaction(1, 0, 1, 2));
+        disk.Before = (_, _) =>
+        {
+            disk.Before = null;
+            aborted.Add(new AbortedTransaction(1, 2, 3, 4));
+            roll.Start();
+            SpinWait.SpinUntil(() => (roll.ThreadState & (ThreadState.Stopped | ThreadState.WaitSleepJoin)) != 0);
+        };
+
+        aborted.Save();
+        roll.Join();
+
+        Assert.Equal(2, new AbortedTransactions(disk, "orders-0/0.txnindex").All(Offset.Zero, new Offset(4))!.Length);
     }
 
     /// <summary>Returns the number of files that the other thread has flushed.</summary>
