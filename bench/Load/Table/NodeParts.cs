@@ -19,12 +19,13 @@ internal sealed class NodeParts(Report report, IReadOnlyList<Side> sides)
     [
         ("java", parts => parts.JavaProducers()), ("produce", parts => parts.Produce()),
         ("partitions", parts => parts.Partitions()), ("fetch", parts => parts.Fetch()),
-        ("latency", parts => parts.Latency()), ("catch-up", parts => parts.CatchingUp()),
+        ("latency", parts => parts.Latency()), ("maintenance", parts => parts.Maintenance()),
+        ("catch-up", parts => parts.CatchingUp()),
     ];
 
     private static BrokerCommand Ours => new(
         $"{Env} '{MillraceServer.Program}' server --data {{data}} --kafka 127.0.0.1:{{port}} "
-        + "--http 127.0.0.1:{port+1}");
+        + "--http 127.0.0.1:{port+1} --set log.retention.check.interval.ms=1000 --set log.cleaner.backoff.ms=500");
 
     /// <summary>Measures start-up and idle memory as <c>millrace bench compare</c> does.</summary>
     public static void Start(Report report)
@@ -139,6 +140,28 @@ internal sealed class NodeParts(Report report, IReadOnlyList<Side> sides)
 
         var workload = $"Acknowledgement, acks={name}, 1 KiB in 64 KiB batches at 100 MB/s, p99, ms";
         return Row.Of(workload, results, Results.P99);
+    }
+
+    /// <summary>Compares topics whose segments roll twelve times a second with one that needs no maintenance.</summary>
+    private void Maintenance()
+    {
+        var load = Side.Load(Side.Large with { IsKeyed = true }, 1, acks: 1) with
+        {
+            BytesPerSecond = SustainedBytesPerSecond,
+        };
+        (string, string)[] rolling = [("segment.bytes", "8388608"), ("file.delete.delay.ms", "0")];
+        Dictionary<string, (string, string)[]> topics = new()
+        {
+            ["retention"] = [.. rolling, ("retention.bytes", "33554432")],
+            ["compaction"] = [.. rolling, ("cleanup.policy", "compact")],
+            ["neither"] = [],
+        };
+        var results = report.Alternate([.. topics.Keys], name => sides[0].Produce(load, configs: topics[name]));
+        foreach (var (name, result) in topics.Keys.Zip(results[..^1]))
+        {
+            var workload = $"Produce with rolls of 8 MiB and {name}, beside Millrace without, p99, ms";
+            report.Add(Row.Of(workload, [result, results[^1]], Results.P99));
+        }
     }
 
     private void CatchingUp()

@@ -10,12 +10,13 @@ internal sealed class Report
 {
     private const double QuietCores = 0.05;
     private const double IdleShare = 0.8;
+    private const double HighSteal = 0.05;
     private const double QueueingMs = 100;
 
     private readonly List<Row> _rows = [];
     private readonly List<string> _notes = [];
+    private readonly List<double> _steal = []; // of each measurement
     private readonly long _began = Stopwatch.GetTimestamp();
-    private int _measurements;
     private int _disturbed;
 
     public void Add(Row row)
@@ -70,10 +71,12 @@ internal sealed class Report
             foreach (var (index, side) in round % 2 == 0 ? sides.Index() : sides.Index().Reverse())
             {
                 Settle();
-                var figures = measure(side).ToList();
+                List<Figure> figures = [];
+                var steal = Idle.StealDuring(() => figures.AddRange(measure(side))) ?? 0;
                 found[index].AddRange(figures);
-                Progress($"  {side}: "
-                    + string.Join(", ", figures.Select(it => $"{CompareMarkdown.Number(it.Value)} {it.Name}")));
+                _steal.Add(steal);
+                Progress($"  {side}: " + string.Join(", ", figures.Append(new Figure("% steal", 100 * steal))
+                    .Select(it => $"{CompareMarkdown.Number(it.Value)} {it.Name}")));
             }
         }
 
@@ -90,7 +93,8 @@ internal sealed class Report
             string.Create(CultureInfo.InvariantCulture,
                 $"- {machine.Processor}, {machine.Cores} cores, {machine.MemoryBytes / 1e9:0} GB; {machine.System}; "
                 + $"{machine.Runtime}.\n- Rounds: {Plan.Rounds} of {Plan.Duration.TotalSeconds} s. The run took "
-                + $"{minutes:0.0} minutes. The machine was busy before {_disturbed} of {_measurements} measurements."),
+                + $"{minutes:0.0} minutes. The machine was busy before {_disturbed} of {_steal.Count} measurements, "
+                + $"and steal time exceeded {100 * HighSteal:0} % in {_steal.Count(share => share > HighSteal)}."),
             .. _notes.Select(note => $"- {note}"), "",
         ];
         return string.Join('\n', lines);
@@ -118,7 +122,6 @@ internal sealed class Report
         Thread.Sleep(200); // Kafka deletes the last topic's files, whose pages then need no writing.
         using (var sync = Process.Start("sync", ["-f", Path.GetTempPath()]))
             sync.WaitForExit();
-        _measurements++;
         _disturbed += Idle.Await(Plan.WarmUp > TimeSpan.Zero ? IdleShare : 0) < IdleShare ? 1 : 0;
     }
 

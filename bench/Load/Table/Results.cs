@@ -23,7 +23,7 @@ internal sealed class Results(IEnumerable<Figure> figures)
     {
         var (client, server) = (this[ClientCores].Median, this[ServerCores].Median);
         var share = this[Rate].Median / nullRate;
-        var limit = share >= 0.8 || (client >= 0.45 * cores && client > server) ? "client"
+        var limit = (share is null ? client >= 0.45 * cores && client > server : share >= 0.8) ? "client"
             : client + server >= 0.85 * cores ? "shared CPU"
             : "broker";
         return FormattableString.Invariant($"{limit}: client {client:0.0} and broker {server:0.0} cores")

@@ -35,9 +35,9 @@ internal sealed class Side(string name, BrokerEndpoint bootstrap, IReadOnlyList<
         new(Results.ServerCores, serverCpu / seconds), new(Results.ClientCores, clientCpu / seconds),
     ];
 
-    public Figure[] Produce(ProduceOptions options, int partitions = 1)
+    public Figure[] Produce(ProduceOptions options, int partitions = 1, (string, string)[]? configs = null)
     {
-        using var topic = Topic(partitions, 8 << 20);
+        using var topic = Topic(partitions, 8 << 20, configs ?? []);
         return Measure(() => ProduceLoad.Run(Cluster, topic.Topic, options, brokerPid: null));
     }
 
@@ -67,10 +67,10 @@ internal sealed class Side(string name, BrokerEndpoint bootstrap, IReadOnlyList<
 
     /// <summary>A new topic with committed records in each partition, so that its files exist and followers fetch.
     /// </summary>
-    private BenchTopic Topic(int partitions, long bytes)
+    private BenchTopic Topic(int partitions, long bytes, params (string, string)[] configs)
     {
-        var topic = BenchTopic.Open(Cluster, null, partitions, replicas);
-        var first = Load(Small, Math.Min(partitions, replicas), All) with
+        var topic = BenchTopic.Open(Cluster, null, partitions, replicas, configs);
+        var first = Load(Small with { IsKeyed = true }, Math.Min(partitions, replicas), All) with
         {
             Bytes = Math.Max(bytes, (long)partitions * Small.BatchBytes),
         };

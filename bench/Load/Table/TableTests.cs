@@ -47,6 +47,7 @@ public sealed class TableTests
     [InlineData(0.5, 0.3, 120.0, "client")]
     [InlineData(1.2, 0.5, null, "client")]
     [InlineData(0.7, 1.1, 500.0, "shared CPU")]
+    [InlineData(1.0, 0.4, 500.0, "broker")]
     [InlineData(0.3, 1.0, 500.0, "broker")]
     public void The_limit_follows_from_the_null_broker_and_the_cores(
         double client, double server, double? nullRate, string limit)

@@ -2,10 +2,12 @@ using System.Globalization;
 
 namespace Millrace.Bench.Compare;
 
-/// <summary>Measures the machine's idle CPU share.</summary>
+/// <summary>Measures the shares of the machine's CPU time that are idle or taken by the hypervisor.</summary>
 internal static class Idle
 {
     private const int IdleAt = 3;
+    private const int StealAt = 7;
+    private const string Statistics = "/proc/stat";
     private const int MaxLooks = 16;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(250);
 
@@ -18,23 +20,25 @@ internal static class Idle
         return share;
     }
 
+    /// <summary>Runs the work, and returns the share of the CPU time that the hypervisor withheld meanwhile.</summary>
+    public static double? StealDuring(Action work) => During(work, StealAt);
+
     /// <summary>The idle share, from 0 to 1, over a quarter of a second; null without /proc/stat.</summary>
-    private static double? Share()
+    private static double? Share() => During(() => Thread.Sleep(Look), IdleAt);
+
+    private static double? During(Action work, int field)
     {
-        const string statistics = "/proc/stat";
-        if (!File.Exists(statistics))
-            return null;
-        var before = File.ReadLines(statistics).First();
-        Thread.Sleep(Look);
-        return Between(before, File.ReadLines(statistics).First());
+        var before = File.Exists(Statistics) ? File.ReadLines(Statistics).First() : null;
+        work();
+        return before is null ? null : Between(before, File.ReadLines(Statistics).First(), field);
     }
 
-    /// <summary>The idle share between two readings of /proc/stat's first line; null if no time has passed.</summary>
-    public static double? Between(string before, string after)
+    /// <summary>A field's share between two readings of /proc/stat's first line; null if no time has passed.</summary>
+    public static double? Between(string before, string after, int field = IdleAt)
     {
         var passed = Ticks(before).Zip(Ticks(after), (from, to) => to - from).ToList();
         var all = passed.Sum();
-        return all == 0 ? null : (double)passed[IdleAt] / all;
+        return all == 0 ? null : (double)passed[field] / all;
     }
 
     /// <summary>user nice system idle iowait irq softirq steal; guests are in user.</summary>
