@@ -152,6 +152,10 @@ internal sealed partial class SimBroker
         {
             hasDied = true;
         }
+        catch (InvariantBrokenException) when (Node.Faults.IsStopped)
+        {
+            // A connection has caught the death and runs on, in a state that no real process has.
+        }
         catch (InvariantBrokenException broken) when (Node.Faults.MayStopTheProcess)
         {
             Log(broken.Message);
