@@ -17,6 +17,11 @@ namespace Millrace.Broker.Cluster;
 /// </summary>
 internal sealed class LogDirs
 {
+    public const string HangingRemedy = "Open transactions whose state is lost block read_committed consumers: run "
+        + "'millrace transaction find-hanging --open-for 1s', then 'millrace transaction abort' for each.";
+
+    private const int NamedPartitions = 20;
+
     private readonly int _nodeId;
     private readonly Action<Notice> _log;
     private readonly Dictionary<LogDir, PartitionFolders> _folders;
@@ -279,10 +284,24 @@ internal sealed class LogDirs
         }
 
         if (lost.Count > 0)
-        {
-            _log($"{lost.Count.As("replicas")} replicas, such as {lost[0].As("partition")}, were in a directory that "
-                + $"{LogDirConfigs.Removed} names. They start empty, and records without another replica are lost.");
-        }
+            ReportLost(lost);
+    }
+
+    private void ReportLost(List<TopicPartition> lost)
+    {
+        var ofUsers = lost.FindAll(it => !TopicName.IsInternal(it.Topic));
+        var first = ofUsers.Count > 0 ? ofUsers[0] : lost[0];
+        var further = string.Concat(ofUsers.Take(NamedPartitions).Skip(1).Select(it => $", {it}"))
+            + (ofUsers.Count > NamedPartitions ? $" and {ofUsers.Count - NamedPartitions} more of user topics" : "");
+        var state = If(TopicName.ConsumerOffsets, "Some hold committed offsets: a group that loses them starts at "
+                + "its auto.offset.reset, unless you run 'millrace group reset-offsets'.")
+            + If(TopicName.ShareGroupState, "Some hold the state of share groups.")
+            + If(TopicName.TransactionState, $"Some hold transaction state. {HangingRemedy}");
+        _log($"{lost.Count.As("replicas")} replicas, such as {first.As("partition")}{further}, were in a directory "
+            + $"that {LogDirConfigs.Removed} names. They start empty, and records without another replica are "
+            + $"lost.{state}");
+
+        string If(string topic, string text) => lost.Exists(it => it.Topic == topic) ? $" {text}" : "";
     }
 
     private IEnumerable<(TopicPartition Id, Uuid Assigned)> Replicas(ClusterImage image) =>

@@ -227,6 +227,12 @@ public sealed class Node : IDisposable
         var tls = new NodeTls(settings, log);
         try
         {
+            if (directories.HasLostMetadata && startMember is null)
+            {
+                log($"The directory with the metadata was given up. This node has lost {DataDirectories.MetadataLoss} "
+                    + $"Check each topic's partitions and settings before clients write. {LogDirs.HangingRemedy}");
+            }
+
             if (AuthorizationConfigs.IsAudited(settings))
                 audit = new AuditLog(AuthorizationConfigs.AuditDirectory(settings, directory.Path), settings, log);
             foreach (var listener in listeners)

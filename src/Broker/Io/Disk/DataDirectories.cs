@@ -10,13 +10,20 @@ namespace Millrace.Broker.Io.Disk;
 /// names it.
 /// 2. An absent or unreadable directory is left out, unless it has the metadata or is the last one.
 /// 3. Directories that contradict each other are refused before any of them is changed.
+/// 4. A directory that was given up is refused for good, whether or not log.dirs.removed still names it.
 /// </summary>
 internal sealed class DataDirectories : IDisposable
 {
+    /// <summary>What a single node loses with its metadata, whose topics it then derives from the folders.</summary>
+    public const string MetadataLoss = "all topic settings, ACLs and users, and the records, group offsets and "
+        + "transaction state in that directory. A topic that was only there is gone. Another can return with fewer "
+        + "partitions, so that its keys map to other partitions.";
+
     private const string MetadataFolder = "__cluster_metadata-0";
 
     private readonly List<DataDirectory> _opened = [];
     private readonly List<(Uuid Id, string Path, string Reason)> _absent = [];
+    private readonly List<Uuid> _givenUp = []; // at this start or an earlier one
 
     private DataDirectories()
     {
@@ -40,6 +47,9 @@ internal sealed class DataDirectories : IDisposable
 
     /// <summary>Whether no directory was formatted before.</summary>
     public bool AreNew { get; private set; }
+
+    /// <summary>Whether this start gives up the directory that had the metadata.</summary>
+    public bool HasLostMetadata { get; private set; }
 
     /// <summary>The paths in a value of log.dirs. A single one is not trimmed, as in release 0.1.0.</summary>
     public static string[] Paths(string logDirs) =>
@@ -102,15 +112,18 @@ internal sealed class DataDirectories : IDisposable
             .. _opened.Select(it => (it.DirectoryId, Full(it.Path))),
             .. _absent.Where(it => !it.Id.IsZero).Select(it => (it.Id, it.Path)),
         ];
-        _opened.ForEach(directory => DirectoryList.Write(directory, entries));
+        _opened.ForEach(directory => DirectoryList.Write(directory, entries, _givenUp));
     }
 
     public void Dispose() => _opened.ForEach(directory => directory.Dispose());
 
     private void OpenSeveral(Found[] found, List<(Uuid Id, string Path)> listed, int nodeId, string? newClusterId)
     {
+        RefuseGivenUp(found);
         RefuseMixed(found);
-        RefuseWithoutMetadata(found, listed);
+        RefuseWithoutMetadata(found, listed, isSingleNode: newClusterId is not null);
+        _givenUp.AddRange(found.SelectMany(it => DirectoryList.ReadRemoved(it.Path)).Union(Removed));
+        HasLostMetadata = !HasMetadata(found[0].Path) && listed is [var first, ..] && Removed.Contains(first.Id);
         AreNew = listed.Count == 0 && !found.Any(it => it.IsFormatted);
         var clusterId = found.Select(it => it.ClusterId).FirstOrDefault(id => id is not null) ?? newClusterId;
         _opened.Add(DataDirectory.Open(found[0].Path, nodeId, Randomness.Machine, clusterId));
@@ -153,6 +166,17 @@ internal sealed class DataDirectories : IDisposable
         }
     }
 
+    private static void RefuseGivenUp(Found[] found)
+    {
+        var givenUp = found.SelectMany(it => DirectoryList.ReadRemoved(it.Path)).ToHashSet();
+        if (found.FirstOrDefault(it => givenUp.Contains(it.Id)) is { } returned)
+        {
+            throw new DataDirectoryException($"The data directory {returned.Path} ({returned.Id}) was given up with "
+                + $"{LogDirConfigs.Removed}, so its data is outdated. Mount the disk that replaced it, or remove it "
+                + "from log.dirs. To reuse it as a new disk, empty it.");
+        }
+    }
+
     private void RefuseMixed(Found[] found)
     {
         foreach (var (index, one) in found.Index())
@@ -183,7 +207,7 @@ internal sealed class DataDirectories : IDisposable
 
     /// <summary>Without its metadata, a node would take the partitions in the other directories for unknown ones.
     /// </summary>
-    private void RefuseWithoutMetadata(Found[] found, List<(Uuid Id, string Path)> listed)
+    private void RefuseWithoutMetadata(Found[] found, List<(Uuid Id, string Path)> listed, bool isSingleNode)
     {
         var metadata = found[0];
         if (found.Skip(1).FirstOrDefault(it => HasMetadata(it.Path)) is { } other)
@@ -201,7 +225,8 @@ internal sealed class DataDirectories : IDisposable
         {
             throw new DataDirectoryException($"The data directory {former.Path}, which has this node's metadata, is "
                 + "missing, empty or unreadable. Mount it or restore it from a backup. If its data is gone for good, "
-                + $"set {LogDirConfigs.Removed}={former.Id}.");
+                + $"set {LogDirConfigs.Removed}={former.Id}."
+                + (isSingleNode ? $" A single node then loses {MetadataLoss}" : ""));
         }
 
         if (listed.Count == 0 && !metadata.IsFormatted && found.FirstOrDefault(it => it.IsFormatted) is { } used)

@@ -96,6 +96,24 @@ public sealed class SeveralDirectoriesTests
     }
 
     [Fact]
+    public void TheWarningAboutARemovedDirectoryNamesUserPartitionsAndLostCoordinatorState()
+    {
+        foreach (var type in (sbyte[])[0, 1])
+        {
+            _cluster.Ask<FindCoordinatorResponse>(
+                Node, ApiKey.FindCoordinator, new FindCoordinatorRequest { KeyType = type, CoordinatorKeys = ["k"] });
+        }
+
+        _cluster.Run(500);
+        (Node.Second, Node.Removed) = ((Randomness.Machine.NewUuid(), new SimDisk()), [_secondId]);
+        Restart();
+
+        Assert.Contains(Node.Log, line => line.Contains("such as t-1, were in a directory", StringComparison.Ordinal)
+            && line.Contains("committed offsets", StringComparison.Ordinal)
+            && line.Contains("transaction find-hanging", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void APartitionInTwoDirectoriesIsRefused()
     {
         Node.Kill();

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Millrace.Broker.Hosting;
 using Millrace.Broker.Io;
@@ -11,6 +12,7 @@ namespace Millrace.Unit.Broker.Io;
 public sealed class DataDirectoriesTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("millrace-dirs-").FullName;
+    private readonly ConcurrentQueue<string> _log = [];
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
@@ -74,6 +76,37 @@ public sealed class DataDirectoriesTests : IDisposable
     }
 
     [Fact]
+    public void ASingleNodeSaysWhatIsLostWithItsMetadata()
+    {
+        var setting = $"log.dirs.removed={Use("a,b")[0]}";
+        Empty("a");
+
+        Assert.Contains("ACLs and users", Refusal("a,b"), StringComparison.Ordinal);
+        Run("a,b", setting);
+        Run("a,b", setting);
+        Assert.Single(_log, line => line.Contains("fewer partitions", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("a", 0)]
+    [InlineData("b", 1)]
+    public void ADirectoryThatWasGivenUpIsRefusedWithoutTheSetting(string name, int index)
+    {
+        var id = Use("a,b")[index];
+        Directory.Move(At(name), At("old"));
+        Use("a,b", $"log.dirs.removed={id}");
+        var current = Use("a,b");
+        Directory.Move(At(name), At("new"));
+        Directory.Move(At("old"), At(name));
+
+        Assert.Contains($"{At(name)} ({id}) was given up", Refusal("a,b"), StringComparison.Ordinal);
+
+        Directory.Move(At(name), At("old"));
+        Directory.Move(At("new"), At(name));
+        Assert.Equal(current, Use("a,b"));
+    }
+
+    [Fact]
     public void DirectoriesThatContradictEachOtherAreRefused()
     {
         var id = Use("a,b")[1];
@@ -123,9 +156,12 @@ public sealed class DataDirectoriesTests : IDisposable
         List<Uuid> ids;
         using (var directories = Open(names, settings))
             ids = [.. directories.Opened.Select(it => it.DirectoryId)];
-        Node.Start(Paths(names), new IPEndPoint(IPAddress.Loopback, 0), Settings(settings), _ => { }).Dispose();
+        Run(names, settings);
         return ids;
     }
+
+    private void Run(string names, params string[] settings) => Node.Start(
+        Paths(names), new IPEndPoint(IPAddress.Loopback, 0), Settings(settings), it => _log.Enqueue(it.Text)).Dispose();
 
     private string Refusal(string names, params string[] settings) =>
         Assert.Throws<DataDirectoryException>(() => Open(names, settings)).Message;
