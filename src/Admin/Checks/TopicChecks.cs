@@ -11,23 +11,28 @@ internal static class TopicChecks
     public static IEnumerable<Finding> Run(ClusterFacts facts) => facts.Topics.SelectMany(topic =>
     {
         var settings = facts.Of(topic);
-        return Partitions(topic).Concat(Replicas(facts, topic, settings))
+        return Partitions(facts, topic).Concat(Replicas(facts, topic, settings))
             .Concat(topic.IsInternal ? Internal(topic, settings) : Retention(topic, settings))
             .Concat(Future(facts, topic));
     });
 
-    private static IEnumerable<Finding> Partitions(Topic topic)
+    private static IEnumerable<Finding> Partitions(ClusterFacts facts, Topic topic)
     {
+        var diskAdvice = topic.Partitions.SelectMany(partition => partition.Offline)
+            .Where(id => facts.Cluster.Brokers.Any(broker => broker.Id == id))
+            .Select(id => $"Broker {id} runs, but its replica is offline. Repair or mount the disk that its server log "
+                + "names, then restart it.").FirstOrDefault();
         if (topic.Partitions.Where(partition => partition.Leader < 0).Select(partition => partition.Id).ToList()
             is { Count: > 0 } offline)
             yield return new Finding("partition_offline",
                 $"{topic.Name} has no leader for partition {string.Join(", ", offline)}: it can't be read or written.",
-                "Start the brokers that have its replicas; 'millrace topic describe " + topic.Name + "' lists them.");
+                diskAdvice
+                ?? $"Start the brokers that have its replicas; 'millrace topic describe {topic.Name}' lists them.");
         else if (topic.Partitions.Where(partition => partition.InSync.Count < partition.Replicas.Count)
             .Select(partition => partition.Id).ToList() is { Count: > 0 } behind)
             yield return new Finding("partition_under_replicated",
                 $"{topic.Name} has out-of-sync replicas for partition {string.Join(", ", behind)}.",
-                "Start the missing brokers, or give them faster disks and networks.");
+                diskAdvice ?? "Start the missing brokers, or give them faster disks and networks.");
     }
 
     private static IEnumerable<Finding> Replicas(ClusterFacts facts, Topic topic, Settings settings)

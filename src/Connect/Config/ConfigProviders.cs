@@ -135,7 +135,7 @@ public sealed partial class ConfigProviders
     }
 
     /// <summary>The absolute path without ".." and symbolic links; null for a loop of links.</summary>
-    internal static string? RealPath(string path)
+    public static string? RealPath(string path)
     {
         var real = "/";
         var rest = new Stack<string>(Path.Combine(Environment.CurrentDirectory, path).Split('/').Reverse());

@@ -4,6 +4,7 @@ using Millrace.Broker.Cluster;
 using Millrace.Broker.Io.Disk;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
+using Millrace.Protocol.Config;
 using Millrace.Web.Access;
 using Millrace.Web.Sql;
 using Millrace.Web.Subjects;
@@ -37,6 +38,8 @@ internal sealed class ServerSettings
         CheckAllowedHosts();
         CheckProfile();
         CheckDataDirectory();
+        CheckOverlaps();
+        CheckReplicationFactor();
         CheckProviders();
         Connectors = ServerConnectors.Read(_given.Values, connectorFiles, report);
     }
@@ -136,6 +139,38 @@ internal sealed class ServerSettings
         foreach (var data in DataDirectories.Paths(Broker.Text("log.dirs")).Where(File.Exists))
             _report.Problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "
                 + "give the name of a directory.");
+    }
+
+    /// <summary>Finds entries of log.dirs that are the same directory, or inside one another.</summary>
+    private void CheckOverlaps()
+    {
+        if (!_given.TryGetValue("log.dirs", out var value) || !value.Text.Contains(','))
+            return;
+        var paths = ConfigText.Items(value.Text)
+            .Select(path => (Given: path, Real: ConfigProviders.RealPath(path) ?? path)).ToList();
+        foreach (var (index, one) in paths.Index())
+        {
+            if (paths.Take(index).FirstOrDefault(it => it.Real == one.Real).Given is { } same)
+            {
+                if (DataDirectories.Paths($"{same},{one.Given}").Length == 1)
+                    _report.Warn(value, $"{one.Given} is listed twice, and is used once");
+                else
+                    Add(value, $"{same} and {one.Given} are the same directory, through a link. Remove one of them.");
+            }
+
+            foreach (var outer in paths.Where(it => one.Real.StartsWith($"{it.Real}/", StringComparison.Ordinal)))
+                _report.Warn(value, $"{one.Given} is inside {outer.Given}, so emptying or losing that loses both");
+        }
+    }
+
+    private void CheckReplicationFactor()
+    {
+        if (!_settings.IsCluster && _given.TryGetValue("default.replication.factor", out var value)
+            && int.TryParse(Broker.Text(value.Key), out var factor) && factor > 1)
+        {
+            _report.Warn(value, $"a single node cannot hold {factor} replicas, so automatic topic creation fails, as "
+                + "does any creation without a replication factor; set it to 1 or remove it");
+        }
     }
 
     private void CheckAllowedHosts()

@@ -69,6 +69,15 @@ public sealed class ClusterChecksTests
     [Fact]
     public void NothingIsFoundWhereAllIsWell() => Assert.Empty(ClusterChecks.Run(Healthy));
 
+    [Theory]
+    [InlineData(-1, 2, "Broker 2 runs")]
+    [InlineData(1, 2, "Broker 2 runs")]
+    [InlineData(-1, 3, "Start the brokers")]
+    public void AnOfflineReplicaOfARunningBrokerPointsToItsDisk(int leader, int offline, string advice) =>
+        Assert.StartsWith(advice, Assert.Single(ClusterChecks.Run(
+            Healthy with { Topics = [Topic(new Partition(0, leader, 0, [1, offline], [1], [offline]))] })).Cure,
+            StringComparison.Ordinal);
+
     private static ClusterDescription Cluster(params string[] hosts) =>
         new("id", 1, [.. hosts.Select((host, i) => new Millrace.Admin.Broker(i + 1, host, 9092, null))]);
 

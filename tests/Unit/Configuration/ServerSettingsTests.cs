@@ -28,6 +28,37 @@ public sealed class ServerSettingsTests
     }
 
     [Fact]
+    public void ASingleNodeWarnsOfAReplicationFactorThatItCannotGive()
+    {
+        Assert.Empty(Of(new GivenValue("default.replication.factor", "1", "a:1")).Notices);
+        Assert.StartsWith("a:1: default.replication.factor: a single node",
+            Assert.Single(Of(new GivenValue("default.replication.factor", "3", "a:1")).Notices), Comparison);
+    }
+
+    [Theory]
+    [InlineData("/e1,/e1/", "/e1/ is listed twice")]
+    [InlineData("/f1/sub,/f1,/f10", "/f1/sub is inside /f1")]
+    public void OverlappingDataDirectoriesGetAWarning(string logDirs, string warning) => Assert.Contains(
+        warning, Assert.Single(Of(new GivenValue("log.dirs", logDirs, "a:1")).Notices), Comparison);
+
+    [Fact]
+    public void ALinkToAnotherDataDirectoryIsRefused()
+    {
+        var root = Directory.CreateTempSubdirectory("millrace-link-").FullName;
+        try
+        {
+            Directory.CreateSymbolicLink($"{root}/g2", "g1");
+
+            Assert.Contains($"{root}/g1 and {root}/g2 are the same directory",
+                Refuses(new GivenValue("log.dirs", $"{root}/g1,{root}/g2", "a:1")), Comparison);
+        }
+        finally
+        {
+            Directory.Delete(root, recursive: true);
+        }
+    }
+
+    [Fact]
     public void WhatSetsUpAnImageOfKafkaSetsUpThis()
     {
         var settings = ServerSettings.Of(EnvironmentSettings.Read(new Dictionary<string, string>

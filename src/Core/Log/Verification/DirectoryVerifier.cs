@@ -156,7 +156,8 @@ internal sealed class DirectoryVerifier(
         if (name.EndsWith("-delete", StringComparison.Ordinal))
             findings.Note("leftover", "The folder of a deleted partition; it is removed after a delay.");
         else if (name.EndsWith("-stray", StringComparison.Ordinal))
-            findings.Note("leftover", "The folder of a partition that the cluster did not know.", "Delete it by hand.");
+            findings.Note("leftover", "The folder of a partition that the cluster did not know.",
+                "It may have the only copy of its records. Delete it by hand only if you no longer need them.");
         else if (name.EndsWith("-future", StringComparison.Ordinal))
             findings.Note("leftover", "A partition that was being moved here from another data directory.");
         else if (name.EndsWith(".tmp", StringComparison.Ordinal))

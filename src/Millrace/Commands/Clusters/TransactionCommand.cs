@@ -24,7 +24,11 @@ internal static class TransactionCommand
     private static ClusterCommand ListTransactions() =>
         new ClusterCommand("list", "List transactional ids with the state of their latest transaction.",
             "millrace transaction list")
-        .Runs(async run => run.Answer.Show(await run.Cluster.Transactions.ListAsync(run.Cancelled)));
+        .Runs(async run =>
+        {
+            run.Answer.Show(await run.Cluster.Transactions.ListAsync(run.Cancelled));
+            await CoordinatorWarning.PrintAsync(run.Cluster.Topics, CoordinatorWarning.Transactions, run.Cancelled);
+        });
 
     private static ClusterCommand DescribeTransaction()
     {

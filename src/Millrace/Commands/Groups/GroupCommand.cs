@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Millrace.Admin.Groups;
 using Millrace.Client;
 using Millrace.Protocol;
 
@@ -20,7 +21,14 @@ internal static class GroupCommand
 
     private static ClusterCommand ListGroups() =>
         new ClusterCommand("list", "List groups with their type and state.", "millrace group list")
-            .Runs(async run => run.Answer.Show(await run.Cluster.Groups.ListAsync(run.Cancelled)));
+            .Runs(async run => run.Answer.Show(await AllAsync(run)));
+
+    private static async Task<IReadOnlyList<GroupSummary>> AllAsync(ClusterRun run)
+    {
+        var groups = await run.Cluster.Groups.ListAsync(run.Cancelled);
+        await CoordinatorWarning.PrintAsync(run.Cluster.Topics, CoordinatorWarning.Groups, run.Cancelled);
+        return groups;
+    }
 
     private static ClusterCommand DescribeGroup()
     {
@@ -72,7 +80,7 @@ internal static class GroupCommand
         }.Runs(async run =>
         {
             IReadOnlyList<string> groups = run.Get(ids) is { Length: > 0 } some ? some
-                : [.. (await run.Cluster.Groups.ListAsync(run.Cancelled)).Select(group => group.Id)];
+                : [.. (await AllAsync(run)).Select(group => group.Id)];
             var described = await run.Cluster.Groups.WithOffsetsAsync(groups, run.Cancelled);
             run.Answer.Show(described.SelectMany(
                 group => group.Offsets.GroupBy(offset => offset.Partition.Topic), (group, topic) => new

@@ -255,6 +255,15 @@ public sealed class VerificationTests
     }
 
     [Fact]
+    public void A_stray_folder_may_have_the_only_copy_of_its_records()
+    {
+        var directory = new SealedDirectory();
+        directory.Disk.CreateDirectory("orders-1.0123-stray");
+        Finding finding = Assert.Single(directory.Verify(), finding => finding.Check == "leftover");
+        Assert.Contains("only copy", finding.Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Behind_garbage_the_walk_goes_on()
     {
         var directory = new SealedDirectory();
