@@ -60,7 +60,7 @@ def output(*command: str, text: str = "", **options: object) -> str:
 
 
 class Millrace:
-    """A client of the server's HTTP port; docs/http-streams.md describes the routes."""
+    """A client of the server's HTTP port; docs/sql/http-streams.md describes the routes."""
 
     def __init__(self, url: str) -> None:
         self.url = url

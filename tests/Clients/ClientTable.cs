@@ -7,8 +7,8 @@ namespace Millrace.Clients;
 
 /// <summary>
 /// Which client does what, as the tests' traits <c>client</c> and <c>feature</c> say: a cell of the table in
-/// docs/compatibility.md for each pair. <c>./dev clients</c> runs the tests and writes it with the versions that
-/// passed.
+/// docs/reference/compatibility.md for each pair. <c>./dev clients</c> runs the tests and writes it with the versions
+/// that passed.
 /// </summary>
 internal static partial class ClientTable
 {
@@ -29,7 +29,7 @@ internal static partial class ClientTable
         "admin",
     ];
 
-    private static string Document => Checkout.File("docs", "compatibility.md");
+    private static string Document => Checkout.File("docs", "reference", "compatibility.md");
 
     /// <summary>The pairs that tests have, where they are in the documents.</summary>
     public static HashSet<(string Client, string Feature)> Documented() =>

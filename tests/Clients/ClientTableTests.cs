@@ -4,7 +4,7 @@ using Millrace.Shared;
 namespace Millrace.Clients;
 
 /// <summary>
-/// The table of clients in docs/compatibility.md. MILLRACE_CLIENT_RESULTS names a run's XML to write it from.
+/// The table of clients in docs/reference/compatibility.md. MILLRACE_CLIENT_RESULTS names a run's XML to write it from.
 /// </summary>
 public sealed class ClientTableTests
 {

@@ -28,7 +28,7 @@ internal sealed partial class DriverSettings
             Postgres();
         if (url.Parameters.Keys.FirstOrDefault(name => AboutSecurity().IsMatch(name)) is { } unsupported)
             throw new ConfigException(Property, null, $"has the parameter {unsupported}, which is not supported. "
-                + "docs/sink-jdbc.md lists the parameters for TLS and logins");
+                + "docs/sinks/jdbc.md lists the parameters for TLS and logins");
     }
 
     public string ConnectionString => _settings.ConnectionString;

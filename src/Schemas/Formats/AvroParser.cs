@@ -5,7 +5,7 @@ namespace Millrace.Schemas.Formats;
 
 /// <summary>
 /// Builds the types of one JSON document by the rules of Avro's Java library, which decides what Confluent's registry
-/// accepts. docs/decisions/0006-schema-parsers.md says why the .NET library cannot.
+/// accepts. docs/internals/decisions/0006-schema-parsers.md says why the .NET library cannot.
 /// </summary>
 /// <param name="source">The document.</param>
 /// <param name="known">The named types of its references, to which its own are added.</param>

@@ -4,7 +4,7 @@ namespace Millrace.Schemas.Formats;
 
 /// <summary>
 /// Decides whether a reader's JSON Schema accepts what a writer's allows, with Confluent's verdicts. These compare
-/// keywords and not meanings; docs/schema-formats.md lists where that is too strict or too lenient.
+/// keywords and not meanings; docs/schemas/formats.md lists where that is too strict or too lenient.
 /// </summary>
 internal sealed class JsonCompatibility(Effort effort, bool lenient)
 {

@@ -1,6 +1,6 @@
 namespace Millrace.Schemas.Formats;
 
-/// <summary>The limits that bound the time and memory spent on one schema. docs/schema-formats.md lists them.</summary>
+/// <summary>The limits on the time and memory spent on one schema. docs/schemas/formats.md lists them.</summary>
 public static class SchemaLimits
 {
     /// <summary>The characters of a new schema.</summary>

@@ -5,7 +5,7 @@ using Millrace.Web.Sql;
 
 namespace Millrace.Web.Metrics;
 
-/// <summary>Every metric that <c>GET /metrics</c> returns and docs/metrics.md describes.</summary>
+/// <summary>Every metric that <c>GET /metrics</c> returns and docs/operate/metrics.md describes.</summary>
 public static class MetricCatalogue
 {
     public static IReadOnlyList<MetricTable> Tables =>

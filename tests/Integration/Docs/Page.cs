@@ -11,13 +11,14 @@ internal sealed record Block(string Language, string? File, string Text)
     public bool IsCommand => Language is "sh" or "sql" or "console";
 }
 
-/// <summary>README.md and the pages in docs/, by their names without the ending.</summary>
+/// <summary>README.md and the pages in docs/, by their paths there without the ending.</summary>
 internal static partial class Page
 {
     public static IEnumerable<string> All =>
     [
         "README",
-        .. Directory.GetFiles(Checkout.File("docs"), "*.md").Select(path => Path.GetFileNameWithoutExtension(path))
+        .. Directory.GetFiles(Checkout.File("docs"), "*.md", SearchOption.AllDirectories)
+            .Select(path => Path.ChangeExtension(Path.GetRelativePath(Checkout.File("docs"), path), null))
             .Where(name => name != "README").Order(StringComparer.Ordinal),
     ];
 

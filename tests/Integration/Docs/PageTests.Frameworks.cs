@@ -8,10 +8,10 @@ namespace Millrace.Integration.Docs;
 /// <summary>The page that has one job in several stream processing frameworks.</summary>
 public sealed partial class PageTests
 {
-    private const string Frameworks = "stream-frameworks";
+    private const string Frameworks = "sql/frameworks";
 
     [Fact(Explicit = true)]
-    public async Task StreamFrameworks()
+    public async Task SqlFrameworks()
     {
         await using var server = await StartWithOrders();
         await using var sql = new SqlClient(server.Bootstrap);

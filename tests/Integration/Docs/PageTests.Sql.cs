@@ -13,17 +13,17 @@ public sealed partial class PageTests
         + "at timestamptz, WATERMARK FOR at AS at);";
 
     [Fact]
-    public Task Sql() => FollowSql("sql", Payments + "CREATE STREAM bids (auction int, price int)",
+    public Task SqlViews() => FollowSql("sql/views", Payments + "CREATE STREAM bids (auction int, price int)",
         "pulse_by_minute", "silent_beds", "spent");
 
     [Fact]
-    public Task SqlFlink() => FollowSql("sql-flink", """
+    public Task SqlFlink() => FollowSql("sql/flink", """
         CREATE TABLE orders (id int PRIMARY KEY, customer int, cents bigint);
         CREATE MATERIALIZED VIEW spent AS SELECT customer, sum(cents) AS cents FROM orders GROUP BY customer
         """, "spent");
 
     [Fact]
-    public Task HttpStreams() => FollowSql("http-streams", Payments, "suspicious");
+    public Task SqlHttpStreams() => FollowSql("sql/http-streams", Payments, "suspicious");
 
     private static async Task FollowSql(string page, string before, params string[] views)
     {

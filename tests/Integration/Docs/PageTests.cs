@@ -33,7 +33,7 @@ public sealed partial class PageTests
         {
             var blocks = Page.Read(page).ToList();
             Assert.DoesNotContain(blocks, block => block.Language.Length == 0 && block.File is null);
-            var test = string.Concat(page.ToLowerInvariant().Split('-')
+            var test = string.Concat(page.ToLowerInvariant().Split('-', '/')
                 .Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
             if (blocks.Exists(block => block.IsCommand))
                 Assert.True(GetType().GetMethod(test) is not null, $"{page} has commands that no test {test} runs");
@@ -49,17 +49,17 @@ public sealed partial class PageTests
     });
 
     [Fact]
-    public Task Start() => FollowWithPostgres("start");
+    public Task StartQuickStart() => FollowWithPostgres("start/quick-start");
 
     [Fact]
-    public Task FromListenNotify() => FollowWithPostgres("from-listen-notify");
+    public Task StartFromListenNotify() => FollowWithPostgres("start/from-listen-notify");
 
     /// <summary>A broker takes the place of the Kafka cluster. Debezium has read one order and left its slot.</summary>
     [Fact]
-    public async Task FromDebezium()
+    public async Task StartFromDebezium()
     {
         await using var cluster = await MillraceServer.Start();
-        await FollowWithPostgres("from-debezium", async postgres =>
+        await FollowWithPostgres("start/from-debezium", async postgres =>
         {
             await postgres.SqlAsync("postgres", "CREATE DATABASE shop");
             await postgres.SqlAsync("shop", "CREATE TABLE orders (id int PRIMARY KEY, item text)");
@@ -71,16 +71,16 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public Task FromKafka() =>
-        FollowWithLogs("from-kafka", data => new() { ["/var/lib/kafka/data"] = data }, []);
+    public Task StartFromKafka() =>
+        FollowWithLogs("start/from-kafka", data => new() { ["/var/lib/kafka/data"] = data }, []);
 
     /// <summary>The package is made of what is built already; other packages are here too, but for that one.</summary>
     [Fact]
-    public async Task Testing()
+    public async Task ReferenceTesting()
     {
         var packages = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
-        await Follow("testing", new()
+        await Follow("reference/testing", new()
         {
             ["dotnet pack ~/millrace"] = "dotnet pack --no-build -p:BuildProjectReferences=false " + Checkout.Root,
         }, $"""
@@ -90,7 +90,7 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public Task Cdc() => FollowWithPostgres("cdc", MakeShop, before: Shop + """
+    public Task CdcPostgresSetup() => FollowWithPostgres("cdc/postgres/setup", MakeShop, before: Shop + """
 
         sed -i s/database.user=postgres/database.user=cdc/ shop.properties
         echo publication.autocreate.mode=disabled >> shop.properties
@@ -98,28 +98,28 @@ public sealed partial class PageTests
 
     [Fact]
     public Task CdcSnapshots() =>
-        FollowWithPostgres("cdc-snapshots", MakeShop, before: Shop, server: "--connector shop.properties");
+        FollowWithPostgres("cdc/snapshots", MakeShop, before: Shop, server: "--connector shop.properties");
 
     [Fact]
-    public Task CdcTransforms() => FollowWithPostgres("cdc-transforms", MakeShop, before: Shop);
+    public Task ReferenceTransforms() => FollowWithPostgres("reference/transforms", MakeShop, before: Shop);
 
     [Fact]
-    public Task SchemaRegistry() =>
-        Follow("schema-registry", [], "export MILLRACE_HTTP_URL=127.0.0.1:8083", server: "");
+    public Task SchemasRegistry() =>
+        Follow("schemas/registry", [], "export MILLRACE_HTTP_URL=127.0.0.1:8083", server: "");
 
     [Fact]
-    public Task Cli() => Follow("cli", [], server: "");
+    public Task ReferenceCli() => Follow("reference/cli", [], server: "");
 
     [Fact]
-    public Task Configuration() => Follow("configuration", [], server: "");
+    public Task ReferenceConfiguration() => Follow("reference/configuration", [], server: "");
 
     [Fact]
-    public Task RestApi() => FollowWithPostgres("rest-api", MakeShop, server: "");
+    public Task ReferenceRestApi() => FollowWithPostgres("reference/rest-api", MakeShop, server: "");
 
     /// <summary>With the package for this machine, as it is published, under systemd. <c>./dev full</c> runs it.
     /// </summary>
     [Fact(Explicit = true)]
-    public async Task Operations()
+    public async Task OperateInstall()
     {
         await using var system = await BootedSystem.StartAsync();
         await using (var publish = ChildProcess.Start(Checkout.File("deploy", "publish"), "--debian", "linux-x64"))
@@ -133,7 +133,7 @@ public sealed partial class PageTests
             systemctl start millrace
             millrace topic create orders
             """);
-        await reader.Follow("operations");
+        await reader.Follow("operate/install");
 
         // It is started again after a crash, with what it had.
         await reader.Run("""
@@ -145,7 +145,7 @@ public sealed partial class PageTests
 
     /// <summary>Three bits of the logs are not as they were written.</summary>
     [Fact]
-    public Task Log() => FollowWithLogs("log", data => new()
+    public Task OperateLog() => FollowWithLogs("operate/log", data => new()
     {
         ["verify data"] = "verify " + data,
         ["dump data"] = "dump " + data,
@@ -158,10 +158,10 @@ public sealed partial class PageTests
 
     /// <summary>A single workload, and no more of it than shows that the command works.</summary>
     [Fact(Explicit = true)]
-    public async Task Performance()
+    public async Task ReferencePerformance()
     {
         var (jars, plugin) = (Peers.Require("jars", "kafka"), Peers.Require("jars", "debezium-postgres"));
-        await Follow("performance", new()
+        await Follow("reference/performance", new()
         {
             ["--warm-up 1 --seconds 2"] = "--warm-up 0 --seconds 3 --limit-seconds 0 --rows produce-100B-16K",
             [" DIR"] = " " + Path.GetTempPath(),

@@ -8,7 +8,7 @@ namespace Millrace.Integration.Faults;
 /// </summary>
 public sealed class DamageTests(DamageTests.Originals originals) : IClassFixture<DamageTests.Originals>, IDisposable
 {
-    /// <summary>Has no checksum, and a digit of it can become another one (docs/log.md).</summary>
+    /// <summary>Has no checksum, and a digit of it can become another one (docs/operate/log.md).</summary>
     private const string Excluded = "log-start-offset-checkpoint";
 
     private const string MetadataLog = "__cluster_metadata-0/00000000000000000000.log";

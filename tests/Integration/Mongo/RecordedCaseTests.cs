@@ -6,7 +6,7 @@ namespace Millrace.Integration.Mongo;
 
 /// <summary>
 /// Our records equal those that Debezium 3.4 wrote for the same changes, apart from clocks, versions and sessions, and
-/// from the differences that docs/cdc-mongodb.md lists.
+/// from the differences that docs/cdc/mongodb.md lists.
 /// </summary>
 [Collection(nameof(SharedMongo))]
 public sealed partial class RecordedCaseTests(SharedMongo mongo)

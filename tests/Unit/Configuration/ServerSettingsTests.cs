@@ -212,13 +212,13 @@ public sealed class ServerSettingsTests
     [Fact]
     public void TheDocumentationIsTheDefinitions()
     {
-        var page = File.ReadAllText(Checkout.File("docs", "configuration.md"));
+        var page = File.ReadAllText(Checkout.File("docs", "reference", "configuration.md"));
         using var generated = new StringWriter();
         ConfigDocsCommand.Write(generated);
 
         Assert.True(
             page.EndsWith(generated.ToString().TrimEnd('\n') + "\n", StringComparison.Ordinal),
-            "docs/configuration.md must end with what 'millrace config docs' prints: run ./dev docs");
+            "docs/reference/configuration.md must end with what 'millrace config docs' prints: run ./dev docs");
     }
 
     private const StringComparison Comparison = StringComparison.Ordinal;

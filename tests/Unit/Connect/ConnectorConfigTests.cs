@@ -81,7 +81,7 @@ public sealed class ConnectorConfigTests
     [Fact]
     public void WhatDoesNothingIsInTheDocumentation()
     {
-        var page = File.ReadAllText(Checkout.File("docs", "cdc-debezium.md"));
+        var page = File.ReadAllText(Checkout.File("docs", "cdc", "postgres", "debezium.md"));
         Assert.All(IgnoredProperties.Reasons.Keys.Concat(PostgresLeftovers.Ignored.Keys),
             key => Assert.Contains($"`{key}", page, StringComparison.Ordinal));
     }

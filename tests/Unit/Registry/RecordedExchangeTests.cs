@@ -7,7 +7,7 @@ namespace Millrace.Unit.Registry;
 /// <summary>Replays what was recorded from Confluent's registry 8.5: its REST exchanges and its topic.</summary>
 public sealed class RecordedExchangeTests
 {
-    /// <summary>The exchanges whose message differs. docs/schema-registry.md has the reasons.</summary>
+    /// <summary>The exchanges whose message differs. docs/schemas/registry.md has the reasons.</summary>
     private static readonly string[] OtherWords =
     [
         "error-064", "error-065", "error-068", "error-069", "error-072", "error-073", "error-074", "error-075",
@@ -57,7 +57,7 @@ public sealed class RecordedExchangeTests
     [Fact]
     public void TheDocsListEveryDifference()
     {
-        var docs = File.ReadAllText(Checkout.File("docs", "schema-registry.md"));
+        var docs = File.ReadAllText(Checkout.File("docs", "schemas", "registry.md"));
         Assert.All(OtherWords.Concat(OtherResponses.Keys), id => Assert.Contains(id, docs));
     }
 

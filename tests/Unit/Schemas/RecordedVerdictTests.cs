@@ -5,7 +5,7 @@ using static Millrace.Unit.Schemas.Recorded;
 
 namespace Millrace.Unit.Schemas;
 
-/// <summary>Every recorded answer is equal, except those that docs/schema-formats.md lists.</summary>
+/// <summary>Every recorded answer is equal, except those that docs/schemas/formats.md lists.</summary>
 public sealed class RecordedVerdictTests
 {
     [Fact]
@@ -129,7 +129,7 @@ public sealed class RecordedVerdictTests
             ($"{row.Flag("expected")}",
                 $"{Json(row.Text("schema")).Validate(Encoding.UTF8.GetBytes(row.Text("instance"))) is null}"));
 
-    /// <summary>The measurement behind docs/decisions/0006-schema-parsers.md.</summary>
+    /// <summary>The measurement behind docs/internals/decisions/0006-schema-parsers.md.</summary>
     [Fact]
     public void TheDotNetAvroLibraryDoesNotGiveJavasVerdicts()
     {

@@ -11,7 +11,7 @@ internal sealed record SourceFile(string Path, string Text)
     private static readonly string[] TextEndings =
     [
         ".cs", ".csproj", ".props", ".targets", ".slnx", ".json", ".md", ".spec", ".js", ".py", ".java", ".sh", ".txt",
-        ".sql", ".yml", "",
+        ".sql", ".yml", ".yaml", ".razor", "",
     ];
 
     private static readonly Lazy<List<SourceFile>> Found = new(() => [.. Below(Checkout.Root)]);

@@ -42,7 +42,7 @@ public sealed partial class MetricCatalogueTests
     [Fact]
     public void What_the_page_names_in_the_places_of_others_is_there()
     {
-        var rows = File.ReadLines(Checkout.File("docs", "metrics.md")).TakeWhile(line => line != "## Health")
+        var rows = File.ReadLines(Checkout.File("docs", "operate", "metrics.md")).TakeWhile(line => line != "## Health")
             .Select(line => line.Split(" | ")).Where(cells => cells.Length == 2).ToList();
         var same = rows.Where(cells => cells[1].StartsWith("the same", StringComparison.Ordinal))
             .SelectMany(cells => cells[0].Split('`').Where((_, i) => i % 2 == 1), (_, name) => $"kafka_{name}")

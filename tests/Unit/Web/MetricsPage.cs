@@ -4,12 +4,12 @@ using Millrace.Web.Metrics;
 
 namespace Millrace.Unit.Web;
 
-/// <summary>The part of docs/metrics.md that says what every metric is, from the catalogue.</summary>
+/// <summary>The part of docs/operate/metrics.md that says what every metric is, from the catalogue.</summary>
 internal static class MetricsPage
 {
     private const string Heading = "## Every metric\n";
 
-    private static string Document => Checkout.File("docs", "metrics.md");
+    private static string Document => Checkout.File("docs", "operate", "metrics.md");
 
     public static string Written =>
         File.ReadAllText(Document) is var text && text.IndexOf(Heading, StringComparison.Ordinal) is >= 0 and var begin

@@ -4,8 +4,8 @@ using System.Text;
 namespace Millrace.Connect.Transforms.Expressions;
 
 /// <summary>
-/// Parses the language of docs/cdc-expressions.md by recursive descent, straight into code. Length, nesting and the
-/// number of parts are limited, so that a hostile expression is refused and exhausts neither stack nor memory.
+/// Parses the language of docs/reference/expressions.md by recursive descent, straight into code. Length, nesting
+/// and the number of parts are limited, so that a hostile expression is refused and exhausts neither stack nor memory.
 /// </summary>
 internal sealed class ExpressionParser
 {

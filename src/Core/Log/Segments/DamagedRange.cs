@@ -45,7 +45,7 @@ internal sealed record DamagedRange(
         string remedy = Kind == DamageKind.Cut
             ? "Data that was not yet on stable storage when the machine stopped may be incomplete."
             : $"Consumers can resume at offset {End}. To restore them, stop the server, then replace the file with a "
-                + "backup; an older backup lacks the newest records (docs/durability.md, Restoring).";
+                + "backup; an older backup lacks the newest records (docs/operate/durability.md, Restoring).";
         return $"{partition}: {offsets}. {remedy}";
     }
 }

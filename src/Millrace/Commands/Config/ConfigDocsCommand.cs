@@ -5,7 +5,7 @@ using Millrace.Core.Configs;
 
 namespace Millrace.Commands.Config;
 
-/// <summary><c>millrace config docs</c>: prints the settings reference that docs/configuration.md includes.</summary>
+/// <summary><c>millrace config docs</c>: prints the settings as docs/reference/configuration.md has them.</summary>
 internal static class ConfigDocsCommand
 {
     public static Command Create()

@@ -125,7 +125,7 @@ public sealed class SqlServerValueTests
 
     [Fact]
     public void SetupInTheDocsParses() => Assert.NotEmpty(
-        FakeSqlServer.Parse(Docs.Page.Read("cdc-sqlserver").Single(block => block.Language == "tsql").Text));
+        FakeSqlServer.Parse(Docs.Page.Read("cdc/sqlserver").Single(block => block.Language == "tsql").Text));
 
     /// <summary>The real driver accepts the connection string, and starts TDS.</summary>
     [Fact]

@@ -5,7 +5,7 @@ namespace Millrace.Integration.Connect.Rest;
 
 /// <summary>
 /// Compares a response with Kafka Connect's. It must have the same status, and every member of the body with the same
-/// value; further members are allowed. Each intended difference is listed here and in docs/rest-api.md.
+/// value; further members are allowed. Each intended difference is listed here and in docs/reference/rest-api.md.
 /// </summary>
 internal static partial class ExchangeComparison
 {

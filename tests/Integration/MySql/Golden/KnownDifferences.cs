@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Millrace.Integration.MySql.Golden;
 
-/// <summary>Where the records differ from Debezium's on purpose. docs/cdc-mysql.md gives the reasons.</summary>
+/// <summary>Where the records differ from Debezium's on purpose. docs/cdc/mysql.md gives the reasons.</summary>
 internal static class KnownDifferences
 {
     private const string Row = @"^.\.value\.(before|after)\.";

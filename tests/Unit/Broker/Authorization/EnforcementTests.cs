@@ -25,7 +25,7 @@ public sealed class EnforcementTests
     public void EveryRowOfBothTablesHasARuleAndTheManualStatesIt()
     {
         StartCluster();
-        var manual = File.ReadAllLines(Checkout.File("docs", "security-acls.md"));
+        var manual = File.ReadAllLines(Checkout.File("docs", "security", "acls.md"));
 
         var wrong = from apis in new[] { Node.ClientApis!, Node.ControllerApis! }
                     from api in apis.Served
