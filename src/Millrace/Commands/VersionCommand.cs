@@ -11,7 +11,7 @@ internal static class VersionCommand
 
     public static Command Create()
     {
-        var command = new DocumentedCommand("version", "Print the version.", "millrace version");
+        var command = new DocumentedCommand("version", "Print the version and its commit.", "millrace version");
         command.SetAction(_ => Console.WriteLine($"millrace {Version}"));
         return command;
     }
