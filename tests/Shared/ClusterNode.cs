@@ -26,6 +26,9 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>The configuration file of the next start.</summary>
     public Dictionary<string, string> Settings { get; }
 
+    /// <summary>The program of the next start.</summary>
+    public string Program { get; set; } = MillraceServer.Program;
+
     /// <summary>Further arguments of the next start.</summary>
     public string[] Arguments { get; set; } = [];
 
@@ -53,7 +56,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         (IsRunning, _former) = (true, AllErrors);
         await DisposeAsync();
         await File.WriteAllLinesAsync(_file, Settings.Select(it => $"{it.Key}={it.Value}"));
-        string[] command = [.. Launcher, MillraceServer.Program, "server", "--config", _file, "--http", Http];
+        string[] command = [.. Launcher, Program, "server", "--config", _file, "--http", Http];
         _process = ChildProcess.Start(command[0], [.. command[1..], .. Arguments]);
         using var deadline = ChildProcess.Deadline();
         try
