@@ -57,6 +57,22 @@ groups:
           summary: "{{ $labels.instance }} reaches no metadata quorum"
           description: "Leaders keep serving, but none is replaced if it fails. Start a majority of the voters, and check their controller ports."
 
+      - alert: MillraceNodeError
+        expr: millrace_node_problems{severity="error"} > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}"
+          description: "'millrace doctor' and the node's log describe the problem and its remedy."
+
+      - alert: MillraceNodeWarning
+        expr: millrace_node_problems{severity="warning"} > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}"
+          description: "'millrace doctor' and the node's log describe the problem and its remedy."
+
       - alert: MillraceDiskFull
         expr: millrace_logs_full > 0 or millrace_disk_free_bytes / millrace_disk_size_bytes < 0.05
         labels: {severity: page}

@@ -6,6 +6,7 @@ request 0-2 flexible 0
     TopicName                string
     Partitions               []PartitionData
       PartitionIndex         int32
+  IncludeProblems            bool tag 10000
 
 response 0-2 flexible 0
   struct ReplicaState
@@ -33,3 +34,4 @@ response 0-2 flexible 0
       Name                   string
       Host                   string
       Port                   uint16
+  Problems                   []string tag 10000

@@ -5,6 +5,7 @@ request 0-2 flexible 0
   IncludeClusterAuthorizedOperations bool
   EndpointType               int8 1.. = 1
   IncludeFencedBrokers       bool 2
+  IncludeProblems            bool tag 10000
 
 response 0-2 flexible 0
   ThrottleTimeMs             int32
@@ -20,3 +21,4 @@ response 0-2 flexible 0
     Rack                     string? = null
     IsFenced                 bool 2
   ClusterAuthorizedOperations int32 = -2147483648
+  Problems                   []string tag 10000

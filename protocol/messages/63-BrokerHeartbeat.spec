@@ -9,6 +9,7 @@ request 0-2 flexible 0
   WantShutDown               bool
   OfflineLogDirs             []uuid 1.. tag 0
   CordonedLogDirs            []uuid? 2 tag 1 = null
+  Problems                   []string tag 10000
 
 response 0-2 flexible 0
   ThrottleTimeMs             int32

@@ -38,6 +38,12 @@ public sealed class Notice
     /// <summary>Audit messages record who changed what. They ignore the log level and the rate limit.</summary>
     public bool IsAudit { get; private set; }
 
+    /// <summary>The problem that this message reports, if any.</summary>
+    public Problem? Problem { get; internal set; }
+
+    /// <summary>The problem whose end this message reports, if any.</summary>
+    public (string Kind, string Subject)? Resolved { get; internal set; }
+
     public string Text => _text.ToString();
 
     /// <summary>The text without its values. The rate limit counts messages by it.</summary>

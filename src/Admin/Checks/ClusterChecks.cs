@@ -14,10 +14,17 @@ internal static class ClusterChecks
     [
         .. new[]
         {
-            ReplicationChecks.Run, Unreachable, Loopback, Open, OpenListeners, Directories, TopicChecks.Run,
+            ReplicationChecks.Run, Reported, Unreachable, Loopback, Open, OpenListeners, Directories, TopicChecks.Run,
             GroupChecks.Run, OffsetsExpire, Quotas, HangingTransactions, Unread,
         }.SelectMany(check => check(facts)).OrderBy(finding => finding.Severity),
     ];
+
+    private static IEnumerable<Finding> Reported(ClusterFacts facts) =>
+        (facts.Status?.Problems ?? []).Select(it =>
+            new Finding(it.Problem.Kind, $"Node {it.Node}: {it.Problem.Text}", it.Problem.Remedy)
+            {
+                Severity = it.Problem.Severity == ProblemSeverity.Error ? Severity.Error : Severity.Hint,
+            });
 
     private static IEnumerable<Finding> Unreachable(ClusterFacts facts) =>
         facts.Unreachable.Select(broker => new Finding("advertised_listener_unreachable",

@@ -1,4 +1,5 @@
 using Millrace.Client;
+using Millrace.Protocol;
 
 namespace Millrace.Admin.Replication;
 
@@ -8,6 +9,9 @@ namespace Millrace.Admin.Replication;
 public sealed record ClusterStatus(
     IReadOnlyList<BrokerStatus> Brokers, QuorumStatus? Quorum, IReadOnlyList<PartitionStatus> Partitions)
 {
+    /// <summary>What the nodes report about themselves, errors first. Apache Kafka reports nothing.</summary>
+    public IReadOnlyList<NodeProblem> Problems { get; init; } = [];
+
     public IEnumerable<PartitionStatus> Offline => Partitions.Where(partition => partition.Leader < 0);
 
     public IEnumerable<PartitionStatus> UnderMinIsr => Partitions.Where(partition => partition.IsUnderMinIsr);
@@ -16,8 +20,9 @@ public sealed record ClusterStatus(
 
     public IEnumerable<PartitionStatus> Reassigning => Partitions.Where(partition => partition.IsReassigning);
 
-    /// <summary>Whether every node is up and every replica in sync.</summary>
+    /// <summary>Whether every node is up and reports no error, and every replica is in sync.</summary>
     public bool IsHealthy => Brokers.All(broker => broker.IsUp) && !Offline.Any() && !UnderReplicated.Any()
+        && Problems.All(it => it.Problem.Severity != ProblemSeverity.Error)
         && (Quorum is null || (Quorum.Leader >= 0 && Quorum.Voters.All(voter => voter.IsUp)));
 }
 

@@ -16,6 +16,8 @@ public sealed class ReplicationAdmin
     /// <summary>Without a quorum the controller's answers time out, and the rest of the status must not wait.</summary>
     private static readonly TimeSpan ControllerTimeout = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan BrokerTimeout = TimeSpan.FromSeconds(2);
+
     private readonly RequestRouter _router;
     private readonly TopicAdmin _topics;
     private readonly Configs _configs;
@@ -25,10 +27,12 @@ public sealed class ReplicationAdmin
 
     public async Task<ClusterStatus> StatusAsync(CancellationToken cancellation = default)
     {
-        var cluster = await _router.AnyAsync(new Request<DescribeClusterResponse>(ApiKey.DescribeCluster,
-            new DescribeClusterRequest { IncludeFencedBrokers = true }, 2, r => r.ErrorCode), cancellation);
+        var cluster = await _router.AnyAsync(DescribeCluster(), cancellation);
         ClusterException.Check(cluster.ErrorCode, "Brokers", cluster.ErrorMessage);
-        var quorum = await QuorumAsync(cancellation);
+        List<string> problems = [.. cluster.Problems];
+        var quorum = await QuorumAsync(problems, cancellation);
+        if (quorum?.Leader < 0)
+            problems.AddRange(await ProblemsOfBrokersAsync(cluster, cancellation));
         var running = quorum?.Leader < 0 ? [] : await ReassignmentsAsync(cancellation);
         var topics = await _topics.ListAsync(cancellation);
         var minimums = await _configs.NumbersAsync(
@@ -48,7 +52,12 @@ public sealed class ReplicationAdmin
                     Adding = move?.AddingReplicas ?? [],
                     Removing = move?.RemovingReplicas ?? [],
                 };
-            }))]);
+            }))])
+        {
+            Problems = [.. NodeProblem.FromJson(problems)
+                .DistinctBy(it => (it.Node, it.Problem.Kind, it.Problem.Subject))
+                .OrderBy(it => it.Problem.Severity).ThenBy(it => it.Node)],
+        };
     }
 
     /// <summary>Starts reassignments, which the cluster completes by itself.</summary>
@@ -113,13 +122,38 @@ public sealed class ReplicationAdmin
             (topic, partition) => (new TopicPartition(topic.Name, partition.PartitionIndex), partition)).ToDictionary();
     }
 
-    private async Task<QuorumStatus?> QuorumAsync(CancellationToken cancellation)
+    private static Request<DescribeClusterResponse> DescribeCluster() => new(ApiKey.DescribeCluster,
+        new DescribeClusterRequest { IncludeFencedBrokers = true, IncludeProblems = true }, 2, r => r.ErrorCode);
+
+    /// <summary>Without a controller to collect the problems, each reachable broker returns its own.</summary>
+    private async Task<IEnumerable<string>> ProblemsOfBrokersAsync(
+        DescribeClusterResponse cluster, CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(BrokerTimeout);
+        var ofBrokers = await Task.WhenAll(cluster.Brokers.Select(async broker =>
+        {
+            try
+            {
+                return (await _router.BrokerAsync(broker.BrokerId, DescribeCluster(), timeout.Token)).Problems;
+            }
+            catch (Exception away) when (away is ClusterException or IOException or OperationCanceledException
+                && !cancellation.IsCancellationRequested)
+            {
+                return [];
+            }
+        }));
+        return ofBrokers.SelectMany(problems => problems);
+    }
+
+    /// <summary>Also adds the problems that the nodes have reported to the controller.</summary>
+    private async Task<QuorumStatus?> QuorumAsync(List<string> problems, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(ControllerTimeout);
         try
         {
-            var request = new DescribeQuorumRequest();
+            var request = new DescribeQuorumRequest { IncludeProblems = true };
             request.Topics.Add(new() { TopicName = "__cluster_metadata", Partitions = [new()] });
             var response = await _router.AnyAsync(
                 new Request<DescribeQuorumResponse>(ApiKey.DescribeQuorum, request, 1, _ => ErrorCode.None),
@@ -128,6 +162,7 @@ public sealed class ReplicationAdmin
                 return null;
             if (response.Topics is not [{ Partitions: [{ ErrorCode: ErrorCode.None } quorum] }])
                 return new QuorumStatus(-1, -1, []);
+            problems.AddRange(response.Problems);
             var now = quorum.CurrentVoters.Select(voter => voter.LastFetchTimestamp).DefaultIfEmpty().Max();
             return new QuorumStatus(quorum.LeaderId, quorum.LeaderEpoch,
                 [.. quorum.CurrentVoters.OrderBy(voter => voter.ReplicaId).Select(voter => new VoterStatus(

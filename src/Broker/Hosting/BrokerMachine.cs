@@ -50,6 +50,9 @@ internal sealed record BrokerMachine
     /// <summary>Receives the messages for the server log.</summary>
     public required Action<Notice> Log { get; init; }
 
+    /// <summary>The problems that were reported to <see cref="Log"/>.</summary>
+    public NodeProblems Problems { get; init; } = new();
+
     public IAuditLog Audit { get; init; } = IAuditLog.None;
 
     /// <summary>Marks a file on the disk as read-only.</summary>

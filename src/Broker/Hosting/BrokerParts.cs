@@ -122,6 +122,7 @@ internal sealed class BrokerParts
         Topics = Topics,
         Checkpoints = _tasks,
         Metadata = Metadata,
+        Problems = _machine.Problems,
         Channel = Channel,
         Creator = _creator,
         Coordinators = Coordinators,

@@ -113,6 +113,7 @@ internal sealed class ControlParts : IDisposable
             Listener = Listener(queue),
             Published = queue,
             Metadata = Metadata,
+            Problems = _machine.Problems,
             Channel = Channel,
             Duties = new ControllerDuties(loop, cluster, _core, Controller, log, _machine.Log),
             AreLogsWhole = !_directories.HasOutdated

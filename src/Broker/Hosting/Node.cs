@@ -48,7 +48,7 @@ public sealed class Node : IDisposable
     private Node(
         DataDirectories directories, Acceptor acceptor, MemberProcess? process, AuditLog? audit, NodeTls tls,
         LoginParts logins, BrokerSettings settings, Action<Notice> log, Action<Notice>? trace,
-        Lazy<IRecordValidator>? validator)
+        Lazy<IRecordValidator>? validator, NodeProblems problems)
     {
         (_directories, _acceptor, _process, _audit, _tls, _log) = (directories, acceptor, process, audit, tls, log);
         tls.Audit = _counted = new CountedAudit(audit ?? IAuditLog.None);
@@ -73,6 +73,7 @@ public sealed class Node : IDisposable
                 MemberIds = new MemberIds(),
                 LogDirectory = new LogDirectory(directory.Path),
                 Log = log,
+                Problems = problems,
                 Audit = Audit,
                 Validator = validator,
                 MakeReadOnly = directory.MakeReadOnly,
@@ -122,6 +123,9 @@ public sealed class Node : IDisposable
     public Authorizer Authorizer => _parts.Authorizer;
 
     public IAuditLog Audit => _counted;
+
+    /// <summary>The log that takes this node's problems: see <see cref="Problems"/>.</summary>
+    public Action<Notice> Log => _log;
 
     /// <summary>The directory for <see cref="AuditFiles"/>; null if the node keeps no audit log.</summary>
     public string? AuditDirectory => _audit?.Directory;
@@ -213,9 +217,11 @@ public sealed class Node : IDisposable
     /// </summary>
     internal static Node Start(
         string path, IReadOnlyList<BrokerListener> listeners, BrokerSettings settings,
-        Func<NodeTls, MemberProcess>? startMember, Action<Notice> log, Action<Notice>? trace, LoginParts? logins = null,
-        Lazy<IRecordValidator>? validator = null)
+        Func<NodeTls, Action<Notice>, MemberProcess>? startMember, Action<Notice> log, Action<Notice>? trace,
+        LoginParts? logins = null, Lazy<IRecordValidator>? validator = null)
     {
+        var problems = new NodeProblems();
+        log = problems.Watch(log);
         logins ??= new LoginParts(settings, newValidator: null, log);
         settings.MasterKeys = MasterKeySource.ReadFor(DataDirectories.AllPaths(path, settings), settings);
         var directories =
@@ -242,8 +248,9 @@ public sealed class Node : IDisposable
             }
 
             acceptor = new Acceptor(listeners, log);
-            process = startMember?.Invoke(tls);
-            return new Node(directories, acceptor, process, audit, tls, logins, settings, log, trace, validator);
+            process = startMember?.Invoke(tls, log);
+            return new Node(
+                directories, acceptor, process, audit, tls, logins, settings, log, trace, validator, problems);
         }
         catch
         {

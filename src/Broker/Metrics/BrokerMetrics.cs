@@ -235,10 +235,20 @@ public static class BrokerMetrics
         { Gauge, "kafka_broker_info", "1 for each broker.", _ => 1 },
     };
 
+    internal static readonly MetricTable<IGrouping<(string Kind, ProblemSeverity Severity), Problem>> Problems = new(
+        "Problems", ["kind", "severity"],
+        it => [it.Key.Kind, it.Key.Severity == ProblemSeverity.Error ? "error" : "warning"])
+    {
+        {
+            Gauge, "millrace_node_problems", "Problems that this node reports, which 'millrace doctor' describes.",
+            it => it.Count()
+        },
+    };
+
     /// <summary>All metric tables of a node.</summary>
     public static IReadOnlyList<MetricTable> Tables =>
     [
-        Requests, Errors, Clients, Security, Storage, DirectoryMetrics.Directories, Cluster, Brokers,
+        Requests, Errors, Clients, Security, Storage, DirectoryMetrics.Directories, Cluster, Brokers, Problems,
         TopicMetrics.Topics, TopicMetrics.Partitions, TopicMetrics.Leaders, GroupMetrics.Groups, GroupMetrics.States,
         GroupMetrics.Topics, GroupMetrics.Partitions, TransactionMetrics.States, TransactionMetrics.All,
     ];

@@ -86,6 +86,7 @@ internal sealed record NodeMetrics(
             .. DirectoryMetrics.Directories.Read(Apis.Directories.All),
             .. BrokerMetrics.Cluster.Read([this]),
             .. BrokerMetrics.Brokers.Read([this]),
+            .. BrokerMetrics.Problems.Read(Apis.Problems.Current.GroupBy(it => (it.Kind, it.Severity))),
             .. TopicMetrics.Topics.Read(topics.Topics),
             .. TopicMetrics.Partitions.Read(topics.Open),
             .. TopicMetrics.Leaders.Read(topics.Open),

@@ -44,6 +44,8 @@ internal sealed class ApiTable
 
     public required NodeMetadata Metadata { get; init; }
 
+    public NodeProblems Problems { get; init; } = new();
+
     public required ControllerChannel Channel { get; init; }
 
     public required TopicCreator Creator { get; init; }
@@ -194,7 +196,7 @@ internal sealed class ApiTable
 
     private Dictionary<ApiKey, RequestHandler> OfCluster() => new()
     {
-        [ApiKey.DescribeCluster] = new DescribeClusterHandler(Node, Metadata) { Rule = AccessRule.Open },
+        [ApiKey.DescribeCluster] = new DescribeClusterHandler(Node, Metadata, Problems) { Rule = AccessRule.Open },
         [ApiKey.DescribeLogDirs] =
             new DescribeLogDirsHandler(Topics, Directories.ForReplicas) { Rule = OnCluster(Describe) },
         [ApiKey.AlterReplicaLogDirs] =

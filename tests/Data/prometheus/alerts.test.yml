@@ -100,6 +100,10 @@ tests:
         values: 0+1x120
       - series: 'kafka_server_raftmetrics_current_leader{instance="a"}'
         values: -1+0x120
+      - series: 'millrace_node_problems{instance="a", kind="etcd_stopped", severity="error"}'
+        values: 1x120
+      - series: 'millrace_node_problems{instance="a", kind="certificate_expires", severity="warning"}'
+        values: 1x120
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 119m
@@ -122,6 +126,8 @@ tests:
           - {labels: '{alertname="MillraceUnderReplicated"}', value: 1}
           - {labels: '{alertname="MillraceIsrFlaps"}', value: 1}
           - {labels: '{alertname="MillraceNoQuorum"}', value: 1}
+          - {labels: '{alertname="MillraceNodeError"}', value: 1}
+          - {labels: '{alertname="MillraceNodeWarning"}', value: 1}
           - {labels: '{alertname="SinkRejectsRecords"}', value: 1}
           - {labels: '{alertname="SlotFillsDatabaseDisk"}', value: 1}
           - {labels: '{alertname="TransactionHangs"}', value: 1}

@@ -6,6 +6,9 @@ namespace Millrace.Unit.Protocol;
 /// <summary>Our specifications say, field by field, what Kafka's own schemas say; structure names are ours.</summary>
 public sealed class Specifications
 {
+    /// <summary>Tags from here on are Millrace's own, which Kafka skips.</summary>
+    private const int FirstOwnTag = 10_000;
+
     private static readonly string Ours = Checkout.File("protocol");
 
     public static TheoryData<string> Files =>
@@ -53,6 +56,7 @@ public sealed class Specifications
 
     private static void AssertSame(Message message, List<Field> expected, List<Field> actual, string path)
     {
+        actual = actual.FindAll(field => field.Tag is null or < FirstOwnTag);
         Assert.Equal(expected.Select(field => $"{path}.{field.Name}"), actual.Select(field => $"{path}.{field.Name}"));
         foreach (var (wanted, field) in expected.Zip(actual))
         {

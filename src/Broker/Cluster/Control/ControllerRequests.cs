@@ -19,6 +19,8 @@ internal sealed class ControllerRequests(
     IClock clock, ActiveController controller, IMetadataLog metadataLog, QuorumProgress quorum, ClientQuotas quotas,
     Action<Notice> log)
 {
+    private readonly ReportedProblems _problems = new();
+
     public IAuditLog AuditLog { get; init; } = IAuditLog.None;
 
     public bool IsDiskFull => controller.IsDiskFull;
@@ -77,7 +79,7 @@ internal sealed class ControllerRequests(
         UnregisterBrokerRequest it => core.UnregisterBroker(it, records),
         UnregisterControllerRequest it =>
             Registrations.Unregister(it, core.Image.Brokers, metadataLog.Leader!.NodeId, records),
-        DescribeQuorumRequest it => quorum.Describe(it, metadataLog, core.Image.Brokers, clock.Now),
+        DescribeQuorumRequest it => DescribeQuorum(it, core),
         BrokerRegistrationRequest it => core.RegisterBroker(it, clock.Steady, metadataLog.EndOffset.Value, records),
         BrokerHeartbeatRequest it => Heartbeat(it, core, records),
         AlterPartitionRequest it => core.AlterPartition(it, call.Version, records),
@@ -86,15 +88,29 @@ internal sealed class ControllerRequests(
         _ => throw new ArgumentException($"The controller does not decide {call.Key}."),
     };
 
+    private DescribeQuorumResponse DescribeQuorum(DescribeQuorumRequest request, Controller core)
+    {
+        var response = quorum.Describe(request, metadataLog, core.Image.Brokers, clock.Now);
+        if (request.IncludeProblems)
+            response.Problems = _problems.At(clock.Steady);
+        return response;
+    }
+
     /// <summary>A voter that is no broker sends heartbeats too, only to report its offset.</summary>
     private BrokerHeartbeatResponse Heartbeat(BrokerHeartbeatRequest request, Controller core, List<IMessage> records)
     {
         var response = core.Heartbeat(request, clock.Steady, metadataLog.EndOffset.Value, records);
         if (response.ErrorCode == ErrorCode.None
             || (response.ErrorCode == ErrorCode.BrokerIdNotRegistered && quorum.IsVoter(request.BrokerId)))
+        {
             quorum.Note(request.BrokerId, request.CurrentMetadataOffset + 1, metadataLog.EndOffset, clock.Now);
+            _problems.Note(request.BrokerId, request.Problems, clock.Steady);
+        }
         else if (response.ErrorCode == ErrorCode.BrokerIdNotRegistered)
+        {
             response.ErrorCode = ErrorCode.StaleBrokerEpoch; // as in Kafka
+        }
+
         return response;
     }
 

@@ -25,7 +25,9 @@ internal sealed class BrokerLifecycle(
     private bool _isInFlight;
     private Instant _dueAt;
     private Instant? _duplicateSince;
-    private (MetadataLeader? To, Offset End, bool WantFence, bool WantShutDown, int Offline) _reported;
+    private (MetadataLeader? To, Offset End, bool WantFence, bool WantShutDown, int Offline, int Problems) _reported;
+
+    public required NodeProblems Problems { get; init; }
 
     /// <summary>The broker epoch; null until the broker is registered.</summary>
     public long? Epoch { get; private set; }
@@ -48,7 +50,7 @@ internal sealed class BrokerLifecycle(
 
         // New metadata is reported at once, because a stopping broker waits until all others have it.
         var offline = directories.Several is null ? 0 : directories.OfflineIds.Count;
-        var report = (log.Leader, published.PublishedEnd, wantFence, wantShutDown, offline);
+        var report = (log.Leader, published.PublishedEnd, wantFence, wantShutDown, offline, Problems.Version);
         if (!isDue && report == _reported)
             return;
         _reported = report;
@@ -60,6 +62,7 @@ internal sealed class BrokerLifecycle(
             WantFence = wantFence,
             WantShutDown = wantShutDown,
             OfflineLogDirs = directories.OfflineIds,
+            Problems = Problems.ToJson(settings.NodeId),
         };
         Send<BrokerHeartbeatResponse>(
             ApiKey.BrokerHeartbeat, heartbeat, wantShutDown ? 0 : settings.HeartbeatIntervalMs, OnHeartbeat);

@@ -70,6 +70,8 @@ internal sealed class ClusterMember
 
     public required NodeMetadata Metadata { get; init; }
 
+    public required NodeProblems Problems { get; init; }
+
     public required ControllerChannel Channel { get; init; }
 
     public required ControllerDuties Duties { get; init; }
@@ -130,7 +132,10 @@ internal sealed class ClusterMember
         MetadataLog.Start(Listener);
         _broker = new BrokerLifecycle(
             Session, Settings, MetadataLog, Channel, Published, Directories,
-            Settings.IsBroker ? Request(cluster) : null);
+            Settings.IsBroker ? Request(cluster) : null)
+        {
+            Problems = Problems,
+        };
     }
 
     /// <summary>Call while the image is the stored one: its broker epoch shows how old the directory is.</summary>

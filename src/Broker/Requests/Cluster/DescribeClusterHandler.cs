@@ -1,12 +1,13 @@
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Network;
+using Millrace.Core.Authorization;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests.Cluster;
 
 /// <summary>DescribeCluster (key 60), versions 0 to 2. A broker's port describes only broker endpoints.</summary>
-internal sealed class DescribeClusterHandler(NodeIdentity node, NodeMetadata metadata)
+internal sealed class DescribeClusterHandler(NodeIdentity node, NodeMetadata metadata, NodeProblems problems)
     : RequestHandler<DescribeClusterRequest>
 {
     private const sbyte Brokers = 1;
@@ -34,6 +35,9 @@ internal sealed class DescribeClusterHandler(NodeIdentity node, NodeMetadata met
                 response.Brokers.Exists(it => it.BrokerId == controller && !it.IsFenced) ? controller : node.NodeId;
             if (request.IncludeClusterAuthorizedOperations)
                 response.ClusterAuthorizedOperations = pending.Access.OperationsOnCluster();
+            if (request.IncludeProblems
+                && pending.Access.Permits(AclOperation.Describe, ResourceType.Cluster, Access.Cluster))
+                response.Problems = problems.ToJson(node.NodeId);
         }
 
         pending.Reply(response);

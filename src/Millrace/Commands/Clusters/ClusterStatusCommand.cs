@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Millrace.Admin.Replication;
 using Millrace.Commands.Answers;
+using Millrace.Protocol;
 
 namespace Millrace.Commands.Clusters;
 
@@ -64,6 +65,7 @@ internal static class ClusterStatusCommand
             SingleReplica = status.Partitions.Count(partition => partition.Replicas.Count == 1),
             Nodes = nodes,
             Problems = problems,
+            Findings = status.Problems.Select(Finding).ToList(),
         };
         answer.Show(document, output =>
         {
@@ -75,6 +77,8 @@ internal static class ClusterStatusCommand
             if (document.SingleReplica > 0 && status.Brokers.Count > 1)
                 output.WriteLine($"{document.SingleReplica} partitions have one replica, and go offline with its node: "
                     + "'millrace cluster rebalance --min-replicas N' adds more.");
+            foreach (var (node, problem) in status.Problems)
+                output.WriteLine($"{problem.Severity} on node {node}: {problem.Text} {problem.Remedy}");
             output.WriteLine();
             var tables = new Answer(AnswerForm.Table, output);
             tables.Show(nodes);
@@ -86,6 +90,16 @@ internal static class ClusterStatusCommand
                 output.WriteLine($"and {problems.Count - MaxListed} more, which '-o json' lists");
         });
     }
+
+    private static object Finding(NodeProblem reported) => new
+    {
+        reported.Node,
+        reported.Problem.Kind,
+        Severity = reported.Problem.Severity == ProblemSeverity.Error ? "error" : "warning",
+        reported.Problem.Subject,
+        reported.Problem.Text,
+        reported.Problem.Remedy,
+    };
 
     private static object Node(ClusterStatus status, int id)
     {

@@ -79,7 +79,9 @@ internal static class ServerCommand
             var logins = new LoginParts(settings.Broker, bearer => new JwtValidator(bearer, Log.Line), Log.Line);
             node = Node.Start(
                 data, listeners, settings.Broker,
-                settings.Cluster is { } cluster ? tls => StartMember(cluster, settings.Broker, tls, logins) : null,
+                settings.Cluster is { } cluster
+                    ? (tls, log) => StartMember(cluster, settings.Broker, tls, logins, log)
+                    : null,
                 Log.Line, settings.Broker.Boolean("trace.requests") ? Log.Write : null, logins, new(NewValidator));
             if (!node.Ready.IsCompleted)
                 Task.WaitAny(node.Ready, node.Left, stop.Requested);
@@ -110,12 +112,12 @@ internal static class ServerCommand
     /// <summary>Not inlined, so that a single node loads no etcd client.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static MemberProcess StartMember(
-        ClusterSettings cluster, BrokerSettings settings, NodeTls tls, LoginParts logins)
+        ClusterSettings cluster, BrokerSettings settings, NodeTls tls, LoginParts logins, Action<Notice> log)
     {
         try
         {
             var data = DataDirectories.MetadataPath(settings);
-            var store = EtcdStore.Start(cluster, data, Log.Line, tls, logins.TunnelsOf(cluster));
+            var store = EtcdStore.Start(cluster, data, log, tls, logins.TunnelsOf(cluster));
             var listener = cluster.ControllerListener is { } address
                 ? new BrokerListener(cluster.ControllerListenerName, address)
                 {
@@ -123,7 +125,7 @@ internal static class ServerCommand
                     Divert = store.Accept,
                 }
                 : null;
-            return new MemberProcess(cluster, store, listener, settings, Log.Line);
+            return new MemberProcess(cluster, store, listener, settings, log);
         }
         catch (RefusedNodeException refusal)
         {

@@ -24,6 +24,8 @@ public sealed class BrokerHeartbeatRequest : IMessage
 
     public List<Uuid>? CordonedLogDirs { get; set; }
 
+    public List<string> Problems { get; set; } = [];
+
     public void Read(ref WireReader reader, short version)
     {
         BrokerId = reader.Int32();
@@ -47,6 +49,12 @@ public sealed class BrokerHeartbeatRequest : IMessage
                     for (var i = 0; i < countCordonedLogDirs; i++)
                         CordonedLogDirs!.Add(reader.Uuid());
                     break;
+                case 10000:
+                    var countProblems = reader.ArrayCount(true, false);
+                    Problems = new(Math.Min(countProblems, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countProblems; i++)
+                        Problems.Add(reader.String(true));
+                    break;
                 default:
                     reader.Skip(size);
                     break;
@@ -63,7 +71,8 @@ public sealed class BrokerHeartbeatRequest : IMessage
         writer.Boolean(WantShutDown);
         var hasOfflineLogDirs = version >= 1 && OfflineLogDirs.Count > 0;
         var hasCordonedLogDirs = version == 2 && CordonedLogDirs is not null;
-        writer.UnsignedVarint((hasOfflineLogDirs ? 1u : 0u) + (hasCordonedLogDirs ? 1u : 0u));
+        var hasProblems = Problems.Count > 0;
+        writer.UnsignedVarint((hasOfflineLogDirs ? 1u : 0u) + (hasCordonedLogDirs ? 1u : 0u) + (hasProblems ? 1u : 0u));
         if (hasOfflineLogDirs)
         {
             var start = writer.BeginTag(0);
@@ -81,6 +90,14 @@ public sealed class BrokerHeartbeatRequest : IMessage
                 for (var i = 0; i < CordonedLogDirs.Count; i++)
                     writer.Uuid(CordonedLogDirs[i]);
             }
+            writer.EndTag(start);
+        }
+        if (hasProblems)
+        {
+            var start = writer.BeginTag(10000);
+            writer.ArrayCount(Problems.Count, true);
+            for (var i = 0; i < Problems.Count; i++)
+                writer.String(Problems[i], true);
             writer.EndTag(start);
         }
     }

@@ -16,6 +16,8 @@ public sealed class DescribeClusterRequest : IMessage
 
     public bool IncludeFencedBrokers { get; set; }
 
+    public bool IncludeProblems { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         IncludeClusterAuthorizedOperations = reader.Boolean();
@@ -27,7 +29,18 @@ public sealed class DescribeClusterRequest : IMessage
         {
             IncludeFencedBrokers = reader.Boolean();
         }
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10000:
+                    IncludeProblems = reader.Boolean();
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -41,7 +54,14 @@ public sealed class DescribeClusterRequest : IMessage
         {
             writer.Boolean(IncludeFencedBrokers);
         }
-        writer.UnsignedVarint(0);
+        var hasIncludeProblems = IncludeProblems != false;
+        writer.UnsignedVarint((hasIncludeProblems ? 1u : 0u));
+        if (hasIncludeProblems)
+        {
+            var start = writer.BeginTag(10000);
+            writer.Boolean(IncludeProblems);
+            writer.EndTag(start);
+        }
     }
 }
 
@@ -67,6 +87,8 @@ public sealed class DescribeClusterResponse : IMessage, IThrottled
 
     public int ClusterAuthorizedOperations { get; set; } = -2147483648;
 
+    public List<string> Problems { get; set; } = [];
+
     public void Read(ref WireReader reader, short version)
     {
         ThrottleTimeMs = reader.Int32();
@@ -83,7 +105,21 @@ public sealed class DescribeClusterResponse : IMessage, IThrottled
         for (var i = 0; i < countBrokers; i++)
             Brokers.Add(reader.Struct<DescribeClusterBroker>(version));
         ClusterAuthorizedOperations = reader.Int32();
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10000:
+                    var countProblems = reader.ArrayCount(true, false);
+                    Problems = new(Math.Min(countProblems, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countProblems; i++)
+                        Problems.Add(reader.String(true));
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -101,7 +137,16 @@ public sealed class DescribeClusterResponse : IMessage, IThrottled
         for (var i = 0; i < Brokers.Count; i++)
             Brokers[i].Write(writer, version);
         writer.Int32(ClusterAuthorizedOperations);
-        writer.UnsignedVarint(0);
+        var hasProblems = Problems.Count > 0;
+        writer.UnsignedVarint((hasProblems ? 1u : 0u));
+        if (hasProblems)
+        {
+            var start = writer.BeginTag(10000);
+            writer.ArrayCount(Problems.Count, true);
+            for (var i = 0; i < Problems.Count; i++)
+                writer.String(Problems[i], true);
+            writer.EndTag(start);
+        }
     }
 
     public sealed class DescribeClusterBroker : IMessage

@@ -12,13 +12,26 @@ public sealed class DescribeQuorumRequest : IMessage
 
     public List<TopicData> Topics { get; set; } = [];
 
+    public bool IncludeProblems { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         var countTopics = reader.ArrayCount(true, false);
         Topics = new(Math.Min(countTopics, WireReader.PreallocatedElements));
         for (var i = 0; i < countTopics; i++)
             Topics.Add(reader.Struct<TopicData>(version));
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10000:
+                    IncludeProblems = reader.Boolean();
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -26,7 +39,14 @@ public sealed class DescribeQuorumRequest : IMessage
         writer.ArrayCount(Topics.Count, true);
         for (var i = 0; i < Topics.Count; i++)
             Topics[i].Write(writer, version);
-        writer.UnsignedVarint(0);
+        var hasIncludeProblems = IncludeProblems != false;
+        writer.UnsignedVarint((hasIncludeProblems ? 1u : 0u));
+        if (hasIncludeProblems)
+        {
+            var start = writer.BeginTag(10000);
+            writer.Boolean(IncludeProblems);
+            writer.EndTag(start);
+        }
     }
 
     public sealed class TopicData : IMessage
@@ -87,6 +107,8 @@ public sealed class DescribeQuorumResponse : IMessage
 
     public List<Node> Nodes { get; set; } = [];
 
+    public List<string> Problems { get; set; } = [];
+
     public void Read(ref WireReader reader, short version)
     {
         ErrorCode = (ErrorCode)reader.Int16();
@@ -105,7 +127,21 @@ public sealed class DescribeQuorumResponse : IMessage
             for (var i = 0; i < countNodes; i++)
                 Nodes.Add(reader.Struct<Node>(version));
         }
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10000:
+                    var countProblems = reader.ArrayCount(true, false);
+                    Problems = new(Math.Min(countProblems, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countProblems; i++)
+                        Problems.Add(reader.String(true));
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -124,7 +160,16 @@ public sealed class DescribeQuorumResponse : IMessage
             for (var i = 0; i < Nodes.Count; i++)
                 Nodes[i].Write(writer, version);
         }
-        writer.UnsignedVarint(0);
+        var hasProblems = Problems.Count > 0;
+        writer.UnsignedVarint((hasProblems ? 1u : 0u));
+        if (hasProblems)
+        {
+            var start = writer.BeginTag(10000);
+            writer.ArrayCount(Problems.Count, true);
+            for (var i = 0; i < Problems.Count; i++)
+                writer.String(Problems[i], true);
+            writer.EndTag(start);
+        }
     }
 
     public sealed class ReplicaState : IMessage
