@@ -103,6 +103,31 @@ internal sealed partial class Machine : IAsyncDisposable
         _node.Wipe();
     }
 
+    /// <summary>Copies the data directory. A running node is frozen meanwhile, as for a snapshot of its disk.</summary>
+    public async Task<DataBackup> Backup()
+    {
+        if (!_node.IsRunning)
+            return await DataBackup.Of(Data);
+        await Freeze();
+        try
+        {
+            return await DataBackup.Of(Data);
+        }
+        finally
+        {
+            Thaw();
+        }
+    }
+
+    /// <summary>Returns the disk of a killed node to a backup. Mounting again makes the copy durable.</summary>
+    public async Task Restore(DataBackup backup)
+    {
+        await LoseDisk();
+        await backup.RestoreTo(Data);
+        await _volume.Unmount();
+        await _volume.Mount();
+    }
+
     /// <summary>Moves the node's wall clock within a second. etcd reads the kernel's clock directly.</summary>
     public void SetClock(TimeSpan offset)
     {

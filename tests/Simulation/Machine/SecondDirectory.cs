@@ -24,4 +24,11 @@ internal sealed class SecondDirectory(Uuid id)
         Removed.Add(Id);
         (Id, Disk) = (newId, new SimDisk());
     }
+
+    /// <summary>Returns this disk of a stopped node to a backup.</summary>
+    public void Restore(DirectoryBackup backup)
+    {
+        Id = backup.Id;
+        Disk = backup.Disk.Copy();
+    }
 }

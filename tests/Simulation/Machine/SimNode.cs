@@ -89,6 +89,19 @@ internal sealed class SimNode(World world, int id)
         (Disk, DirectoryId, ClusterId) = (new SimDisk(), world.Ids.NewUuid(), null);
     }
 
+    /// <summary>Takes a snapshot of the disks, whether the node runs or not.</summary>
+    public NodeBackup Backup() => new(
+        new(DirectoryId, Disk.Crash()), Second is null ? null : new(Second.Id, Second.Disk.Crash()), ClusterId);
+
+    /// <summary>Returns all disks of a stopped node to a backup.</summary>
+    public void Restore(NodeBackup backup)
+    {
+        DirectoryId = backup.First.Id;
+        Disk = backup.First.Disk.Copy();
+        ClusterId = backup.ClusterId;
+        Second?.Restore(backup.Second!);
+    }
+
     /// <summary>Damages a stopped node's logs of topics, or the files that can be rebuilt from them.</summary>
     public void FlipBits()
     {
