@@ -54,8 +54,8 @@ public sealed class ReleasedDataTests : IAsyncLifetime
         await Run(server, "c:3\n", "produce", "orders", "-k", ":", "-p", "0");
         Assert.Equal([(0, "a", "1"), (0, "c", "3"), (1, "b", "2")],
             TopicReader.Read(server.Bootstrap, ["orders"]).Select(r => (r.Partition, r.Key, r.Value)));
-        using var producer = StartTransactions(server); // aborts the transaction that was left open
-        Transact(producer, "after", producer.CommitTransaction);
+        using var producer = new LedgerProducer(server.Bootstrap); // aborts the transaction that was left open
+        producer.Commit("after");
         await CommitMarkers.AwaitAsync(server.Bootstrap, "ledger");
         Assert.Equal(["committed", "after"], TopicReader.Read(server.Bootstrap, ["ledger"]).Select(r => r.Value));
         using var consumer = Consumer(server);
@@ -100,10 +100,10 @@ public sealed class ReleasedDataTests : IAsyncLifetime
         await Run(server, "secret\n", "user", "set", "ann");
         using var consumer = Consumer(server);
         consumer.Commit([new TopicPartitionOffset("orders", 1, 1)]);
-        using var producer = StartTransactions(server);
-        Transact(producer, "committed", producer.CommitTransaction);
-        Transact(producer, "aborted", producer.AbortTransaction);
-        Transact(producer, "open", () => { });
+        using var producer = new LedgerProducer(server.Bootstrap);
+        producer.Commit("committed");
+        producer.Abort("aborted");
+        producer.LeaveOpen("open");
         await server.Kill();
         await using (var archive = new GZipStream(File.Create(Archive), CompressionLevel.SmallestSize))
             await TarFile.CreateFromDirectoryAsync(_folder.FullName, archive, false, Cancellation);
@@ -159,20 +159,4 @@ public sealed class ReleasedDataTests : IAsyncLifetime
 
     private static IConsumer<Ignore, Ignore> Consumer(MillraceServer server) => new ConsumerBuilder<Ignore, Ignore>(
         new ConsumerConfig { BootstrapServers = server.Bootstrap, GroupId = "billing" }).Build();
-
-    private static IProducer<Null, string> StartTransactions(MillraceServer server)
-    {
-        var producer = new ProducerBuilder<Null, string>(
-            new ProducerConfig { BootstrapServers = server.Bootstrap, TransactionalId = "ledger" }).Build();
-        producer.InitTransactions(TimeSpan.FromMinutes(1));
-        return producer;
-    }
-
-    private static void Transact(IProducer<Null, string> producer, string value, Action end)
-    {
-        producer.BeginTransaction();
-        producer.Produce("ledger", new Message<Null, string> { Value = value });
-        producer.Flush(Cancellation);
-        end();
-    }
 }
