@@ -1,7 +1,7 @@
-using System.Globalization;
 using System.Numerics;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
@@ -34,105 +34,58 @@ public enum LogicalType
 /// </summary>
 public static class Logical
 {
-    /// <summary>
-    /// The scale of PostgreSQL's numeric is at most 16,383, and it has 131,072 digits before the point.
-    /// </summary>
-    private const int MaxScale = 150_000;
-    private const long DayMicros = 86_400_000_000;
-    private const string Time = "io.debezium.time.";
-    private const string Data = "io.debezium.data.";
+    private static readonly Schema Untyped = Schema.String;
 
-    public static LogicalType TypeOf(Schema? schema) => schema?.Name switch
+    public static LogicalType TypeOf(Schema? schema) => DataType.Of(schema) switch
     {
-        null => LogicalType.None,
-        "org.apache.kafka.connect.data.Decimal" or Data + "VariableScaleDecimal" => LogicalType.Decimal,
-        LogicalTypes.Date or Time + "Date" => LogicalType.Date,
-        LogicalTypes.Time or Time + "Time" or Time + "MicroTime" or Time + "NanoTime" => LogicalType.Time,
-        LogicalTypes.Timestamp or Time + "Timestamp" or Time + "MicroTimestamp" or Time + "NanoTimestamp" =>
-            LogicalType.Timestamp,
-        Time + "ZonedTimestamp" => LogicalType.ZonedTimestamp,
-        Time + "ZonedTime" => LogicalType.ZonedTime,
-        Time + "MicroDuration" or Time + "NanoDuration" => LogicalType.Duration,
-        Data + "Uuid" => LogicalType.Uuid,
-        Data + "Json" => LogicalType.Json,
+        { Kind: LogicalKind.Decimal } when schema!.Type != "string" => LogicalType.Decimal,
+        { Kind: LogicalKind.Date, NanosPerUnit: > 0 } => LogicalType.Date,
+        { Kind: LogicalKind.Time, NanosPerUnit: > 0 } => LogicalType.Time,
+        { Kind: LogicalKind.Timestamp, NanosPerUnit: > 0 } => LogicalType.Timestamp,
+        { Kind: LogicalKind.ZonedTimestamp } when schema!.Type == "string" => LogicalType.ZonedTimestamp,
+        { Kind: LogicalKind.ZonedTime } when schema!.Type == "string" => LogicalType.ZonedTime,
+        { Kind: LogicalKind.Duration } => LogicalType.Duration,
+        { Kind: LogicalKind.Uuid } => LogicalType.Uuid,
+        { Kind: LogicalKind.Json } => LogicalType.Json,
         _ => LogicalType.None,
     };
 
     /// <summary>Returns a decimal exactly, as Unscaled * 10^-Scale. It also takes any plain number.</summary>
-    public static (BigInteger Unscaled, int Scale) Decimal(Schema? schema, Value value)
-    {
-        var (unscaled, scale) = value switch
-        {
-            { Kind: DataKind.Integer } => (value.AsInt64, 0),
-            { Struct: { } parts } => (Unscaled(parts["value"]), checked((int)parts["scale"].AsInt64)),
-            _ when LogicalTypes.IsDecimal(schema) && value.Kind != DataKind.Number =>
-                (Unscaled(value), LogicalTypes.ScaleOf(schema!)),
-            _ => Parse(value.Text ?? "null"),
-        };
-        return scale is >= -MaxScale and <= MaxScale ? (unscaled, scale)
-            : throw new FormatException($"the decimal's scale is beyond the limit of {MaxScale}");
+    public static (BigInteger Unscaled, int Scale) Decimal(Schema? schema, Value value) =>
+        DataType.Of(schema).ReadNumber(value) is { Special: null } number ? (number.Unscaled, number.Scale)
+            : throw new FormatException("the value is not a decimal number");
 
-        static BigInteger Unscaled(Value bytes) => new(bytes.AsBytes.Span, isBigEndian: true);
-    }
+    /// <summary>Returns the microseconds of a date, time or duration. Nanoseconds are rounded down.</summary>
+    public static long Micros(Schema schema, Value value) => schema.Logical.ReadTemporal(value).ToUtc().Micros;
 
-    /// <summary>
-    /// Returns the microseconds since 1970 of a date or timestamp, since midnight of a time, or of a duration.
-    /// Nanoseconds are rounded down.
-    /// </summary>
-    public static long Micros(Schema schema, Value value) => schema.Name switch
-    {
-        LogicalTypes.Date or Time + "Date" => checked(value.AsInt64 * DayMicros),
-        LogicalTypes.Time or LogicalTypes.Timestamp or Time + "Time" or Time + "Timestamp" =>
-            checked(value.AsInt64 * 1000),
-        Time + "NanoTime" or Time + "NanoTimestamp" or Time + "NanoDuration" => JavaCalendar.Floor(value.AsInt64, 1000),
-        Time + "ZonedTimestamp" => JavaCalendar.Floor(
-            (DateTimeOffset.Parse(value.Text!, CultureInfo.InvariantCulture) - DateTimeOffset.UnixEpoch).Ticks, 10),
-        _ => value.AsInt64,
-    };
-
-    /// <summary>
-    /// Returns a value as people write it: decimals with all digits, dates and times in ISO 8601, bytes as Base64, and
-    /// containers as by <see cref="WriteJson"/>; null for null.
+    /// <summary>Returns a scalar as by <see cref="DataType.Text"/>, and a container as by <see cref="WriteJson"/>.
     /// </summary>
     public static string? Text(Schema? schema, Value value)
     {
-        switch (value.IsNull ? LogicalType.None : TypeOf(schema))
-        {
-            case LogicalType.Decimal:
-                return DecimalText(Decimal(schema, value));
-            case LogicalType.Date:
-                return DateText(value.AsInt64);
-            case LogicalType.Time:
-                return TimeText(Micros(schema!, value), Nanos(schema!, value));
-            case LogicalType.Timestamp:
-                var (units, perDay) = (value.AsInt64, DayMicros / 1000);
-                if (schema!.Name is not (LogicalTypes.Timestamp or Time + "Timestamp"))
-                    (units, perDay) = (Micros(schema, value), DayMicros);
-                var day = JavaCalendar.Floor(units, perDay);
-                var ofDay = (units - day * perDay) * (DayMicros / perDay);
-                return $"{DateText(day)}T{TimeText(ofDay, Nanos(schema, value))}";
-            case LogicalType.None when value.Kind is DataKind.Array or DataKind.Map or DataKind.Struct:
-                var output = new JsonOutput();
-                WriteJson(schema, value, output);
-                return System.Text.Encoding.UTF8.GetString(output.Written);
-            default:
-                return value.Text;
-        }
+        var type = DataType.Of(schema);
+        if (value.Kind < DataKind.Array || type.IsEncoded(value))
+            return type.Text(value);
+        var output = new JsonOutput();
+        WriteJson(schema, value, output);
+        return System.Text.Encoding.UTF8.GetString(output.Written);
     }
 
-    /// <summary>Writes JSON for readers without the schema: decimals are numbers, dates and times ISO 8601.</summary>
+    /// <summary>
+    /// Writes JSON for readers without the schema: decimals are numbers, dates and times ISO 8601. Unchanged fields are
+    /// left out.
+    /// </summary>
     public static void WriteJson(Schema? schema, Value value, JsonOutput output)
     {
-        var type = value.IsNull ? LogicalType.None : TypeOf(schema);
-        if (type == LogicalType.Decimal)
-            output.Raw(Text(schema, value)!);
-        else if (type is LogicalType.Date or LogicalType.Time or LogicalType.Timestamp)
-            output.String(Text(schema, value)!);
+        var type = DataType.Of(schema);
+        if (type.IsEncoded(value) && type.Kind == LogicalKind.Decimal)
+            output.Raw(type.Text(value)!);
+        else if (type.IsEncoded(value))
+            output.String(type.Text(value)!);
         else if (value.Struct is { } row)
             WriteObject(row.Values.Count, row, static (row, i) => (row.Schema.Fields![i], row.Values[i]), output);
         else if (value.Kind == DataKind.Map)
             WriteObject(value.Entries.Count, (schema, value.Entries), static (map, i) => (
-                new Field(Text(map.schema?.Keys, map.Entries[i].Key) ?? "null", map.schema?.Values ?? Schema.String),
+                new Field(Text(map.schema?.Keys, map.Entries[i].Key) ?? "null", map.schema?.Values ?? Untyped),
                 map.Entries[i].Value), output);
         else if (value.Kind == DataKind.Array)
             WriteArray(schema?.Items, value.Items, output);
@@ -143,10 +96,13 @@ public static class Logical
     private static void WriteObject<T>(int count, T owner, Func<T, int, (Field, Value)> member, JsonOutput output)
     {
         output.Raw((byte)'{');
+        var start = output.Length;
         for (var i = 0; i < count; i++)
         {
             var (field, value) = member(owner, i);
-            if (i > 0)
+            if (value.IsUnchanged)
+                continue;
+            if (output.Length > start)
                 output.Raw((byte)',');
             output.String(field.Name);
             output.Raw((byte)':');
@@ -166,43 +122,4 @@ public static class Logical
         }
         output.Raw((byte)']');
     }
-
-    private static (BigInteger Unscaled, int Scale) Parse(string text)
-    {
-        var mark = text.AsSpan().IndexOfAny('e', 'E');
-        var (digits, exponent) = mark < 0 ? (text, 0)
-            : (text[..mark], int.Parse(text.AsSpan(mark + 1), CultureInfo.InvariantCulture));
-        var point = digits.IndexOf('.', StringComparison.Ordinal);
-        return digits.Length <= MaxScale && BigInteger.TryParse(point < 0 ? digits : digits.Remove(point, 1),
-            NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
-            ? (unscaled, checked((point < 0 ? 0 : digits.Length - point - 1) - exponent))
-            : throw new FormatException("the value is not a decimal number");
-    }
-
-    private static string DecimalText((BigInteger Unscaled, int Scale) number)
-    {
-        var (unscaled, scale) = number;
-        var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture);
-        return (unscaled.Sign < 0 ? "-" : "") + (scale <= 0 ? digits + new string('0', unscaled.IsZero ? 0 : -scale)
-            : digits.PadLeft(scale + 1, '0').Insert(Math.Max(1, digits.Length - scale), "."));
-    }
-
-    private static string DateText(long day)
-    {
-        var (year, month, ofMonth) = TimeUnits.DateOf(day);
-        return string.Create(
-            CultureInfo.InvariantCulture, $"{(year > 9999 ? "+" : "")}{year:0000}-{month:00}-{ofMonth:00}");
-    }
-
-    private static string TimeText(long micros, long nanos)
-    {
-        var (sign, seconds) = (micros < 0 ? "-" : "", Math.Abs(micros / 1_000_000));
-        var fraction = Math.Abs(micros % 1_000_000) * 1000 + nanos;
-        var text = string.Create(
-            CultureInfo.InvariantCulture, $"{sign}{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}");
-        return fraction == 0 ? text : $"{text}.{fraction.ToString("D9", CultureInfo.InvariantCulture).TrimEnd('0')}";
-    }
-
-    private static long Nanos(Schema schema, Value value) =>
-        schema.Name is Time + "NanoTime" or Time + "NanoTimestamp" ? (value.AsInt64 % 1000 + 1000) % 1000 : 0;
 }

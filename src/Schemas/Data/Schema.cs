@@ -9,6 +9,8 @@ namespace Millrace.Schemas.Data;
 /// </summary>
 public sealed record Schema(string Type)
 {
+    private Resolution _resolution;
+
     public bool Optional { get; init; }
 
     public string? Name { get; init; }
@@ -31,6 +33,13 @@ public sealed record Schema(string Type)
 
     /// <summary>Whether the schema was guessed from one JSON value. The type of a null is unknown then.</summary>
     public bool IsInferred { get; init; }
+
+    /// <summary>The logical type, once it is resolved. A copy of the schema does not inherit it.</summary>
+    internal object? Resolved
+    {
+        get => _resolution.Entry is { } entry && ReferenceEquals(entry.Item1, this) ? entry.Item2 : null;
+        set => _resolution = new Resolution(Tuple.Create(this, value));
+    }
 
     public static Schema Boolean => new("boolean");
 
@@ -153,6 +162,14 @@ public sealed record Schema(string Type)
     {
         output.Raw(member);
         output.String(value);
+    }
+
+    /// <summary>A cached result and the schema that it belongs to. It takes no part in the schema's equality.</summary>
+    private readonly record struct Resolution(Tuple<Schema, object?>? Entry)
+    {
+        public bool Equals(Resolution other) => true;
+
+        public override int GetHashCode() => 0;
     }
 }
 

@@ -11,6 +11,9 @@ namespace Millrace.Schemas.Data;
 public enum DataKind : byte
 {
     Null,
+
+    /// <summary>An update has left the field as it was, and the source has not sent its value.</summary>
+    Unchanged,
     Boolean,
 
     /// <summary>A whole number of at most 64 bits.</summary>
@@ -38,7 +41,13 @@ public readonly struct Value : IEquatable<Value>
 
     private Value(DataKind kind, object? content, long bits) => (Kind, _object, _bits) = (kind, content, bits);
 
+    /// <summary>A field that keeps its earlier value. It has no text or JSON, so it cannot be written as data.
+    /// </summary>
+    public static Value Unchanged => new(DataKind.Unchanged, null, 0);
+
     public DataKind Kind { get; }
+
+    public bool IsUnchanged => Kind == DataKind.Unchanged;
 
     public bool IsNull => Kind == DataKind.Null;
 
@@ -164,6 +173,7 @@ public readonly struct Value : IEquatable<Value>
         switch (Kind)
         {
             case DataKind.Null: output.Null(); break;
+            case DataKind.Unchanged: throw IsNot("data");
             case DataKind.Boolean: output.Bool(_bits != 0); break;
             case DataKind.Integer: output.Long(_bits); break;
             case DataKind.Number: output.Raw(Span); break;
@@ -204,7 +214,7 @@ public readonly struct Value : IEquatable<Value>
         return hash.ToHashCode();
     }
 
-    public override string ToString() => Text ?? "null";
+    public override string ToString() => IsUnchanged ? "unchanged" : Text ?? "null";
 
     private static Value OfShortest(string text, bool isFinite) => !isFinite ? Of(text)
         : OfSlice(DataKind.Number, Encoding.ASCII.GetBytes(text.AsSpan().ContainsAny('.', 'E') ? text : text + ".0"));
@@ -246,6 +256,7 @@ public readonly struct Value : IEquatable<Value>
         output.Raw((byte)'}');
     }
 
-    private FormatException IsNot(string expected) =>
-        new($"the value is {(IsNull ? "null" : $"of type {Kind.ToString().ToLowerInvariant()}")}, not {expected}");
+    private FormatException IsNot(string expected) => new(IsUnchanged
+        ? "the update has left this value unchanged and does not have it. Set REPLICA IDENTITY FULL on the source table"
+        : $"the value is {(IsNull ? "null" : $"of type {Kind.ToString().ToLowerInvariant()}")}, not {expected}");
 }

@@ -1,0 +1,97 @@
+using System.Globalization;
+using Millrace.Schemas.Data;
+
+namespace Millrace.Schemas.Types;
+
+/// <summary>The one place that interprets the names and parameters of Kafka Connect's and Debezium's schemas.</summary>
+public static class SchemaTypes
+{
+    private const string Connect = "org.apache.kafka.connect.data.";
+    private const string Time = "io.debezium.time.";
+    private const string Data = "io.debezium.data.";
+    private const string Source = "__debezium.source.column.";
+
+    extension(Schema schema)
+    {
+        /// <summary>The schema's logical type, which is resolved once for each schema object.</summary>
+        public DataType Logical => schema.Resolved as DataType ?? (DataType)(schema.Resolved = Resolve(schema));
+    }
+
+    private static DataType Resolve(Schema schema)
+    {
+        var source = Parameter(schema, Source + "type")?.ToUpperInvariant();
+        var type = OfTime(schema) ?? Named(schema) ?? Plain(schema, source);
+        return type with { IsInferred = schema.IsInferred, SourceType = source };
+    }
+
+    private static DataType? OfTime(Schema schema) => schema.Name switch
+    {
+        Connect + "Date" or Time + "Date" =>
+            new(LogicalKind.Date) { NanosPerUnit = Temporal.SecondsPerDay * Temporal.NanosPerSecond },
+        Connect + "Time" or Time + "Time" => Counted(LogicalKind.Time, 3),
+        Time + "MicroTime" => Counted(LogicalKind.Time, 6),
+        Time + "NanoTime" => Counted(LogicalKind.Time, 9),
+        Connect + "Timestamp" => Counted(LogicalKind.Timestamp, 3) with { IsInstant = true },
+        Time + "Timestamp" => Counted(LogicalKind.Timestamp, 3),
+        Time + "MicroTimestamp" => Counted(LogicalKind.Timestamp, 6),
+        Time + "NanoTimestamp" => Counted(LogicalKind.Timestamp, 9),
+        Time + "MicroDuration" => Counted(LogicalKind.Duration, 6),
+        Time + "NanoDuration" => Counted(LogicalKind.Duration, 9),
+        Time + "IsoDate" or Time + "StructuredDate" => new(LogicalKind.Date),
+        Time + "IsoTime" or Time + "StructuredTime" => new(LogicalKind.Time),
+        Time + "IsoTimestamp" or Time + "StructuredTimestamp" => new(LogicalKind.Timestamp),
+        Time + "ZonedTime" or Time + "StructuredZonedTime" => new(LogicalKind.ZonedTime),
+        Time + "ZonedTimestamp" or Time + "StructuredZonedTimestamp" =>
+            new(LogicalKind.ZonedTimestamp) { IsInstant = true },
+        Time + "Interval" or Time + "StructuredDuration" => new(LogicalKind.Interval),
+        _ => null,
+    };
+
+    private static DataType Counted(LogicalKind kind, int digits) =>
+        new(kind) { Scale = digits, NanosPerUnit = (long)ExactNumber.PowerOfTen(9 - digits) };
+
+    private static DataType? Named(Schema schema) => schema.Name switch
+    {
+        Connect + "Decimal" => new(LogicalKind.Decimal)
+        {
+            Scale = Number(schema, "scale"),
+            Precision = Number(schema, "connect.decimal.precision"),
+            IsUnscaledBytes = schema.Type == "bytes",
+        },
+        Data + "VariableScaleDecimal" => new(LogicalKind.Decimal),
+        Data + "Uuid" => new(LogicalKind.Uuid),
+        Data + "Json" => new(LogicalKind.Json),
+        Data + "Xml" => new(LogicalKind.Xml),
+        Data + "Bits" => new(LogicalKind.Bits) { Length = Number(schema, "length") },
+        Data + "geometry.Geometry" or Data + "geometry.Geography" => new(LogicalKind.Geometry),
+        Data + "geometry.Point" or Data + "geometry.Line" or Data + "geometry.Circle" => new(LogicalKind.Shape),
+        Data + "DoubleVector" or Data + "FloatVector" or Data + "SparseVector" or Data + "SparseDoubleVector" =>
+            new(LogicalKind.Vector),
+        _ => null,
+    };
+
+    private static DataType Plain(Schema schema, string? source) => schema.Type switch
+    {
+        "boolean" => new(LogicalKind.Boolean),
+        "int8" => new(LogicalKind.Integer) { Bits = 8 },
+        "int16" => new(LogicalKind.Integer) { Bits = 16 },
+        "int32" => new(LogicalKind.Integer) { Bits = 32 },
+        "int64" => new(LogicalKind.Integer) { Bits = 64 },
+        "float" or "float32" => new(LogicalKind.Float) { Bits = 32 },
+        "double" or "float64" => new(LogicalKind.Float) { Bits = 64 },
+        "bytes" => new(LogicalKind.Bytes),
+        "array" => new(LogicalKind.Array),
+        "map" => new(LogicalKind.Map),
+        "struct" => new(LogicalKind.Struct),
+        _ when source is "NUMERIC" or "DECIMAL" => new(LogicalKind.Decimal),
+        _ when source is "VARCHAR" or "NVARCHAR" or "CHAR" or "NCHAR" or "BPCHAR" =>
+            new(LogicalKind.String) { Length = Number(schema, Source + "length") is > 0 and var n ? n : null },
+        _ => new(LogicalKind.String),
+    };
+
+    private static string? Parameter(Schema schema, string key) =>
+        schema.Parameters?.FirstOrDefault(parameter => parameter.Key == key).Value;
+
+    private static int? Number(Schema schema, string key) =>
+        int.TryParse(Parameter(schema, key), CultureInfo.InvariantCulture, out var number) ? number : null;
+}
