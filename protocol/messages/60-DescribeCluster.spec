@@ -6,6 +6,8 @@ request 0-2 flexible 0
   EndpointType               int8 1.. = 1
   IncludeFencedBrokers       bool 2
   IncludeProblems            bool tag 10000
+  RecoveryAction             int8 tag 10100
+  RecoverySource             int32 tag 10101
 
 response 0-2 flexible 0
   ThrottleTimeMs             int32
@@ -22,3 +24,4 @@ response 0-2 flexible 0
     IsFenced                 bool 2
   ClusterAuthorizedOperations int32 = -2147483648
   Problems                   []string tag 10000
+  Recovery                   bytes tag 10100

@@ -73,6 +73,9 @@ internal sealed class MetadataFiles : IDisposable
 
     public Offset FlushedOffset => _log.FlushedOffset;
 
+    /// <summary>The time of the last record.</summary>
+    public Instant ChangedAt => new(_quorum.LastTimestamp);
+
     public bool IsEmpty { get; private set; }
 
     /// <summary>The newest valid snapshot; null if there is none.</summary>
@@ -112,6 +115,27 @@ internal sealed class MetadataFiles : IDisposable
         }
 
         disk.FlushDirectory(Folder);
+    }
+
+    /// <summary>Moves the closed log and its snapshots to a new folder inside their own, and returns its path.
+    /// </summary>
+    public static string MoveAside(IDisk disk)
+    {
+        var aside = Enumerable.Range(1, int.MaxValue).Select(number => $"{Folder}/replaced-{number}")
+            .First(path => !disk.Exists(path));
+        disk.CreateDirectory(aside);
+        disk.FlushDirectory(Folder);
+
+        // The newest files go first, so that a crash leaves a prefix of the log.
+        foreach (var name in disk.List(Folder).OrderDescending(StringComparer.Ordinal))
+        {
+            if (SnapshotId.TryParse(name, out _) || IsLogFile(name))
+                disk.Rename($"{Folder}/{name}", $"{aside}/{name}");
+        }
+
+        disk.FlushDirectory(aside);
+        disk.FlushDirectory(Folder);
+        return aside;
     }
 
     private static MetadataFiles Read(IDisk disk, MetadataLogOptions options, Instant now, Action<MetadataFiles> begin)
@@ -174,6 +198,19 @@ internal sealed class MetadataFiles : IDisposable
 
         if (_log.Flush() != ErrorCode.None)
             throw new IOException(_log.Failure?.Message ?? $"{Folder} can't be flushed.");
+    }
+
+    /// <summary>The header of the batch with that offset; null if the log does not have it.</summary>
+    public byte[]? HeaderAt(Offset offset)
+    {
+        if (offset < _log.LogStartOffset || offset >= EndOffset)
+            return null;
+        var slice = _log.Read(offset, RecordBatch.HeaderSize, EndOffset, atLeastOneBatch: true);
+        if (slice.Error != ErrorCode.None || slice.Length == 0)
+            return null;
+        var batch = new byte[slice.Length];
+        slice.CopyTo(batch);
+        return batch[..RecordBatch.HeaderSize];
     }
 
     /// <summary>The voters that the log or the quorum-state file names.</summary>

@@ -74,6 +74,17 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
             disk.FlushDirectory("");
     }
 
+    /// <summary>Renames the chosen folders as stray, so that their replicas are copied again. Returns the partitions.
+    /// </summary>
+    public List<TopicPartition> SetAside(Predicate<TopicPartition> isChosen)
+    {
+        var chosen = Find().FindAll(isChosen);
+        foreach (var partition in chosen)
+            RenameAsStray(Read(partition), "belongs to a history that the cluster has given up");
+        disk.FlushDirectory("");
+        return chosen;
+    }
+
     public static bool IsKnown(TopicPartition partition, ClusterImage image) =>
         image.Find(partition.Topic)?.Partitions.Length > partition.Partition;
 
@@ -118,7 +129,7 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         if (_deletedTopics.Contains(folder.TopicId))
             disk.DeleteDirectory(folder.Name);
         else
-            RenameAsStray(folder);
+            RenameAsStray(folder, "is not in the metadata");
     }
 
     private static bool IsDeleted(string name) =>
@@ -133,14 +144,14 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
             + $"{Named(folder.TopicId)}, which differs from {topicId.As("topic_id")} in a few bits.");
     }
 
-    private void RenameAsStray(PartitionFolder folder)
+    private void RenameAsStray(PartitionFolder folder, string why)
     {
         var aside = $"{folder.Name}.{folder.TopicId.High:x16}{folder.TopicId.Low:x16}{Stray}";
         while (disk.Exists(aside))
             aside = "_" + aside;
         disk.Rename(folder.Name, aside);
-        log($"The folder {folder.Name.As("folder_name")} ({Named(folder.TopicId)}) is not in the metadata and was "
-            + $"renamed to {aside.As("aside")}. Delete it if its records are not needed.");
+        log($"The folder {folder.Name.As("folder_name")} ({Named(folder.TopicId)}) {why} and was renamed to "
+            + $"{aside.As("aside")}. It may have the only copy of its records.");
     }
 
     private static string Named(Uuid topicId) => topicId.IsZero ? "no topic id" : $"topic id {topicId}";

@@ -15,6 +15,9 @@ internal sealed class ProducerIds(IControllerChannel controller, NodeMetadata me
     private long _next;
     private long _end;
 
+    /// <summary>A lower id may have had epochs that a restore has made the cluster forget.</summary>
+    public long FirstTrusted => metadata.FirstProducerId;
+
     /// <summary>
     /// Calls <paramref name="use"/> with a new id, at once or after the controller has allocated a block. If that
     /// fails, it gets -1 and a retriable error for the client.

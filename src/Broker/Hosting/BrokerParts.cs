@@ -103,7 +103,7 @@ internal sealed class BrokerParts
 
     /// <summary>The APIs of a voter's controller listener.</summary>
     public RequestDispatcher ControllerApis() =>
-        ControllerApiTable.Dispatcher(Metadata, Channel, _machine.Cluster!.Settings, AccessControl);
+        ControllerApiTable.Dispatcher(Metadata, Channel, _machine.Cluster!.Settings, _control.Recovery!, AccessControl);
 
     /// <summary>Starts the periodic background tasks.</summary>
     public void StartTasks()

@@ -26,6 +26,7 @@ internal sealed class ControlParts : IDisposable
     private readonly IMetadataLog _log;
     private readonly MetadataFiles? _files;
     private readonly (Membership? Membership, MetadataCopy Copy, QuorumSession Session)? _quorum;
+    private MemberDirectory? _directory;
 
     /// <exception cref="IOException">The metadata log can't be read or written.</exception>
     public ControlParts(BrokerMachine machine, BrokerSettings settings, LogDirs directories, ClientQuotas quotas)
@@ -55,6 +56,9 @@ internal sealed class ControlParts : IDisposable
             var copy = new MetadataCopy(disk, options, loop, isReplaceable: membership is not null);
             _quorum = (membership, copy, new QuorumSession(loop, machine.Cluster!.Store));
             _log = new QuorumMetadataLog(_quorum.Value.Session, copy, cluster);
+            Recovery = new RecoveryRequests(
+                _quorum.Value.Session, cluster, copy,
+                () => _directory is { HasJoined: false } stored ? stored.Image : _core.Image, log);
         }
 
         Controller = new ActiveController(
@@ -78,6 +82,9 @@ internal sealed class ControlParts : IDisposable
 
     public ControllerChannel Channel { get; }
 
+    /// <summary>Null on a single node.</summary>
+    public RecoveryRequests? Recovery { get; }
+
     /// <summary>The offset below which the local metadata log is on stable storage. Thread-safe.</summary>
     public Offset FlushedOffset => _files?.FlushedOffset ?? _quorum!.Value.Copy.FlushedOffset;
 
@@ -86,7 +93,7 @@ internal sealed class ControlParts : IDisposable
     public SingleNode StartAlone(NodeState node, PublishingQueue queue)
     {
         var single = new SingleNode(_core, _log, Listener(queue), _directories, _machine.Log);
-        single.Start(node with { IsLogEmpty = _files!.IsEmpty });
+        single.Start(node with { IsLogEmpty = _files!.IsEmpty, WallClock = _machine.Background.Now });
         return single;
     }
 
@@ -99,6 +106,7 @@ internal sealed class ControlParts : IDisposable
         var log = (QuorumMetadataLog)_log;
         var known = new KnownCluster(
             membership, host.StoredClusterId ?? (_settings.Text("cluster.id") is { Length: > 0 } id ? id : null));
+        _directory = new MemberDirectory(cluster, _directories, copy, known, _machine.Log);
         var member = new ClusterMember
         {
             Loop = loop,
@@ -108,7 +116,7 @@ internal sealed class ControlParts : IDisposable
             Settings = cluster,
             Host = host,
             Session = session,
-            Formation = new ClusterFormation(session, cluster, _machine.Disk, copy, known, _machine.Randomness),
+            Formation = new ClusterFormation(session, cluster, _directory, Metadata, _machine.Randomness),
             MetadataLog = log,
             Listener = Listener(queue),
             Published = queue,

@@ -26,6 +26,8 @@ internal sealed record NodeState(Uuid DirectoryId, Uuid IncarnationId)
     /// <summary>True if the metadata log has no records yet; it may have a bootstrap snapshot.</summary>
     public bool IsLogEmpty { get; init; }
 
+    public Instant WallClock { get; init; }
+
     /// <summary>The offset of the first record that activation appends.</summary>
     public long LogEndOffset { get; init; }
 

@@ -18,6 +18,8 @@ internal sealed record ClusterActivation(string ClusterId)
 
     /// <summary>The controller that fell silent, and so gets only a short session as a broker; -1 if none.</summary>
     public int FormerController { get; init; } = -1;
+
+    public Instant WallClock { get; init; }
 }
 
 /// <summary>

@@ -23,10 +23,12 @@ internal sealed partial class TransactionCoordinator
     /// <param name="newProducerId">An unused producer id; -1 if none has been allocated yet.</param>
     /// <param name="now">The current time.</param>
     /// <param name="effects">Receives the records to append.</param>
+    /// <param name="firstTrustedId">A lower producer id is replaced, because its next epoch may have been given out
+    /// before a restore.</param>
     /// <returns>False, with no change, if a new producer id is needed and none was supplied.</returns>
     public bool InitProducerId(
         InitProducerIdRequest request, InitProducerIdResponse response, long newProducerId, Instant now,
-        Effects effects)
+        Effects effects, long firstTrustedId = 0)
     {
         var state = _states.Find(request.TransactionalId!);
         var expected = new ProducerIdAndEpoch(request.ProducerId, request.ProducerEpoch);
@@ -54,7 +56,7 @@ internal sealed partial class TransactionCoordinator
         }
 
         var last = isNamed ? state.ProducerEpoch : NoEpoch;
-        if (!state.IsEpochExhausted)
+        if (!state.IsEpochExhausted && state.ProducerId >= firstTrustedId)
             return Give(state, state.Producer with { Epoch = (short)(state.ProducerEpoch + 1) }, last);
         return newProducerId != NoProducerId && Give(state, new ProducerIdAndEpoch(newProducerId, 0), last);
 

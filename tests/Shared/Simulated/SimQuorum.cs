@@ -47,6 +47,18 @@ internal sealed class SimQuorum(Action<int, Action> after, Func<int, int> chance
         _history.Clear();
     }
 
+    /// <summary>Returns to earlier <see cref="Entries"/>, as if all members were restored from a backup.</summary>
+    public void Restore(IEnumerable<StoreEntry> backup)
+    {
+        Wipe();
+        _watchers.ForEach(watcher => watcher.Dispose());
+        foreach (var (key, value) in backup)
+        {
+            _keys.Add(key);
+            _values[key] = value;
+        }
+    }
+
     private int Delay() => chance(MaxDelayMs + 1);
 
     private void Call<T>(Client client, Func<T> apply, T none, Action<T> done)

@@ -1,80 +1,66 @@
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Quorum;
 
-/// <summary>What a starting node knows about the cluster that it belongs to.</summary>
-/// <param name="Membership">Null if the data directory has not been a member's.</param>
-/// <param name="ClusterId">From meta.properties, else from the settings; null if neither has one.</param>
-internal sealed record KnownCluster(Membership? Membership, string? ClusterId);
-
 /// <summary>
-/// Joins the cluster that the store holds, or forms it if the store is empty. The voters first announce what their
-/// directories hold, and the one with the most starts the log with a snapshot of its metadata.
-/// 1. A single node with topics forms the cluster as soon as the store has a quorum.
-/// 2. Otherwise all voters must have announced, because a missing one may be such a node, or may have the newest copy
-/// of a store that was lost.
-/// 3. A directory with topics of another cluster is refused and left unchanged.
+/// Joins the cluster that the store holds, or forms it if the store has none. The nodes first announce what their
+/// directories hold, and the one that the <see cref="RollCall"/> names starts the log with a snapshot of its metadata.
+/// 1. A node never joins a store that lacks metadata which the node has. If no broker has served on that store and no
+/// user has changed it, it is abandoned and rebuilt. Otherwise the node objects, and waits for an operator.
+/// 2. A directory with topics of another cluster is refused and left unchanged.
 /// </summary>
 internal sealed class ClusterFormation(
-    QuorumSession store, ClusterSettings settings, IDisk disk, MetadataCopy copy, KnownCluster known,
+    QuorumSession store, ClusterSettings settings, MemberDirectory directory, NodeMetadata metadata,
     IRandomness randomness)
 {
     private const int PollMs = 100;
 
-    private readonly string _voterIds = string.Join(',', settings.Voters.Select(voter => voter.Id).Order());
-    private Membership? _membership = known.Membership;
+    /// <summary>How long a rebuild waits for brokers that its newest copy does not know, and so cannot wait for.
+    /// </summary>
+    private const int GraceMs = 1500;
+
+    private Instant? _completeSince;
+    private (string Generation, bool IsSuperseded)? _abandoned;
+    private string? _objectsTo;
     private bool _isBusy;
-    private bool _isJoined;
 
     /// <summary>What the node waits for, as the end of a sentence.</summary>
     public string WaitingFor { get; private set; } = "";
 
-    private string? ClusterId => _membership?.ClusterId ?? known.ClusterId;
+    private string RecoverCommand => "'millrace cluster recover --bootstrap-controller "
+        + $"{string.Join(',', settings.Voters.Select(voter => voter.Address))}'";
 
-    private ClusterImage Image => field ??= Replayed();
-
-    private Announcement Own => field ??= new(
-        _membership is not null || copy.HasOtherVoters ? DirectoryKind.Member
-        : Image.Topics.Values.Any() ? DirectoryKind.Single : DirectoryKind.WithoutTopics,
-        copy.End.Epoch.Value, copy.End.EndOffset.Value, ClusterId is not null, _voterIds);
+    private MetadataCopy Copy => directory.Copy;
 
     /// <summary>Calls back once the local copy is a prefix of the cluster's log. A refusal fails the session.</summary>
     public void Start(Action<ClusterRecord> onJoined)
     {
-        if (_membership is null && copy.End.EndOffset == Offset.Zero && disk.List("").Any(IsPartitionFolder))
-        {
-            throw new IOException("The data directory has partitions but no metadata. Start it once as a single node, "
-                + "without controller.quorum.voters, so that it adopts them; or give an empty directory.");
-        }
-
+        directory.RefusePartitionsWithoutMetadata();
         WaitingFor = NoQuorum();
         store.Repeat(PollMs, () =>
         {
-            if (_isBusy || _isJoined)
-                return !_isJoined;
+            if (_isBusy || directory.HasJoined)
+                return !directory.HasJoined;
             _isBusy = true;
-            store.ReadState(state => OnState(state?.Entries.ToDictionary(it => it.Key, it => it.Value), onJoined));
+            store.ReadState(range => OnState(range is null ? null : new StoreState(range), onJoined));
             return true;
         });
     }
 
-    private void OnState(Dictionary<string, byte[]>? state, Action<ClusterRecord> onJoined)
+    private void OnState(StoreState? state, Action<ClusterRecord> onJoined)
     {
         _isBusy = false;
         if (state is null)
             WaitingFor = NoQuorum();
-        else if (state.TryGetValue(QuorumKeys.Cluster, out var record))
-            onJoined(Join(ClusterRecord.Of(record)));
-        else if (!settings.IsVoter)
-            WaitingFor = "the voters to form the cluster";
-        else if (state.GetValueOrDefault(QuorumKeys.Voter(settings.NodeId))?.SequenceEqual(Own.Bytes) != true)
-            Write(new StoreWrite { Puts = [new(QuorumKeys.Voter(settings.NodeId), Own.Bytes)] });
-        else if (Obstacle(state) is { } obstacle)
-            WaitingFor = obstacle;
+        else if (state.Cluster is not { } cluster)
+            TakePart(state);
+        else if (cluster.Generation != _objectsTo)
+            Examine(state, cluster, onJoined);
         else
-            Form(state);
+            WaitingFor = Operator();
     }
 
     private string NoQuorum() => settings switch
@@ -82,138 +68,213 @@ internal sealed class ClusterFormation(
         { EtcdEndpoints.Count: > 0 } => $"etcd at {string.Join(',', settings.EtcdEndpoints)}",
         { Voters: [var only], IsVoter: false } => $"the controller {only}, which must have process.roles=controller: "
             + "a broker that is its own only voter runs alone",
-        _ => $"the voters {string.Join(',', settings.Voters)}: a new cluster needs all, an existing one a majority",
+        _ => $"the voters {string.Join(',', settings.Voters)}: a new cluster needs all, an existing one a majority. If "
+            + $"a majority has lost its data, run {RecoverCommand}",
     };
 
-    /// <summary>Why this node does not form the cluster now; null if it does.</summary>
-    private string? Obstacle(Dictionary<string, byte[]> state)
+    private string Operator() => "an operator: it has metadata that the quorum lacks, and the quorum has since been "
+        + $"used without it. {RecoverCommand} shows both, and lets you choose";
+
+    private void Examine(StoreState state, ClusterRecord cluster, Action<ClusterRecord> onJoined)
     {
-        if (state.TryGetValue(QuorumKeys.Founder, out var value) && QuorumKeys.Decode(value, 1)[0] is var founder)
-            return founder == $"{settings.NodeId}" ? null : $"node {founder} to form the cluster from its data";
-        var announced = settings.Voters.Where(voter => state.ContainsKey(QuorumKeys.Voter(voter.Id)))
-            .Select(voter => (voter.Id, Said: Announcement.Of(state[QuorumKeys.Voter(voter.Id)]))).ToList();
-        var best = announced.MaxBy(it => it.Said.Rank);
-        var missing = settings.Voters.Select(voter => voter.Id)
-            .Except(announced.Where(it => it.Said.VoterIds == _voterIds).Select(it => it.Id)).ToList();
-        if (missing.Count > 0 && best.Said.Kind != DirectoryKind.Single)
+        var rebuilt = RebuiltRecord.In(state);
+        var standing = directory.StandingIn(cluster, rebuilt, state.End);
+        if (standing == Standing.Behind)
         {
-            return $"node {string.Join(" and ", missing)} to start with the same controller.quorum.voters, because the "
-                + "cluster is formed from the voter that has the most data";
+            Join();
+            return;
         }
 
-        return Own.Rank == best.Said.Rank ? null : $"node {best.Id} to form the cluster from its data";
+        _isBusy = true;
+        if (standing == Standing.Ahead)
+        {
+            Contest(state, cluster, sharesEpochs: false);
+            return;
+        }
+
+        StoreHistory.Contains(store, state, Copy.End.EndOffset, Copy.LastHeader, isContained =>
+        {
+            _isBusy = isContained == false;
+            if (isContained == true)
+                Join();
+            else if (isContained == false)
+                Contest(state, cluster, sharesEpochs: true);
+        });
+
+        void Join()
+        {
+            directory.Join(cluster, rebuilt);
+            if (state[QuorumKeys.Objections + settings.NodeId] is not null)
+                Write(new StoreWrite { Deletes = [QuorumKeys.Only(QuorumKeys.Objections + settings.NodeId)] });
+            metadata.FirstProducerId = rebuilt?.FirstProducerId ?? 0;
+            onJoined(cluster);
+        }
     }
 
-    private void Form(Dictionary<string, byte[]> state)
+    /// <summary>This node has metadata that the store lacks.</summary>
+    private void Contest(StoreState state, ClusterRecord cluster, bool sharesEpochs) =>
+        StoreHistory.Beyond(store, state, sharesEpochs ? Copy : null, history =>
+        {
+            _isBusy = false;
+            var hasOtherData = directory.Announcement.Lineage != cluster.Lineage
+                && state[QuorumKeys.Snapshot] is not null;
+            if (history is { IsUnused: true } && !hasOtherData)
+            {
+                var order = new RebuildOrder(cluster.Generation, settings.NodeId, IsChosen: false, SetAside: []);
+                Write(order.Abandon(state), () => directory.Log(
+                    "The quorum lacks metadata that this node has, so its voters were restored from a backup or have "
+                    + "lost their disks. It is rebuilt from the newest copy of any node."));
+            }
+            else if (history is not null)
+            {
+                var objection = new Objection(
+                    directory.Announcement, sharesEpochs, history.Served, directory.TopicNames());
+                var write = new StoreWrite
+                {
+                    Conditions = [.. state.Unchanged(QuorumKeys.Cluster)],
+                    Puts = [new(QuorumKeys.Objections + settings.NodeId, objection.Bytes)],
+                };
+                Write(write, () => _objectsTo = cluster.Generation);
+            }
+        });
+
+    private void TakePart(StoreState state)
     {
-        var end = copy.End;
+        var order = RebuildOrder.In(state);
+        var isAbandoned = directory.Generation.Length > 0 && order?.Generation == directory.Generation;
+        if (isAbandoned && _abandoned?.Generation != directory.Generation)
+        {
+            _isBusy = true;
+            StoreHistory.Contains(store, state, Copy.End.EndOffset, Copy.LastHeader, isContained =>
+            {
+                _isBusy = false;
+                _abandoned = isContained is { } isSuperseded ? (directory.Generation, isSuperseded) : null;
+            });
+            return;
+        }
+
+        var own = directory.Announcement with { IsSuperseded = isAbandoned && _abandoned!.Value.IsSuperseded };
+        var key = QuorumKeys.Announcements + settings.NodeId;
+        var rollCall = new RollCall(state, settings);
+        if (state[key]?.SequenceEqual(own.Bytes) != true)
+        {
+            Write(new StoreWrite
+            {
+                Conditions = [.. state.Unchanged(QuorumKeys.Cluster, QuorumKeys.Rebuild)],
+                Puts = [new(key, own.Bytes)],
+            });
+        }
+        else if (Obstacle(state, rollCall) is { } obstacle)
+        {
+            WaitingFor = obstacle;
+            _completeSince = null;
+        }
+        else if (!rollCall.IsRebuild || store.Clock.Steady >= (_completeSince ??= store.Clock.Steady) + GraceMs)
+        {
+            Form(state, rollCall, order);
+        }
+    }
+
+    /// <summary>Why this node does not form the cluster now; null if it does.</summary>
+    private string? Obstacle(StoreState state, RollCall rollCall)
+    {
+        if (state[QuorumKeys.Founder] is { } value && QuorumKeys.Decode(value, 1)[0] is var founder)
+            return founder == $"{settings.NodeId}" ? null : $"node {founder} to form the cluster from its data";
+        if (!settings.IsVoter && !rollCall.IsRebuild)
+            return "the voters to form the cluster";
+        if (rollCall.Missing.Count > 0)
+        {
+            return $"node {string.Join(" and ", rollCall.Missing)} to start with the same controller.quorum.voters, "
+                + "because the cluster is formed from the node that has the most data"
+                + (rollCall.IsRebuild ? $". To continue without a broker that is lost, run {RecoverCommand}" : "");
+        }
+
+        return rollCall.Source == settings.NodeId ? null : $"node {rollCall.Source} to form the cluster from its data";
+    }
+
+    private void Form(StoreState state, RollCall rollCall, RebuildOrder? order)
+    {
         var unchanged = new StoreWrite
         {
             Conditions =
             [
-                .. settings.Voters.Select(voter => QuorumKeys.Voter(voter.Id)).Append(QuorumKeys.Founder)
-                    .Append(QuorumKeys.Cluster).Select(key => (key, state.GetValueOrDefault(key))),
+                .. state.Unchanged(settings.Voters.Select(voter => QuorumKeys.Announcements + voter.Id)),
+                .. state.Unchanged(QuorumKeys.Founder, QuorumKeys.Cluster, QuorumKeys.Rebuild),
             ],
         };
-        var hasMetadata = end.EndOffset > Offset.Zero;
-        if (hasMetadata && !state.ContainsKey(QuorumKeys.Founder))
+        var end = Copy.End;
+        var cluster = directory.NewCluster(randomness);
+        if (end.EndOffset == Offset.Zero)
+        {
+            directory.RefusePartitionsWithoutCopy();
+            Write(Forming(unchanged, cluster, end));
+        }
+        else if (directory.Generation.Length > 0)
+        {
+            FormAgain(unchanged, cluster, rollCall, order);
+        }
+        else if (state[QuorumKeys.Founder] is null)
         {
             // Only the one founder marks its directory, so another node with data can still run alone.
             Write(unchanged with { Puts = [new(QuorumKeys.Founder, QuorumKeys.Encode(settings.NodeId))] });
-            return;
         }
-
-        var cluster = NewCluster(end.EndOffset);
-        var forming = unchanged with
+        else
         {
-            Puts =
-            [
-                new(QuorumKeys.Cluster, cluster.Bytes), new(QuorumKeys.End, QuorumKeys.Encode(end.EndOffset.Value)),
-                new(QuorumKeys.Leader, new LeaderRecord(end.Epoch, -1, "-").Bytes),
-                new(QuorumKeys.Pulse, new PulseRecord(end.Epoch, PulseRecord.Resigned).Bytes),
-            ],
-        };
-        if (!hasMetadata)
-        {
-            Write(forming);
-            return;
+            directory.Mark(cluster);
+            Upload(Forming(unchanged, cluster, end), cluster, end, directory.Image);
         }
-
-        if (_membership is null)
-            Mark(cluster, generation: "");
-        _isBusy = true;
-        var file = MetadataSnapshot.Encode(end, Image.Records(), new LoadedMetadata(), store.Clock.Now);
-        SnapshotUpload.Run(store, end, $"{0:D10}-{cluster.Generation}", file, forming, _ => _isBusy = false);
     }
 
-    private ClusterRecord NewCluster(Offset end)
+    private void FormAgain(StoreWrite unchanged, ClusterRecord cluster, RollCall rollCall, RebuildOrder? order)
     {
-        var id = ClusterId ?? $"{randomness.NewUuid()}";
-        var lineage = _membership?.Lineage ?? (copy.HasOtherVoters ? id : $"{randomness.NewUuid()}");
-        var isNew = lineage != id && _membership?.Generation is null or "";
-        return new ClusterRecord(id, lineage, $"{randomness.NewUuid()}", isNew ? end.Value : -1, _voterIds);
+        var rebuild = Rebuild.Beyond(
+            rollCall.Related.Max(it => Math.Max(it.Epoch, it.HighestEpoch)), rollCall.Related.Max(it => it.End),
+            rollCall.Related.Max(it => it.NextProducerId), Copy.ChangedAt, store.Clock.Now);
+        var start = new SnapshotId(new Offset(rebuild.EndOffset), new LeaderEpoch(rebuild.Epoch));
+
+        // An operator's choice also overrules the newer copies that have announced.
+        var source = order is { IsChosen: true }
+            ? rollCall.Related.MaxBy(it => (it.Epoch, it.End))!
+            : directory.Announcement;
+        var rebuilt = new RebuiltRecord(
+            order?.Generation ?? "", source.Epoch, source.End, rebuild.FirstProducerId, order?.SetAside ?? []);
+        var forming = Forming(unchanged, cluster, start);
+        Upload(
+            forming with { Puts = [.. forming.Puts, new(QuorumKeys.Rebuilt, rebuilt.Bytes)] }, cluster, start,
+            rebuild.Apply(directory.Image));
     }
 
-    private ClusterRecord Join(ClusterRecord cluster)
+    private static StoreWrite Forming(StoreWrite unchanged, ClusterRecord cluster, SnapshotId end) => unchanged with
     {
-        if (Refusal(cluster) is { } refusal)
-            throw new IOException(refusal);
-        if (_membership?.Generation != cluster.Generation || !copy.IsReadable)
-        {
-            Mark(cluster, generation: "");
-            copy.Clear(settings.Voters.Select(voter => voter.Id));
-            Mark(cluster, cluster.Generation);
-        }
+        Puts =
+        [
+            new(QuorumKeys.Cluster, cluster.Bytes), new(QuorumKeys.End, QuorumKeys.Encode(end.EndOffset.Value)),
+            new(QuorumKeys.Leader, new LeaderRecord(end.Epoch, -1, "-").Bytes),
+            new(QuorumKeys.Pulse, new PulseRecord(end.Epoch, PulseRecord.Resigned).Bytes),
+        ],
+        Deletes =
+        [
+            QuorumKeys.Only(QuorumKeys.Rebuild), QuorumKeys.Only(QuorumKeys.GivenUp),
+            (QuorumKeys.Batch(end.EndOffset), QuorumKeys.After(QuorumKeys.Log)),
+        ],
+    };
 
-        _isJoined = true;
-        return cluster;
-    }
-
-    private string? Refusal(ClusterRecord cluster)
-    {
-        if (cluster.VoterIds != _voterIds)
-        {
-            return $"controller.quorum.voters names the nodes {_voterIds}, but the voters of cluster "
-                + $"{cluster.ClusterId} are {cluster.VoterIds}. Give every node the same controller.quorum.voters.";
-        }
-
-        if (ClusterId is { } own && own != cluster.ClusterId)
-        {
-            return $"Node {settings.NodeId} belongs to cluster {own}, by its data directory or by cluster.id, but its "
-                + $"voters are those of cluster {cluster.ClusterId}. Correct controller.quorum.voters, or start the "
-                + "node with an empty data directory and no other cluster.id.";
-        }
-
-        var isRelated = _membership is not null ? _membership.Lineage == cluster.Lineage
-            : Own.Kind == DirectoryKind.WithoutTopics
-                || (Own.Kind == DirectoryKind.Member && cluster.Lineage == cluster.ClusterId);
-        return isRelated ? null
-            : $"Cluster {cluster.ClusterId} was formed without the data of node {settings.NodeId}, so joining it would "
-                + "discard that data. To keep it, stop the other nodes, empty their data directories and start all "
-                + "nodes again. To discard it, empty this node's data directory.";
-    }
-
-    private static bool IsPartitionFolder(string name) =>
-        name != MetadataFiles.Folder && name.LastIndexOf('-') is var dash and > 0
-        && uint.TryParse(name.AsSpan(dash + 1), out _);
-
-    private void Mark(ClusterRecord cluster, string generation)
-    {
-        _membership = new Membership(cluster.ClusterId, cluster.Lineage, generation, string.Join(',', settings.Voters));
-        _membership.Write(disk);
-    }
-
-    private void Write(StoreWrite write)
+    private void Upload(StoreWrite forming, ClusterRecord cluster, SnapshotId end, ClusterImage image)
     {
         _isBusy = true;
-        store.Write(write, _ => _isBusy = false);
+        var file = MetadataSnapshot.Encode(end, image.Records(), new LoadedMetadata(), store.Clock.Now);
+        SnapshotUpload.Run(
+            store, end, $"{end.Epoch.Value:D10}-{cluster.Generation}", file, forming, _ => _isBusy = false);
     }
 
-    private ClusterImage Replayed()
+    private void Write(StoreWrite write, Action? onApplied = null)
     {
-        var replay = new MetadataReplay();
-        foreach (var record in copy.Records)
-            replay.Replay(record);
-        return replay.Image;
+        _isBusy = true;
+        store.Write(write, outcome =>
+        {
+            _isBusy = false;
+            if (outcome == WriteOutcome.Applied)
+                onApplied?.Invoke();
+        });
     }
 }

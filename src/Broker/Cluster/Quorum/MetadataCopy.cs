@@ -52,6 +52,12 @@ internal sealed class MetadataCopy : IDisposable
     /// <summary>The offset after the copy's last record, and that record's epoch.</summary>
     public SnapshotId End => _files is { } files ? new(files.EndOffset, files.LeaderEpoch) : SnapshotId.Bootstrap;
 
+    /// <summary>The time of the copy's last record.</summary>
+    public Instant ChangedAt => _files?.ChangedAt ?? default;
+
+    /// <summary>The header of the last batch; null if the copy has only a snapshot.</summary>
+    public byte[]? LastHeader => HeaderAt(new Offset(End.EndOffset.Value - 1));
+
     /// <summary>Thread-safe.</summary>
     public Offset FlushedOffset => _files?.FlushedOffset ?? Offset.Zero;
 
@@ -64,6 +70,19 @@ internal sealed class MetadataCopy : IDisposable
     {
         (var records, Records) = (Records, []);
         return records;
+    }
+
+    /// <summary>The header of the batch with that offset; null if the log does not have it.</summary>
+    public byte[]? HeaderAt(Offset offset) => _files?.HeaderAt(offset);
+
+    /// <summary>Moves the files to a folder of their own, and returns its path. <see cref="Clear"/> must follow.
+    /// </summary>
+    /// <exception cref="IOException">The folder cannot be written.</exception>
+    public string MoveAside()
+    {
+        _files?.Dispose();
+        _files = null;
+        return MetadataFiles.MoveAside(_disk);
     }
 
     /// <summary>Deletes the copy, and records the voters, which keeps a single node from opening it.</summary>

@@ -19,9 +19,10 @@ internal interface IQuorumObserver
 /// Follows the quorum store: by a watch while that delivers, and by reads when it is silent or this node is behind.
 /// 1. The state only moves forward, so results may arrive late, twice and in any order.
 /// 2. Batches are delivered once and without gaps, unless a snapshot replaces the gap.
+/// 3. A store that has lost what this node has read is not followed: the node restarts, and its formation decides.
 /// </summary>
 internal sealed class QuorumFollower(
-    QuorumSession store, ClusterRecord cluster, SnapshotId stored, int silenceMs, IQuorumObserver observer)
+    QuorumSession store, ClusterRecord cluster, MetadataCopy copy, int silenceMs, IQuorumObserver observer)
 {
     private const int BatchesPerRead = 500;
     private const int ReadIntervalMs = 250;
@@ -31,11 +32,12 @@ internal sealed class QuorumFollower(
     private Instant _readAt;
     private bool _isFetching;
     private Offset _storeEnd = Offset.None;
+    private byte[]? _lastHeader = copy.LastHeader;
 
-    public Offset EndOffset { get; private set; } = stored.EndOffset;
+    public Offset EndOffset { get; private set; } = copy.End.EndOffset;
 
     /// <summary>The epoch of the last delivered batch.</summary>
-    public LeaderEpoch LastEpoch { get; private set; } = stored.Epoch;
+    public LeaderEpoch LastEpoch { get; private set; } = copy.End.Epoch;
 
     /// <summary>Null until the store has been read, as is <see cref="Pulse"/>.</summary>
     public LeaderRecord? Leader { get; private set; }
@@ -96,6 +98,7 @@ internal sealed class QuorumFollower(
             throw new FormatException($"the batch at offset {EndOffset} is damaged");
         (EndOffset, LastEpoch) = (new Offset(batch.LastOffset + 1), new LeaderEpoch(batch.PartitionLeaderEpoch));
         _storeEnd = Offset.Max(_storeEnd, EndOffset);
+        _lastHeader = value[..RecordBatch.HeaderSize];
         batches.Add(value);
     }
 
@@ -104,6 +107,8 @@ internal sealed class QuorumFollower(
         StoredPulse = key == QuorumKeys.Pulse ? value : StoredPulse;
         switch (key)
         {
+            case QuorumKeys.Rebuild:
+                throw new IOException(Restarts.ToRejoin);
             case QuorumKeys.End:
                 _storeEnd = Offset.Max(_storeEnd, EndOf(value));
                 break;
@@ -124,36 +129,34 @@ internal sealed class QuorumFollower(
 
     private void Refresh(Action<StoreRange?> done)
     {
-        var known = EndOffset;
+        var (known, last, leader) = (EndOffset, _lastHeader, Leader);
         store.ReadState(range =>
         {
-            if (range is not null)
+            if (range is null)
             {
-                Check(range, known);
-                Apply(range.Entries);
-                Fetch();
+                done(null);
+                return;
             }
 
-            done(range);
+            var state = new StoreState(range);
+            if (state.Cluster != cluster)
+                throw new IOException(Restarts.ToRejoin);
+
+            // One leader writes one history, so the batches need comparing only when the leader has changed.
+            var isSameLeader = state[QuorumKeys.Leader] is { } stored && LeaderRecord.Of(stored) == leader;
+            StoreHistory.Contains(store, state, known, isSameLeader ? null : last, isContained =>
+            {
+                if (isContained == false)
+                    throw new IOException(Restarts.ToRejoin);
+                if (isContained == true)
+                {
+                    Apply(range.Entries);
+                    Fetch();
+                }
+
+                done(isContained is null ? null : range);
+            });
         });
-    }
-
-    /// <summary>A store that has lost committed metadata must not be continued: leaders would get old epochs.</summary>
-    private void Check(StoreRange state, Offset known)
-    {
-        var values = state.Entries.ToDictionary(entry => entry.Key, entry => entry.Value);
-        if (!values.TryGetValue(QuorumKeys.Cluster, out var record) || ClusterRecord.Of(record) != cluster)
-        {
-            throw new IOException("etcd no longer holds the cluster that this node joined. Restart all nodes: an empty "
-                + $"etcd is then rebuilt from their copies of {MetadataFiles.Folder}.");
-        }
-
-        if (EndOf(values.GetValueOrDefault(QuorumKeys.End, [])) is var end && end < known)
-        {
-            throw new IOException($"The metadata log in etcd ends at offset {end}, but this node has it up to {known}: "
-                + "etcd has lost committed changes. Stop all nodes, delete etcd's data and start them again; it is "
-                + $"then rebuilt from their copies of {MetadataFiles.Folder}.");
-        }
     }
 
     private void Watch(long revision)
@@ -215,6 +218,7 @@ internal sealed class QuorumFollower(
         foreach (var piece in pieces)
             file.Write(piece.Value);
         (EndOffset, LastEpoch) = (id.EndOffset, id.Epoch);
+        _lastHeader = null;
         observer.OnSnapshot(id, file.GetBuffer());
         observer.OnProgress();
     }

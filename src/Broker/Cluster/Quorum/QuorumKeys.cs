@@ -36,14 +36,36 @@ internal static class QuorumKeys
     /// <summary>A <see cref="SnapshotRecord"/>; absent while the log starts at offset 0.</summary>
     public const string Snapshot = State + "snapshot";
 
-    /// <summary>An <see cref="Announcement"/>.</summary>
-    public static string Voter(int id) => $"{State}voter/{id}";
+    /// <summary>A <see cref="RebuildOrder"/>; it exists until the cluster is formed again.</summary>
+    public const string Rebuild = State + "rebuild";
+
+    /// <summary>A <see cref="RebuiltRecord"/>; absent if the store has never been rebuilt.</summary>
+    public const string Rebuilt = State + "rebuilt";
+
+    /// <summary>The ids of the brokers for which a rebuild does not wait, because an operator says so.</summary>
+    public const string GivenUp = State + "given-up";
+
+    /// <summary>With a node's id, its <see cref="Announcement"/>. In release 0.2.0 only voters announce.</summary>
+    public const string Announcements = State + "voter/";
+
+    /// <summary>With a node's id, its <see cref="Objection"/>.</summary>
+    public const string Objections = State + "objection/";
 
     /// <summary>One record batch in Kafka's format.</summary>
     public static string Batch(Offset baseOffset) => $"{Log}{baseOffset.Value:D20}";
 
     /// <summary>The first key after all that start with a prefix that ends in a slash.</summary>
     public static string After(string prefix) => prefix[..^1] + '0';
+
+    /// <summary>The range of one key.</summary>
+    public static (string From, string To) Only(string key) => (key, key + '!');
+
+    /// <summary>The range of the keys that start with a prefix that ends in a slash.</summary>
+    public static (string From, string To) Below(string prefix) => (prefix, After(prefix));
+
+    /// <summary>Parses node ids that are separated by commas.</summary>
+    public static int[] Ids(string word) =>
+        [.. word.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(id => (int)Number(id))];
 
     public static byte[] Encode(params object[] words) => Encoding.ASCII.GetBytes(
         string.Join(' ', words.Select(it => Convert.ToString(it, CultureInfo.InvariantCulture))));
@@ -120,32 +142,4 @@ internal sealed record SnapshotRecord(SnapshotId Id, string Upload, int Pieces)
         var id = new SnapshotId(new Offset(QuorumKeys.Number(it[0])), new LeaderEpoch((int)QuorumKeys.Number(it[1])));
         return new(id, it[2], (int)QuorumKeys.Number(it[3]));
     }
-}
-
-/// <summary>What a voter's data directory holds, as it says before the cluster is formed.</summary>
-internal sealed record Announcement(DirectoryKind Kind, int Epoch, long End, bool HasClusterId, string VoterIds)
-{
-    public byte[] Bytes => QuorumKeys.Encode((int)Kind, Epoch, End, HasClusterId ? 1 : 0, VoterIds);
-
-    /// <summary>The voter with the highest rank forms the cluster.</summary>
-    public (DirectoryKind, int, long, bool) Rank => (Kind, Epoch, End, HasClusterId);
-
-    public static Announcement Of(byte[] value)
-    {
-        var it = QuorumKeys.Decode(value, 5);
-        return new(
-            (DirectoryKind)QuorumKeys.Number(it[0]), (int)QuorumKeys.Number(it[1]), QuorumKeys.Number(it[2]),
-            it[3] == "1", it[4]);
-    }
-}
-
-internal enum DirectoryKind
-{
-    WithoutTopics,
-
-    /// <summary>The topics of a single node.</summary>
-    Single,
-
-    /// <summary>A member's copy of a cluster's metadata, from Millrace or from Kafka.</summary>
-    Member,
 }

@@ -10,7 +10,7 @@ internal static class SnapshotUpload
     /// <param name="id">The snapshot's end and epoch.</param>
     /// <param name="upload">A name that no other upload has.</param>
     /// <param name="file">The snapshot in Kafka's format.</param>
-    /// <param name="last">The conditions of every write, and what else the last one puts.</param>
+    /// <param name="last">The conditions of every write, and what else the last one puts and deletes.</param>
     /// <param name="done">Gets the last write's puts; null if a write failed, after which the caller starts again.
     /// </param>
     public static void Run(
@@ -30,7 +30,8 @@ internal static class SnapshotUpload
             }
 
             var piece = file[(number * PieceBytes)..Math.Min(file.Length, (number + 1) * PieceBytes)];
-            store.Write(last with { Puts = [new($"{snapshot.Prefix}{number:D6}", piece)] }, outcome =>
+            var write = last with { Puts = [new($"{snapshot.Prefix}{number:D6}", piece)], Deletes = [] };
+            store.Write(write, outcome =>
             {
                 if (outcome == WriteOutcome.Applied)
                     WritePiece(number + 1);
@@ -46,6 +47,7 @@ internal static class SnapshotUpload
                 Puts = [.. last.Puts, new(QuorumKeys.Snapshot, snapshot.Bytes)],
                 Deletes =
                 [
+                    .. last.Deletes,
                     (QuorumKeys.Log, QuorumKeys.Batch(id.EndOffset)),
 
                     // Uploads are named in ascending order, so a late write spares the pieces of a later upload.

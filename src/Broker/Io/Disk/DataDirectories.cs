@@ -101,7 +101,7 @@ internal sealed class DataDirectories : IDisposable
         }
     }
 
-    /// <summary>Stores the id of the cluster that the node has joined, in the directories that have none.</summary>
+    /// <summary>Stores the id of the cluster that the node has joined, in every directory.</summary>
     public void Format(string clusterId)
     {
         _opened.ForEach(directory => directory.Format(clusterId));

@@ -86,10 +86,10 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <summary>Stores the id of the cluster that the node has joined, unless the directory has one.</summary>
+    /// <summary>Stores the id of the cluster that the node has joined.</summary>
     public void Format(string clusterId)
     {
-        if (ClusterId is null)
+        if (ClusterId != clusterId)
             WriteMeta(Path, _meta = _meta with { ClusterId = clusterId });
     }
 

@@ -1,5 +1,6 @@
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Control;
+using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Network;
 using Millrace.Broker.Requests.Authorization;
 using Millrace.Broker.Requests.Security;
@@ -15,7 +16,8 @@ namespace Millrace.Broker.Requests.Cluster;
 internal static class ControllerApiTable
 {
     public static RequestDispatcher Dispatcher(
-        NodeMetadata metadata, ControllerChannel controller, ClusterSettings cluster, AccessControl? control)
+        NodeMetadata metadata, ControllerChannel controller, ClusterSettings cluster, RecoveryRequests recovery,
+        AccessControl? control)
     {
         var handlers = new Dictionary<ApiKey, RequestHandler>();
         foreach (var api in Apis.All)
@@ -36,7 +38,7 @@ internal static class ControllerApiTable
         handlers[ApiKey.Envelope] =
             new EnvelopeHandler(controller, metadata) { Rule = Rules.OnCluster(AclOperation.ClusterAction) };
         handlers[ApiKey.DescribeCluster] =
-            new DescribeControllersHandler(metadata, cluster) { Rule = Rules.OnCluster(AclOperation.Alter) };
+            new DescribeControllersHandler(metadata, cluster, recovery) { Rule = Rules.OnCluster(AclOperation.Alter) };
         handlers[ApiKey.ApiVersions] =
             new ApiVersionsHandler(node: null, metadata, handlers.Keys) { Rule = AccessRule.Open };
         return new RequestDispatcher(handlers) { Control = control };

@@ -1,13 +1,17 @@
 using Millrace.Broker.Cluster;
+using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Network;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Requests.Cluster;
 
-/// <summary>DescribeCluster (key 60) on the controller listener: the voters and the active one (KIP-919).</summary>
-internal sealed class DescribeControllersHandler(NodeMetadata metadata, ClusterSettings cluster)
-    : RequestHandler<DescribeClusterRequest>
+/// <summary>
+/// DescribeCluster (key 60) on the controller listener: the voters and the active one (KIP-919). It needs Alter on the
+/// cluster, and its tagged fields carry the requests of <c>millrace cluster recover</c>.
+/// </summary>
+internal sealed class DescribeControllersHandler(
+    NodeMetadata metadata, ClusterSettings cluster, RecoveryRequests recovery) : RequestHandler<DescribeClusterRequest>
 {
     private const sbyte Controllers = 2;
 
@@ -26,6 +30,19 @@ internal sealed class DescribeControllersHandler(NodeMetadata metadata, ClusterS
             response.ErrorMessage = "This port serves controllers. Give the address of a broker's listener.";
         }
 
-        pending.Reply(response);
+        var action = (RecoveryAction)request.RecoveryAction;
+        if (action == RecoveryAction.None || response.ErrorCode != ErrorCode.None)
+        {
+            pending.Reply(response);
+            return;
+        }
+
+        recovery.Handle(action, request.RecoverySource, $"{pending.Session.Principal}", (report, refusal) =>
+        {
+            response.Recovery = report.ToJson();
+            response.ErrorCode = refusal is null ? ErrorCode.None : ErrorCode.InvalidRequest;
+            response.ErrorMessage = refusal;
+            pending.Reply(response);
+        });
     }
 }

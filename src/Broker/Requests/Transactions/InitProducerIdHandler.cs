@@ -51,7 +51,7 @@ internal sealed class InitProducerIdHandler(ProducerIds producerIds, Transaction
         var isDecided = true;
         var isServed = coordinators.Find(request.TransactionalId!)?.Run((core, now, effects) =>
         {
-            isDecided = core.InitProducerId(request, response, newProducerId, now, effects);
+            isDecided = core.InitProducerId(request, response, newProducerId, now, effects, producerIds.FirstTrusted);
             if (isDecided)
                 effects.Reply(new CoordinatorRequest(_ => Reply(pending, response)), response, afterCommit: true);
         });

@@ -18,6 +18,10 @@ public sealed class DescribeClusterRequest : IMessage
 
     public bool IncludeProblems { get; set; }
 
+    public sbyte RecoveryAction { get; set; }
+
+    public int RecoverySource { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         IncludeClusterAuthorizedOperations = reader.Boolean();
@@ -35,6 +39,12 @@ public sealed class DescribeClusterRequest : IMessage
             {
                 case 10000:
                     IncludeProblems = reader.Boolean();
+                    break;
+                case 10100:
+                    RecoveryAction = reader.Int8();
+                    break;
+                case 10101:
+                    RecoverySource = reader.Int32();
                     break;
                 default:
                     reader.Skip(size);
@@ -55,11 +65,25 @@ public sealed class DescribeClusterRequest : IMessage
             writer.Boolean(IncludeFencedBrokers);
         }
         var hasIncludeProblems = IncludeProblems != false;
-        writer.UnsignedVarint((hasIncludeProblems ? 1u : 0u));
+        var hasRecoveryAction = RecoveryAction != 0;
+        var hasRecoverySource = RecoverySource != 0;
+        writer.UnsignedVarint((hasIncludeProblems ? 1u : 0u) + (hasRecoveryAction ? 1u : 0u) + (hasRecoverySource ? 1u : 0u));
         if (hasIncludeProblems)
         {
             var start = writer.BeginTag(10000);
             writer.Boolean(IncludeProblems);
+            writer.EndTag(start);
+        }
+        if (hasRecoveryAction)
+        {
+            var start = writer.BeginTag(10100);
+            writer.Int8(RecoveryAction);
+            writer.EndTag(start);
+        }
+        if (hasRecoverySource)
+        {
+            var start = writer.BeginTag(10101);
+            writer.Int32(RecoverySource);
             writer.EndTag(start);
         }
     }
@@ -89,6 +113,8 @@ public sealed class DescribeClusterResponse : IMessage, IThrottled
 
     public List<string> Problems { get; set; } = [];
 
+    public ReadOnlyMemory<byte> Recovery { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         ThrottleTimeMs = reader.Int32();
@@ -115,6 +141,9 @@ public sealed class DescribeClusterResponse : IMessage, IThrottled
                     for (var i = 0; i < countProblems; i++)
                         Problems.Add(reader.String(true));
                     break;
+                case 10100:
+                    Recovery = reader.Bytes(true);
+                    break;
                 default:
                     reader.Skip(size);
                     break;
@@ -138,13 +167,20 @@ public sealed class DescribeClusterResponse : IMessage, IThrottled
             Brokers[i].Write(writer, version);
         writer.Int32(ClusterAuthorizedOperations);
         var hasProblems = Problems.Count > 0;
-        writer.UnsignedVarint((hasProblems ? 1u : 0u));
+        var hasRecovery = !Recovery.IsEmpty;
+        writer.UnsignedVarint((hasProblems ? 1u : 0u) + (hasRecovery ? 1u : 0u));
         if (hasProblems)
         {
             var start = writer.BeginTag(10000);
             writer.ArrayCount(Problems.Count, true);
             for (var i = 0; i < Problems.Count; i++)
                 writer.String(Problems[i], true);
+            writer.EndTag(start);
+        }
+        if (hasRecovery)
+        {
+            var start = writer.BeginTag(10100);
+            writer.Bytes(Recovery, true);
             writer.EndTag(start);
         }
     }

@@ -104,7 +104,7 @@ public sealed class ClusterFormationTests
 
         _cluster.Store.Wipe();
         _cluster.RunUntil(() => !_cluster[3].IsRunning);
-        Assert.Contains("Restart all nodes", _cluster[3].Failure, StringComparison.Ordinal);
+        Assert.Equal(Restarts.ToRejoin, _cluster[3].Failure);
         _cluster[3].Kill();
         _cluster[1].Start();
         _cluster[2].Start();

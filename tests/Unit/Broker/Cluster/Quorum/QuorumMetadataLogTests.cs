@@ -129,6 +129,7 @@ public sealed class QuorumMetadataLogTests
         for (var i = 0; i < 300; i++) // on another node, so that the restart changes no partition
             request.Topics[0].Assignments.Add(new() { PartitionIndex = i, BrokerIds = [_cluster.Controller.Id] });
         _cluster.Ask<CreateTopicsResponse>(node, ApiKey.CreateTopics, request);
+        _cluster.Create(node, "last"); // The last batch is read again, to compare it with the node's.
         var logBytes = Batches().Sum(batch => batch.Length);
         Assert.Equal(300, Stored(node).Find("wide")!.Partitions.Length);
         var before = _cluster.Store.Traffic.Delivered;
