@@ -27,6 +27,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("NoDivergenceCheck", "the replicas differ", 11)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 4)]
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
+    [InlineData("RestoredEtcdIsTrusted", "was given twice", 1)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));
 

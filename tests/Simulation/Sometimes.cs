@@ -67,6 +67,7 @@ internal enum Rare
     DirectoryFailed,
     DirectoryAbsent,
     DirectoryReplaced,
+    ControllersRestored,
 }
 
 /// <summary>How often each rare path was gone.</summary>

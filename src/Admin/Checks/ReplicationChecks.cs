@@ -17,7 +17,8 @@ internal static class ReplicationChecks
         {
             yield return new Finding("quorum_unavailable",
                 "The metadata quorum has no leader: failed leaders are not replaced, and topics can't be changed.",
-                "Start a majority of the nodes in controller.quorum.voters, and check that they reach each other.");
+                "Start a majority of the nodes in controller.quorum.voters, and check that they reach each other. "
+                    + "If their disks are lost, run 'millrace cluster recover'.");
             yield break;
         }
 

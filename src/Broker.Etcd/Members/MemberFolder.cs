@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Etcd.Tunnels;
 using Millrace.Broker.Io.Disk;
 using Millrace.Core.Log;
@@ -31,6 +32,7 @@ internal sealed record MemberState(Phase Phase, string Disk, string Founders);
 /// Kafka refuses a data directory with a folder that is not a partition's. Only the owner may enter it.
 /// <para>1. A state is durable before another node can see it.</para>
 /// <para>2. A member that has lost etcd's log gets a new disk id, so it never votes again as the same member.</para>
+/// <para>3. A copy of the folder is never used: its data is moved aside, and the voter starts as an empty one.</para>
 /// </summary>
 internal sealed partial class MemberFolder : IDisposable
 {
@@ -54,7 +56,10 @@ internal sealed partial class MemberFolder : IDisposable
         _disk = new FileDisk(parent);
         _disk.FlushDirectory("..");
         _disk.FlushDirectory(".");
+        if (_disk.Exists(Restarts.WithoutEtcd) || FolderOrigin.IsCopy(Path))
+            MoveDataAside();
         Load();
+        RecordOrigin();
         _handle = new SafeFileHandle(Open(Path, ReadOnlyCloseOnExec), ownsHandle: true);
     }
 
@@ -102,6 +107,35 @@ internal sealed partial class MemberFolder : IDisposable
     {
         _handle.Dispose();
         _disk.CloseIdle();
+    }
+
+    /// <summary>Only the latest former data is kept, because the node's own log has the same metadata.</summary>
+    private void MoveDataAside()
+    {
+        var aside = $"{Path}/{Data}-replaced";
+        if (HasLog)
+        {
+            if (Directory.Exists(aside))
+                Directory.Delete(aside, recursive: true);
+            Directory.Move($"{Path}/{Data}", aside);
+        }
+
+        Discard();
+        _disk.Delete(Restarts.WithoutEtcd);
+        _disk.FlushDirectory(".");
+    }
+
+    private void RecordOrigin()
+    {
+        try
+        {
+            if (FolderOrigin.Record(Path) is var (name, text))
+                DiskFiles.WriteAtomically(_disk, $"etcd/{name}", text);
+        }
+        catch (DiskFullException)
+        {
+            // A node must start on a full disk too. The next start tries again.
+        }
     }
 
     private void Load()

@@ -57,7 +57,7 @@ internal sealed class ControlParts : IDisposable
             _quorum = (membership, copy, new QuorumSession(loop, machine.Cluster!.Store));
             _log = new QuorumMetadataLog(_quorum.Value.Session, copy, cluster);
             Recovery = new RecoveryRequests(
-                _quorum.Value.Session, cluster, copy,
+                _quorum.Value.Session, cluster, disk, copy,
                 () => _directory is { HasJoined: false } stored ? stored.Image : _core.Image, log);
         }
 

@@ -13,7 +13,7 @@ internal sealed partial class ReplicaFetcher
         + "records up to the next readable offset with 'millrace topic trim'";
 
     private const string DoesNotFit = "this log's offsets or leader epochs do not fit the leader's. Stop this node and "
-        + "delete the partition's folder, so that it is copied again";
+        + "move the partition's folder out of the data directory, so that it is copied again";
 
     private void Apply(FollowedPartition partition, FetchResponse.PartitionData data)
     {

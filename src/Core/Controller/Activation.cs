@@ -70,7 +70,15 @@ internal sealed class Activation(int nodeId, NodeState node, ClusterImage image,
             BeginCluster(hasFeatures, records);
         records.Add(Registration(node.LogEndOffset + records.Count));
         if (!node.Adopted.IsEmpty)
-            records.Add(new ProducerIdsRecord { BrokerId = -1, NextProducerId = BeyondZooKeeper });
+        {
+            var next = Math.Max(BeyondZooKeeper, ProducerIdFloor.Of(0, node.WallClock));
+            records.Add(new ProducerIdsRecord { BrokerId = -1, NextProducerId = next });
+        }
+        else if (!node.IsLogEmpty && ProducerIdFloor.Record(image.NextProducerId, node.WallClock) is { } floor)
+        {
+            records.Add(floor);
+        }
+
         foreach (var topic in node.Adopted)
             Adopt(topic, records);
         foreach (var topic in image.Topics.Values)

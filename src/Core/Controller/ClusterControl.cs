@@ -77,6 +77,8 @@ internal sealed class ClusterControl
 
         if (_activation.IsNew)
             EndSingleNode(decision);
+        else if (ProducerIdFloor.Record(decision.Image.NextProducerId, _activation.WallClock) is { } floor)
+            decision.Add(floor);
         SetMinInSync(decision);
         foreach (var id in decision.Image.Brokers.Unfenced)
             _sessions.Start(id, id == _activation.FormerController ? 2 * _heartbeatMs : _sessionMs);

@@ -1,4 +1,5 @@
 using Millrace.Core.Model;
+using Millrace.Protocol.Messages;
 
 namespace Millrace.Core.Controller;
 
@@ -12,6 +13,10 @@ internal static class ProducerIdFloor
     private const long IdsPerMs = 1000;
 
     private const long SkipPeriodMs = 1_000_000;
+
+    /// <summary>The record that moves the counter to the floor; null if it is there.</summary>
+    public static ProducerIdsRecord? Record(long storedNext, Instant now) =>
+        Of(storedNext, now) is var next && next > storedNext ? new() { BrokerId = -1, NextProducerId = next } : null;
 
     /// <summary>A clock that is behind the counter still makes two starts from one backup skip different ranges.
     /// </summary>

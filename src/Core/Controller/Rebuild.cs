@@ -44,7 +44,7 @@ internal sealed record Rebuild(int Epoch, long EndOffset, long FirstProducerId)
         return rebuilt;
     }
 
-    /// <summary>The stored ISR may be outdated, so no replica is known to be whole and any may have the most.</summary>
+    /// <summary>Any directory may be a backup, so the replicas that were whole are no longer known to be.</summary>
     private PartitionImage Unled(PartitionImage partition) => partition with
     {
         Leader = PartitionImage.NoLeader,
@@ -52,6 +52,6 @@ internal sealed record Rebuild(int Epoch, long EndOffset, long FirstProducerId)
         PartitionEpoch = Epoch,
         Isr = [],
         EligibleLeaderReplicas = [],
-        LastKnownElr = partition.Replicas.RemoveAll(partition.IsLost),
+        LastKnownElr = [.. partition.Replicas.Where(partition.MayLead)],
     };
 }

@@ -89,5 +89,6 @@ internal static class DataKeys
         : master is null ? $"{FileName} needs the master key {MasterKeys.IdOf(line)}, and none is configured. "
             + "Set encryption.master.key.file or encryption.master.key."
         : $"{FileName} needs the master key {MasterKeys.IdOf(line)}, and no configured key decrypts it (the current "
-            + $"one is {master.CurrentId}). Add that key to the master keys, or restore the file from a backup.");
+            + $"one is {master.CurrentId}). Add that key to the master keys, "
+            + "or see 'millrace cluster recover --help' if it is lost.");
 }

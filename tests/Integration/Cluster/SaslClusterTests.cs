@@ -130,7 +130,7 @@ public sealed class SaslClusterTests
         return Node.Start(
             data, [new BrokerListener("PLAINTEXT", new IPEndPoint(IPAddress.Loopback, 0)) { Protocol = protocol }],
             settings,
-            tls => new MemberProcess(
+            (tls, _) => new MemberProcess(
                 cluster, EtcdStore.Start(cluster, data, _ => { }, tls, logins.TunnelsOf(cluster)), listener: null,
                 settings, _ => { }),
             _ => { }, trace: null, logins);

@@ -1,5 +1,6 @@
 using Millrace.Core.Controller;
 using Millrace.Simulation.Clients;
+using Millrace.Simulation.Ledgers;
 using Millrace.Simulation.Machine;
 
 namespace Millrace.Simulation.Cluster;
@@ -12,6 +13,8 @@ internal sealed class ClusterRun(World world)
 
     private readonly Members _members = new(world, world.Scenario.Cluster!.Voters);
     private readonly HashSet<int> _controllers = [];
+
+    private EpochLedger Epochs => field ??= new(world, _members.Store);
 
     public void Run()
     {
@@ -30,6 +33,8 @@ internal sealed class ClusterRun(World world)
         workload.Start();
         var nemesis = new Nemesis(world, _members);
         nemesis.Start();
+        if (world.Scenario.Cluster!.RestoresControllers)
+            new ControllerRestores(world, _members).Start();
         world.Time.Run(world.Scenario.Lives * 8000);
         nemesis.Stop();
         world.Trace.Line("no more faults begin");
@@ -46,6 +51,7 @@ internal sealed class ClusterRun(World world)
 
     private void Observe()
     {
+        Epochs.Observe();
         world.Leaders.ObserveAll();
         foreach (var broker in world.Nodes.Select(node => node.Broker!))
         {

@@ -63,6 +63,9 @@ internal sealed class ClusterScenario
 
     public bool Reassigns { get; }
 
+    /// <summary>Whether the controllers' metadata returns from backups. No disk is lost besides.</summary>
+    public bool RestoresControllers => Faults.Count % 2 == 1 && !Faults.Contains(ClusterFault.LostDisk);
+
     public int MaxFaultGapMs { get; }
 
     public override string ToString() => $"; {Nodes} nodes, {Voters} voters, min ISR {MinIsr}, "

@@ -27,6 +27,9 @@ internal sealed class Members
     /// <summary>False leaves a node down for good.</summary>
     public bool Restarts { get; init; } = true;
 
+    /// <summary>Whether a node that is down stays so for now.</summary>
+    public Predicate<SimNode> IsHeld { get; set; } = _ => false;
+
     /// <summary>Called for a node that is down, just before it starts again.</summary>
     public event Action<SimNode>? Restarting;
 
@@ -70,11 +73,19 @@ internal sealed class Members
         if (!Restarts)
             return;
         var downMs = _world.Chance.Next(_world.Chance.Next(2) == 0 ? 500 : 8000);
-        _world.Time.After(downMs * 1000L, Lane.Nature, () =>
+        RestartAfter(node, downMs);
+    });
+
+    private void RestartAfter(SimNode node, int downMs) => _world.Time.After(downMs * 1000L, Lane.Nature, () =>
+    {
+        if (IsHeld(node))
         {
-            Restarting?.Invoke(node);
-            Start(node);
-        });
+            RestartAfter(node, downMs: 100);
+            return;
+        }
+
+        Restarting?.Invoke(node);
+        Start(node);
     });
 
     /// <summary>Follows the remedy for a replica that came back to another directory while its own was offline.
@@ -93,11 +104,13 @@ internal sealed class Members
         var node = broker.Node;
         if (broker.IsDead)
             return;
+        var isRebuilt = failure == Broker.Cluster.Quorum.Restarts.ToRejoin
+            && _world.Sometimes[Rare.ControllersRestored] > 0;
         if (failure is null)
             _world.Sometimes.Count(Rare.ControlledShutdown);
         else if (failure.Split(' ') is [var partition, "is", "in", "two", "data", "directories,", var path, ..])
             DeleteCopy(node, partition, path);
-        else if (node.Faults.HasFailed || node.Faults.WasFull)
+        else if (node.Faults.HasFailed || node.Faults.WasFull || isRebuilt)
             node.Say($"leaves: {failure}");
         else
             _world.Fail($"node {node.Id} has left the cluster: {failure}");

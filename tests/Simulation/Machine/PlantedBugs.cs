@@ -26,6 +26,7 @@ internal enum PlantedBug
     NoDivergenceCheck,
     RemoteMarkersAlwaysCommit,
     FollowerNeverRejoins,
+    RestoredEtcdIsTrusted,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>

@@ -113,7 +113,7 @@ internal sealed class ClusterFormation(
 
     /// <summary>This node has metadata that the store lacks.</summary>
     private void Contest(StoreState state, ClusterRecord cluster, bool sharesEpochs) =>
-        StoreHistory.Beyond(store, state, sharesEpochs ? Copy : null, history =>
+        StoreHistory.Beyond(store, state, sharesEpochs || IsEarlier(state, cluster) ? Copy : null, history =>
         {
             _isBusy = false;
             var hasOtherData = directory.Announcement.Lineage != cluster.Lineage
@@ -137,6 +137,11 @@ internal sealed class ClusterFormation(
                 Write(write, () => _objectsTo = cluster.Generation);
             }
         });
+
+    /// <summary>Whether the store has returned to a generation before that of the copy. Rebuilds skip offsets.
+    /// </summary>
+    private bool IsEarlier(StoreState state, ClusterRecord cluster) =>
+        directory.Announcement.Lineage == cluster.Lineage && state.End < Copy.End.EndOffset.Value;
 
     private void TakePart(StoreState state)
     {

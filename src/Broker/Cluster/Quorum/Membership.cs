@@ -23,8 +23,8 @@ internal sealed record Membership(string ClusterId, string Lineage, string Gener
         return new Membership(Value("cluster.id"), Value("lineage"), Value("generation"), Value("voters"));
 
         string Value(string key) => values.GetValueOrDefault(key) ?? throw new IOException(
-            $"{Path} has no {key}. Copy the file from another node of the cluster, or empty this data directory so "
-            + "that the node refills from the others.");
+            $"{Path} has no {key}. Copy the file from another node of the cluster, or see "
+            + "'millrace cluster recover'.");
     }
 
     /// <summary>Alone, a member would accept writes that the cluster never sees.</summary>

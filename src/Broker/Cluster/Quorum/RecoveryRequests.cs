@@ -1,4 +1,5 @@
 using Millrace.Core.Controller;
+using Millrace.Core.Log;
 using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Quorum;
@@ -9,7 +10,8 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// </summary>
 /// <param name="image">Returns the node's newest metadata, on the controller's loop.</param>
 internal sealed class RecoveryRequests(
-    QuorumSession store, ClusterSettings settings, MetadataCopy copy, Func<ClusterImage> image, Action<Notice> log)
+    QuorumSession store, ClusterSettings settings, IDisk disk, MetadataCopy copy, Func<ClusterImage> image,
+    Action<Notice> log)
 {
     /// <summary>Thread-safe. Calls back with the state before the action, and with why that was refused, if it was.
     /// </summary>
@@ -24,24 +26,24 @@ internal sealed class RecoveryRequests(
             }
             else if (action == RecoveryAction.ResetEtcd && report is { Phase: QuorumPhase.NoQuorum, RunsEtcd: true })
             {
-                Finish(WriteOutcome.Applied);
-                store.Fail(Restarts.WithoutEtcd);
+                DiskFiles.WriteAtomically(disk, $"{MetadataFiles.Folder}/{Restarts.WithoutEtcd}", "");
+                Audit();
+                done(report, null);
+                store.Fail(Restarts.ToRejoin);
             }
             else if (state is not null && WriteFor(action, source, state, report) is { } write)
             {
-                store.Write(write, Finish);
+                Audit(); // The write can make this node leave before it responds.
+                store.Write(write, outcome => done(
+                    report, outcome == WriteOutcome.Applied ? null : "The quorum was busy. Run the command again."));
             }
             else
             {
                 done(report, "The quorum's state does not call for this action. Run the command again.");
             }
 
-            void Finish(WriteOutcome outcome)
-            {
-                if (outcome != WriteOutcome.Rejected)
-                    log(Notice.Audit($"{principal.As("principal")} recovers the quorum: {action.As("action")}"));
-                done(report, outcome == WriteOutcome.Applied ? null : "The quorum was busy. Run the command again.");
-            }
+            void Audit() =>
+                log(Notice.Audit($"{principal.As("principal")} recovers the quorum: {action.As("action")}"));
         });
 
     private static MetadataOfNode Describe(int node, Announcement it) =>

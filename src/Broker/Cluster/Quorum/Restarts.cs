@@ -1,11 +1,12 @@
 namespace Millrace.Broker.Cluster.Quorum;
 
-/// <summary>The reasons for leaving the cluster after which the host starts the node again at once.</summary>
+/// <summary>What one run of a node passes to the next when the quorum is rebuilt.</summary>
 internal static class Restarts
 {
-    public const string ToRejoin = "The quorum has lost metadata or is being rebuilt, so this node joins it again.";
+    /// <summary>The reason for leaving the cluster after which the node should start again at once.</summary>
+    public const string ToRejoin =
+        "The quorum has lost metadata or is being rebuilt, so this node must start again to rejoin it.";
 
-    /// <summary>The host moves the folder of the node's etcd member aside first.</summary>
-    public const string WithoutEtcd =
-        "An operator rebuilds the quorum, so this node moves the data of its etcd member aside and joins again.";
+    /// <summary>The file, in the metadata's folder, that makes the next start move etcd's data aside.</summary>
+    public const string WithoutEtcd = "etcd-reset";
 }

@@ -59,7 +59,7 @@ internal sealed class StoreHistory
     /// <summary>Reads what the store has and the copy lacks. The result is null if the store did not respond.</summary>
     /// <param name="store">The store.</param>
     /// <param name="state">Its state, with a cluster.</param>
-    /// <param name="copy">The node's copy; null if it is of another generation, and so shares no batch.</param>
+    /// <param name="copy">The node's copy; null if it continues none of the store's batches.</param>
     /// <param name="done">Gets the result.</param>
     public static void Beyond(QuorumSession store, StoreState state, MetadataCopy? copy, Action<StoreHistory?> done)
     {
@@ -87,7 +87,7 @@ internal sealed class StoreHistory
     /// <summary>Whether the controller writes such a record by itself, before any broker serves.</summary>
     private static bool IsAutomatic(IMessage record, bool isOfActivation) => record
         is RegisterBrokerRecord or BrokerRegistrationChangeRecord or PartitionChangeRecord or NoOpRecord
-        or BeginTransactionRecord or EndTransactionRecord or AbortTransactionRecord
+        or BeginTransactionRecord or EndTransactionRecord or AbortTransactionRecord or ProducerIdsRecord
         or ConfigRecord { Name: ReplicationDefaults.MinInSync, ResourceName: ConfigsImage.AllBrokers }
         || isOfActivation;
 

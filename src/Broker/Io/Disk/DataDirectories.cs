@@ -173,7 +173,7 @@ internal sealed class DataDirectories : IDisposable
         {
             throw new DataDirectoryException($"The data directory {returned.Path} ({returned.Id}) was given up with "
                 + $"{LogDirConfigs.Removed}, so its data is outdated. Mount the disk that replaced it, or remove it "
-                + "from log.dirs. To reuse it as a new disk, empty it.");
+                + "from log.dirs. To reuse it as a new disk, move its content elsewhere.");
         }
     }
 
@@ -184,7 +184,7 @@ internal sealed class DataDirectories : IDisposable
             if (Removed.Contains(one.Id))
             {
                 throw new DataDirectoryException($"{LogDirConfigs.Removed} names the data directory {one.Path} "
-                    + $"({one.Id}), which still has its data. Empty it or remove it from log.dirs; to use it again, "
+                    + $"({one.Id}), which still has its data. Unmount it or remove it from log.dirs; to use it again, "
                     + $"remove its id from {LogDirConfigs.Removed}.");
             }
 

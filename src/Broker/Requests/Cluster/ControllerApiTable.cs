@@ -39,8 +39,9 @@ internal static class ControllerApiTable
             new EnvelopeHandler(controller, metadata) { Rule = Rules.OnCluster(AclOperation.ClusterAction) };
         handlers[ApiKey.DescribeCluster] =
             new DescribeControllersHandler(metadata, cluster, recovery) { Rule = Rules.OnCluster(AclOperation.Alter) };
+        ApiKey[] logins = cluster.ControllerProtocol.UsesSasl ? [ApiKey.SaslHandshake, ApiKey.SaslAuthenticate] : [];
         handlers[ApiKey.ApiVersions] =
-            new ApiVersionsHandler(node: null, metadata, handlers.Keys) { Rule = AccessRule.Open };
+            new ApiVersionsHandler(node: null, metadata, [.. handlers.Keys, .. logins]) { Rule = AccessRule.Open };
         return new RequestDispatcher(handlers) { Control = control };
     }
 }

@@ -74,6 +74,8 @@ internal static class ClusterStatusCommand
                 + $"{document.UnderReplicated} under-replicated, {document.Reassigning} reassigning.");
             if (status.Quorum?.Leader < 0)
                 output.WriteLine("This is the last known state, for lack of a quorum: start the voters.");
+            if (status.Quorum?.Leader < 0 || document.Offline > 0)
+                output.WriteLine("If disks are lost, 'millrace cluster recover' shows what can be done.");
             if (document.SingleReplica > 0 && status.Brokers.Count > 1)
                 output.WriteLine($"{document.SingleReplica} partitions have one replica, and go offline with its node: "
                     + "'millrace cluster rebalance --min-replicas N' adds more.");

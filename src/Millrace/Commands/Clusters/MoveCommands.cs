@@ -117,7 +117,7 @@ internal static class MoveCommands
         if (status.Offline.FirstOrDefault(partition => copies.Contains(partition.Id)) is { } offline)
         {
             throw Refusal($"{offline.Id} is offline and can't be copied: start one of the nodes "
-                + $"{string.Join(", ", offline.Replicas)}, or delete the topic.");
+                + $"{string.Join(", ", offline.Replicas)}, or see 'millrace cluster recover'.");
         }
 
         var sizes = (await run.Cluster.LogDirectoriesAsync(run.Cancelled)).SelectMany(directory => directory.Replicas)

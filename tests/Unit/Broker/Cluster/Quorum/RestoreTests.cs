@@ -73,6 +73,39 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void ProducerIdsAreNewEvenIfNoNodeCanTellThatItWasRestored()
+    {
+        var backup = Backup();
+        var used = Counters().ProducerId;
+        Stop(1, 2, 3);
+        Restore(backup, withEtcd: true, 1, 2, 3);
+        Serve(1, 2, 3);
+
+        Assert.True(Counters().ProducerId > used);
+    }
+
+    [Fact]
+    public void ARestoredSingleNodeGivesOutNewProducerIds()
+    {
+        var single = new SimCluster();
+        var node = single[1];
+        node.StartAlone();
+        node.Kill();
+        var backup = node.Disk.Crash();
+        var ids = new List<long>();
+        for (var round = 0; round < 2; round++)
+        {
+            node.Disk = backup.Crash();
+            node.StartAlone();
+            ids.Add(single.Ask<InitProducerIdResponse>(node, ApiKey.InitProducerId, Init(null)).ProducerId);
+            single.Run(100);
+            node.Kill();
+        }
+
+        Assert.True(ids[0] >= 0 && ids[1] > ids[0]);
+    }
+
+    [Fact]
     public void ATransactionalIdGetsAnotherProducerIdAfterARebuild()
     {
         Transactional();
@@ -123,7 +156,7 @@ public sealed class RestoreTests
 
         Assert.Equal(["early"], Topics(_cluster[1]));
         AssertObjects(3);
-        Recover(RecoveryAction.UseSource, 3);
+        Send(RecoveryAction.UseSource, 3);
         RunUntil(() => _cluster[3].IsReady, 1, 2, 3);
         Serve(1, 2, 3);
         Assert.All(_cluster.Nodes, node => Assert.Equal(["early", "later"], Topics(node)));
@@ -145,7 +178,7 @@ public sealed class RestoreTests
         _cluster[loser].Disk.FlushDirectory("");
         AssertObjects(3);
 
-        Recover(RecoveryAction.UseSource, source);
+        Send(RecoveryAction.UseSource, source);
         RunUntil(() => _cluster[3].IsReady, 1, 2, 3);
         Serve(1, 2, 3);
 
@@ -187,21 +220,25 @@ public sealed class RestoreTests
         Assert.True(_cluster[2].IsReady);
     }
 
-    private VoterReport Recover(RecoveryAction action, int source = 0)
+    private VoterReport Recover(RecoveryAction action)
     {
-        var response = Ask(action, source);
+        var response = Ask(action, source: 0);
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         return VoterReport.FromJson(response.Recovery.Span)!;
     }
 
     private DescribeClusterResponse Ask(RecoveryAction action, int source)
     {
-        var response = SimCluster.Begin<DescribeClusterResponse>(
-            _cluster[1].ControllerApis!, _cluster[1].Loop, ApiKey.DescribeCluster,
-            new DescribeClusterRequest { EndpointType = 2, RecoveryAction = (sbyte)action, RecoverySource = source });
+        var response = Send(action, source);
         _cluster.RunUntil(() => response() is not null);
         return response()!;
     }
+
+    /// <summary>A voter that accepts a source may leave before it responds.</summary>
+    private Func<DescribeClusterResponse?> Send(RecoveryAction action, int source) =>
+        SimCluster.Begin<DescribeClusterResponse>(
+            _cluster[1].ControllerApis!, _cluster[1].Loop, ApiKey.DescribeCluster,
+            new DescribeClusterRequest { EndpointType = 2, RecoveryAction = (sbyte)action, RecoverySource = source });
 
     private (long Id, int Epoch) Transactional()
     {

@@ -1,0 +1,72 @@
+using Millrace.Shared;
+
+namespace Millrace.Integration.Cluster;
+
+/// <summary>Real nodes and real etcd after lost disks and restores, and <c>millrace cluster recover</c>.</summary>
+public sealed class RecoveryTests
+{
+    private const StringComparison Ordinal = StringComparison.Ordinal;
+
+    [Fact(Explicit = true)]
+    public async Task ARestoredEtcdMemberIsReplaced()
+    {
+        await using var cluster = await MillraceCluster.Start();
+        var restored = cluster[3];
+        await restored.Terminate();
+        using var backup = await DataBackup.Of(restored.Data);
+        await restored.Start();
+        await Run(cluster, 0, "topic", "create", "later");
+        await restored.Terminate();
+        await backup.RestoreTo(restored.Data);
+
+        await restored.Start();
+
+        Assert.True(Directory.Exists(Path.Combine(restored.Data, "__cluster_metadata-0", "etcd", "data-replaced")));
+        await Poll.Until(() => restored.Process.Errors.Contains("as a new etcd member", Ordinal), () => cluster.Errors);
+        await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        await cluster[1].Kill();
+        await Run(cluster, 0, "topic", "create", "with-its-vote", "-r", "2");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task OnlyASuperUserInspectsAVoterThatWaits()
+    {
+        const string Login = "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required";
+        await using var cluster = new MillraceCluster(
+            "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:node",
+            "sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
+            "sasl.mechanism.controller.protocol=PLAIN",
+            $"{Login} username=node password=node-secret user_node=node-secret user_app=app-secret;");
+        await cluster.StartAll();
+        await Run(cluster, 4, As("app"));
+        await Task.WhenAll(cluster.Nodes.Select(node => node.Kill()));
+        var started = cluster[3].Start();
+
+        await Poll.Until(
+            async () => (await Run(cluster, null, As("node"))).Contains("Start nodes 1, 2", Ordinal),
+            () => cluster.Errors);
+
+        Assert.Contains("only to super.users", await Run(cluster, 3, As("app")), Ordinal);
+        await Task.WhenAll(started, cluster.StartAll());
+
+        string[] As(string user) =>
+        [
+            "cluster", "recover", "--bootstrap-controller", cluster.Voters.Split('@')[^1],
+            "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN",
+            "-X", $"{Login} username={user} password={user}-secret;",
+        ];
+    }
+
+    /// <summary>Runs a command against node 3, and returns its output and errors.</summary>
+    private static async Task<string> Run(MillraceCluster cluster, int? exitCode, params string[] arguments)
+    {
+        await using var command = MillraceServer.Run([.. arguments, "--bootstrap", cluster[3].Bootstrap]);
+        using var deadline = ChildProcess.Deadline();
+        var output = await command.Output.ReadToEndAsync(deadline.Token);
+        var code = await command.Exit(deadline.Token);
+        Assert.True(code == (exitCode ?? code),
+            $"{string.Join(' ', arguments)}: {code}\n{output}{command.Errors}{cluster.Errors}");
+        return output + command.Errors;
+    }
+}
