@@ -1,4 +1,5 @@
 using Millrace.Client.Consuming;
+using Millrace.Schemas.Display;
 using Millrace.Schemas.Lookup;
 using Millrace.Schemas.Serdes;
 
@@ -12,13 +13,13 @@ public sealed class RecordSchemas : IDisposable
 {
     private const string Prefix = "schema.registry.";
     private readonly IReadOnlyDictionary<string, string> _properties;
-    private readonly Lazy<SchemaRegistry> _registry;
+    private readonly Lazy<RecordDisplay> _registry;
 
     /// <param name="properties">Client settings. Only the schema.registry.* entries are used.</param>
     internal RecordSchemas(IReadOnlyDictionary<string, string> properties)
     {
         _properties = properties;
-        _registry = new(() => new SchemaRegistry(Settings, Principal));
+        _registry = new(() => new RecordDisplay(Settings, Principal));
     }
 
     /// <summary>Whose rights apply in the server's own registry; null for the server's.</summary>
@@ -52,8 +53,8 @@ public sealed class RecordSchemas : IDisposable
         if ((!IsWritten(record.Key, keyId) && !IsWritten(record.Value, valueId))
             || InternalRecords.Has(topic))
             return record;
-        var key = await OpenAsync(record.Key, keyId, cancellation);
-        var value = await OpenAsync(record.Value, valueId, cancellation);
+        var key = await OpenAsync($"{topic}-key", record.Key, keyId, cancellation);
+        var value = await OpenAsync($"{topic}-value", record.Value, valueId, cancellation);
         var problem = value.Problem is null ? key.Problem is null ? null : $"the key {key.Problem}"
             : $"the value {value.Problem}";
         return record with
@@ -73,11 +74,11 @@ public sealed class RecordSchemas : IDisposable
     }
 
     private async ValueTask<(byte[]? Json, string? Schema, string? Problem)> OpenAsync(
-        byte[]? bytes, byte[]? id, CancellationToken cancellation)
+        string subject, byte[]? bytes, byte[]? id, CancellationToken cancellation)
     {
         if (!IsWritten(bytes, id))
             return default;
-        var (json, schema, problem) = await _registry.Value.OpenAsync(bytes!, id, cancellation);
+        var (json, schema, problem) = await _registry.Value.OpenAsync(subject, bytes!, id, cancellation);
         return (json, schema, bytes!.Length == sizeof(long) && id is null ? null : problem); // it may be a number
     }
 

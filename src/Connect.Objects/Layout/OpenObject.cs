@@ -90,7 +90,7 @@ internal sealed class OpenObject(ObjectFormat format, string key, bool hasValues
 
     private void WriteLine(Schema? schema, Value value, JsonOutput output)
     {
-        if (format.IsReadable)
+        if (format.IsReadable || value.Struct is { Original.IsNull: false })
             Logical.WriteJson(schema, value, output);
         else
             value.WriteJson(output);

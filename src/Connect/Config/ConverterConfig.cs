@@ -91,7 +91,8 @@ internal static class ConverterConfig
         var (options, prefix) = (OptionsOf(config, part, plugin), $"{part}.converter.");
         if (config.Given.ContainsKey(prefix + "schemas.enable"))
             report.Warn(prefix + "schemas.enable", "the chosen converter has no such setting");
-        if (options["auto.register.schemas"] == "true" && options["use.latest.version"] == "true")
+        var writes = config.All.ContainsKey("topic.prefix"); // A sink reads with the latest version in any case.
+        if (writes && options["auto.register.schemas"] == "true" && options["use.latest.version"] == "true")
             report.Warn(prefix + "use.latest.version", "it needs auto.register.schemas=false");
         if (options["auto.register.schemas"] == "true" && options["use.schema.id"] != "-1")
             report.Warn(prefix + "use.schema.id", "it needs auto.register.schemas=false");

@@ -22,10 +22,7 @@ internal sealed class Deletions(RegistryState state, List<TopicRecord> records)
         if (isPermanent)
         {
             Purge(all.Reverse());
-            if (state.Modes.ContainsKey(subject))
-                records.Add(TopicRecord.Mode(subject, null));
-            if (state.Configs.ContainsKey(subject))
-                records.Add(TopicRecord.Config(subject, null));
+            RemoveSettings(subject);
         }
         else
         {
@@ -53,6 +50,8 @@ internal sealed class Deletions(RegistryState state, List<TopicRecord> records)
             Purge([version]);
         else
             records.Add(TopicRecord.Schema(version with { IsDeleted = true }));
+        if (isPermanent && state.VersionsOf(subject).Count == 1)
+            RemoveSettings(subject);
         return version.Version;
     }
 
@@ -64,6 +63,15 @@ internal sealed class Deletions(RegistryState state, List<TopicRecord> records)
             return;
         records.Add(TopicRecord.MaxId(context, state.MaxId(context)));
         records.AddRange(all.SelectMany(TopicRecord.Tombstones));
+    }
+
+    /// <summary>A later subject of the same name must not inherit the level or the mode.</summary>
+    private void RemoveSettings(string subject)
+    {
+        if (state.Modes.ContainsKey(subject))
+            records.Add(TopicRecord.Mode(subject, null));
+        if (state.Configs.ContainsKey(subject))
+            records.Add(TopicRecord.Config(subject, null));
     }
 
     private void Check(List<SchemaVersion> deleted)

@@ -13,14 +13,11 @@ internal sealed class AvroCodec : Codec
 
     public AvroNode Root { get; }
 
-    public override (Schema? Schema, Value Value) Read(ReadOnlyMemory<byte> payload)
-    {
-        if (Root.Type.Kind == AvroKind.Bytes)
-            return (Schema, Value.OfBytes(payload)); // Confluent's serializers omit the length of top-level bytes.
-        var reader = new PayloadReader(payload);
-        var value = Read(Root, Schema, reader, 0, isInJson: false);
-        return reader.IsAtEnd ? (Schema, value) : throw new FormatException("the payload has trailing bytes");
-    }
+    public override (Schema? Schema, Value Value) Read(ReadOnlyMemory<byte> payload) =>
+        (Schema, Read(payload, isInJson: false));
+
+    /// <summary>Reads a record that contains its own type as nested structs instead of JSON text.</summary>
+    public Value ReadNested(ReadOnlyMemory<byte> payload) => Read(payload, isInJson: true);
 
     public override void Write(Schema? from, Value value, CodecOptions options, WireOutput output)
     {
@@ -199,6 +196,15 @@ internal sealed class AvroCodec : Codec
             }
         }
         output.Byte(0);
+    }
+
+    private Value Read(ReadOnlyMemory<byte> payload, bool isInJson)
+    {
+        if (Root.Type.Kind == AvroKind.Bytes)
+            return Value.OfBytes(payload); // Confluent's serializers omit the length of top-level bytes.
+        var reader = new PayloadReader(payload);
+        var value = Read(Root, Schema, reader, 0, isInJson);
+        return reader.IsAtEnd ? value : throw new FormatException("the payload has trailing bytes");
     }
 
     private AvroNode NodeOf(AvroType type, List<AvroNode> enclosing)

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
 
@@ -7,7 +8,7 @@ namespace Millrace.Schemas.Converters;
 internal static class AvroInput
 {
     /// <summary>Replaces the unions of Avro's JSON encoding, such as <c>{"string":"eu"}</c>, by the forms of
-    /// <see cref="Coercion"/>. Everything else stays as it is.</summary>
+    /// <see cref="Coercion"/>. A decimal that Avro's library takes for bytes may be given as Base64.</summary>
     public static Value Unwrapped(AvroNode node, Value value)
     {
         node = node.Repeats ?? node;
@@ -19,14 +20,12 @@ internal static class AvroInput
             (AvroKind.Record or AvroKind.Map, DataKind.Map) => Value.OfEntries([.. value.Entries.Select(entry =>
                 (node.Type.Kind == AvroKind.Map ? 0 : node.Type.Fields.FindIndex(it => it.Name == entry.Key.Text))
                     is >= 0 and var at ? new(entry.Key, Unwrapped(node.Children[at], entry.Value)) : entry)]),
+            (_, DataKind.String) when node is { Decimal: { } schema, Type.LogicalType: null }
+                && Base64.IsValid(value.Utf8.Span) && !double.TryParse(value.Utf8.Span, out _) =>
+                Value.Of(Logical.Text(schema, Value.OfBytes(Convert.FromBase64String(value.Text!)))),
             _ => value,
         };
     }
-
-    /// <summary>Whether a type is declared as a decimal, and is plain bytes because the declaration is invalid.
-    /// </summary>
-    public static bool HasInvalidDecimal(AvroNode node) => node.Children.Any(HasInvalidDecimal)
-        || (node.Type.LogicalType is null && $"{node.Type.Properties.GetValueOrDefault("logicalType")}" == "decimal");
 
     private static Value Branch(AvroNode union, Value value)
     {

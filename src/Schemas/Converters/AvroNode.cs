@@ -24,6 +24,31 @@ internal sealed class AvroNode(AvroType type)
     /// <summary>Whether a union has several branches besides null, and so is a struct with a field for each.</summary>
     public bool IsChoice => Children.Length - (NullBranch < 0 ? 0 : 1) > 1;
 
+    /// <summary>
+    /// The decimal that the type declares; null if it is none. Avro's library ignores one without a valid precision,
+    /// but Confluent's converter does not, so such topics exist.
+    /// </summary>
+    public Schema? Decimal { get; private set; }
+
+    /// <summary>Follows a recursion and a union to the type of a value that has been read, and to its content.
+    /// </summary>
+    public (AvroNode Node, Value Value) Resolve(Value value)
+    {
+        if (Type.Kind != AvroKind.Union)
+            return (Repeats ?? this, value);
+        if (value.IsNull)
+            return (Children[NullBranch], value);
+        var at = 0;
+        while (IsChoice && value.Struct!.Values[at].IsNull)
+            at++;
+        return Children[NullBranch >= 0 && at >= NullBranch ? at + 1 : at]
+            .Resolve(IsChoice ? value.Struct!.Values[at] : value);
+    }
+
+    /// <summary>Returns an array's items, also if they have been read as the entries of a map.</summary>
+    public IEnumerable<Value> ItemsOf(Value array) => array.Kind == DataKind.Array ? array.Items
+        : array.Entries.Select(entry => Value.Of(new Struct(Children[0].Schema, [entry.Key, entry.Value])));
+
     /// <summary>Derives <see cref="Schema"/> from the type and the children.</summary>
     public void Describe()
     {
@@ -42,7 +67,8 @@ internal sealed class AvroNode(AvroType type)
             };
             return;
         }
-        var plain = WithLogicalType(Plain());
+        Decimal = DeclaredDecimal();
+        var plain = Decimal ?? WithLogicalType(Plain());
         Schema = plain with
         {
             Name = Text("connect.name") ?? plain.Name,
@@ -88,9 +114,16 @@ internal sealed class AvroNode(AvroType type)
         },
     };
 
+    private Schema? DeclaredDecimal()
+    {
+        var isDeclared = Type.Kind is AvroKind.Bytes or AvroKind.Fixed
+            && "decimal".Equals(Text("logicalType"), StringComparison.OrdinalIgnoreCase);
+        return isDeclared && int.TryParse(Property("scale")?.ToString() ?? "0", out var scale)
+            ? LogicalTypes.Decimal(scale, Type.LogicalType is null ? null : Number("precision")) : null;
+    }
+
     private Schema WithLogicalType(Schema schema) => Type.LogicalType switch
     {
-        "decimal" => LogicalTypes.Decimal(Number("scale") ?? 0, Number("precision")),
         "date" => schema.Named(LogicalTypes.Date),
         "time-millis" => schema.Named(LogicalTypes.Time),
         "timestamp-millis" or "local-timestamp-millis" => schema.Named(LogicalTypes.Timestamp),

@@ -30,10 +30,23 @@ internal abstract class Codec
     public static Codec Of(ParsedSchema schema, int[] indexes) => schema switch
     {
         AvroSchema avro => new AvroCodec(avro.Root),
-        ProtobufSchema protobuf => new ProtobufCodec(protobuf, protobuf.MessageAt(indexes)
-            ?? throw new FormatException($"its schema has no message at the indexes [{string.Join(',', indexes)}]")),
+        ProtobufSchema protobuf => new ProtobufCodec(protobuf, MessageAt(protobuf, indexes)),
         _ => new JsonSchemaCodec((JsonSchema)schema),
     };
+
+    /// <summary>Returns a codec that reads the records of one version of a subject as those of the latest.</summary>
+    /// <inheritdoc cref="Of(ParsedSchema, int[])"/>
+    public static Codec Of(ParsedSchema schema, int[] indexes, ParsedSchema latest) => (schema, latest) switch
+    {
+        (AvroSchema from, AvroSchema to) => new AvroProjection(new AvroCodec(from.Root), new AvroCodec(to.Root)),
+        (ProtobufSchema from, ProtobufSchema to) when MessageAt(from, indexes) is var name => new ProtobufCodec(to,
+            to.Messages.ContainsKey(name) ? name : throw new FormatException($"the latest version lacks {name[1..]}")),
+        (JsonSchema, JsonSchema to) => new JsonSchemaCodec(to),
+        _ => throw new FormatException($"it is {schema.Format.Name()}, and the latest version {latest.Format.Name()}"),
+    };
+
+    public static string MessageAt(ProtobufSchema schema, int[] indexes) => schema.MessageAt(indexes)
+        ?? throw new FormatException($"its schema has no message at the indexes [{string.Join(',', indexes)}]");
 
     /// <exception cref="FormatException">The payload does not fit the schema.</exception>
     public abstract (Schema? Schema, Value Value) Read(ReadOnlyMemory<byte> payload);
@@ -48,7 +61,7 @@ internal abstract class Codec
         return Value.OfUtf8(output.ToArray());
     }
 
-    protected static Value OfJsonText(Value text)
+    internal static Value OfJsonText(Value text)
     {
         try
         {

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
-using System.Numerics;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
@@ -26,6 +26,9 @@ public sealed record Coercion
     internal bool AllowsAbsence { get; init; }
 
     internal bool DropsUnknownFields { get; init; }
+
+    /// <summary>Whether a member must have its field's name exactly, as in a record that is read.</summary>
+    internal bool HasExactNames { get; init; }
 
     /// <summary>Whether the target is another's schema, whose floats and decimals may have too few digits.</summary>
     internal bool ChecksDigits { get; init; }
@@ -60,12 +63,11 @@ public sealed record Coercion
     }
 
     /// <summary>Returns a decimal's unscaled bytes in the scale of a Decimal schema.</summary>
-    internal static Value Rescaled(Schema to, (BigInteger Unscaled, int Scale) number)
+    internal static Value Rescaled(Schema to, ExactNumber number)
     {
-        var scale = Logical.Decimal(to, Value.OfBytes(default)).Scale;
-        var (scaled, rest) = scale >= number.Scale ? (number.Unscaled * BigInteger.Pow(10, scale - number.Scale), 0)
-            : BigInteger.DivRem(number.Unscaled, BigInteger.Pow(10, number.Scale - scale));
-        return rest.IsZero ? Value.OfBytes(scaled.ToByteArray(isBigEndian: true))
+        var scale = to.Logical.Scale ?? throw new FormatException("the decimal has no scale");
+        _ = to.Logical.ReadNumber(Value.OfBytes(default)); // Refuses a scale that is beyond the limit.
+        return number.HasScale(scale) ? Value.OfBytes(number.At(scale).ToByteArray(isBigEndian: true))
             : throw new FormatException("the decimal has more digits than its schema's scale");
     }
 
@@ -74,16 +76,16 @@ public sealed record Coercion
         var isOther = from is null || from.IsInferred || from.Name != to.Name;
         switch (to.Type)
         {
-            case "string" when value.Kind != DataKind.String && Logical.TypeOf(to) == LogicalType.Json:
+            case "string" when value.Kind != DataKind.String && to.Logical.Kind == LogicalKind.Json:
                 return Value.OfUtf8(value.ToJson());
-            case "string" when isOther && Logical.TypeOf(from) == LogicalType.Decimal:
-                return Value.Of(Logical.Text(from, value));
+            case "string" when isOther && DataType.Of(from) is var type && type.IsEncoded(value):
+                return Value.Of(type.Text(value));
             case "string" when value.Kind == DataKind.String && from?.Type != "bytes":
             case "boolean" when value.Kind == DataKind.Boolean:
                 return value;
             case "bytes" when LogicalTypes.IsDecimal(to) && (isOther ? from?.Type != "bytes"
-                : LogicalTypes.ScaleOf(from!) != LogicalTypes.ScaleOf(to)):
-                return Rescaled(to, Logical.Decimal(from, value));
+                : from!.Logical.Scale != to.Logical.Scale):
+                return Rescaled(to, DataType.Of(from).ReadNumber(value));
             case "bytes" when from is null && value.Kind == DataKind.String && !Base64.IsValid(value.Utf8.Span):
                 throw new FormatException("the value is not Base64, as bytes must be");
             case "bytes" when value.Kind is DataKind.Bytes or DataKind.String:
@@ -118,10 +120,10 @@ public sealed record Coercion
 
     /// <summary>Finds a field by its name, or else regardless of case and underscores, as Protobuf's JSON has it.
     /// </summary>
-    private static int IndexOf(Schema to, string name)
+    private int IndexOf(Schema to, string name)
     {
         var index = to.IndexOf(name);
-        for (var i = 0; index < 0 && i < to.Fields!.Count; i++)
+        for (var i = 0; index < 0 && !HasExactNames && i < to.Fields!.Count; i++)
         {
             if (to.Fields[i].Name.Replace("_", "", StringComparison.Ordinal)
                 .Equals(name, StringComparison.OrdinalIgnoreCase))
@@ -141,10 +143,10 @@ public sealed record Coercion
             return BranchOf(to, from, value);
         if (value.Kind is not (DataKind.Struct or DataKind.Map))
         {
-            var (unscaled, scale) =
-                Logical.TypeOf(to) == LogicalType.Decimal ? Logical.Decimal(from, value) : throw Mismatch(to);
-            return Value.Of(new Struct(to, [.. to.Fields!.Select(field => field.Name == "scale" ? Value.Of(scale)
-                : Value.OfBytes(unscaled.ToByteArray(isBigEndian: true)))]));
+            var number =
+                to.Logical.Kind == LogicalKind.Decimal ? DataType.Of(from).ReadNumber(value) : throw Mismatch(to);
+            return Value.Of(new Struct(to, [.. to.Fields!.Select(field => field.Name == "scale" ? Value.Of(number.Scale)
+                : Value.OfBytes(number.At(number.Scale).ToByteArray(isBigEndian: true)))]));
         }
         var (fields, row) = (to.Fields!, value.Struct);
         var values = new Value[fields.Count];
@@ -194,7 +196,7 @@ public sealed record Coercion
         foreach (var (i, (_, branch)) in branches.Index())
         {
             if (isText ? branch is not { Type: "string", Name: null }
-                : Logical.TypeOf(branch) == LogicalType.Json && value.Kind is not (DataKind.Map or DataKind.Struct))
+                : branch.Logical.Kind == LogicalKind.Json && value.Kind is not (DataKind.Map or DataKind.Struct))
                 continue;
             try
             {

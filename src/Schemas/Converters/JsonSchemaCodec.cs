@@ -1,33 +1,40 @@
-using System.Text;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
 using Millrace.Schemas.Json;
 using Millrace.Schemas.Serdes;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
 /// <summary>
-/// JSON with a JSON Schema. A part of the schema that allows several types, or any member, becomes JSON text. A record
-/// that its schema does not describe completely is read as JSON without a schema is, so no member is dropped.
+/// JSON with a JSON Schema. The members of a record that its schema does not describe are read as JSON without a
+/// schema is, so none is dropped or rounded.
 /// </summary>
 internal sealed class JsonSchemaCodec : Codec
 {
-    /// <summary>Its parameters tell it from a string that a converter has named so, whose text is taken as it is.
-    /// </summary>
-    private static readonly Schema AnyJson = JsonSchemaOfText with { Parameters = [("json.schema", "any")] };
+    /// <summary>Every number of so few characters survives as a double.</summary>
+    private const int SafeLength = 15;
 
+    private const long SafeInteger = 1L << 53;
+    private static readonly Coercion Reading = new() { HasExactNames = true };
     private readonly JsonSchema _schema;
+    private readonly JsonPart _root;
+    private readonly bool _isAnnotated;
     private readonly JsonOutput _output = new();
     private readonly JsonRecords _plain = new(withSchemas: false, replaceNull: false);
 
-    /// <summary>Whether a converter wrote the schema, which then describes every member.</summary>
-    private bool _isAnnotated;
+    /// <summary>By the inferred schema, and by the members that do not fit their declared types.</summary>
+    private readonly ConditionalWeakTable<Schema, Dictionary<string, Schema>> _extended = [];
 
     public JsonSchemaCodec(JsonSchema schema)
     {
         _schema = schema;
-        Schema = SchemaOf(schema.Root, ["#"], 0);
+        _root = JsonPart.Of(schema);
+        var types = new JsonSchemaTypes(_root);
+        Schema = types.Schema;
+        _isAnnotated = types.IsAnnotated;
     }
 
     public override Schema Schema { get; }
@@ -39,34 +46,47 @@ internal sealed class JsonSchemaCodec : Codec
     public static void WriteValue(Schema schema, Value value, bool isNumeric, JsonOutput output) =>
         Lowered(schema, value, isNumeric).WriteJson(output);
 
+    /// <summary>Turns JSON into a value of the schema.</summary>
+    /// <param name="schema">The schema.</param>
+    /// <param name="json">The JSON.</param>
+    /// <param name="checksDigits">Whether a number that a double would round does not fit.</param>
+    public static Value Raised(Schema schema, Value json, bool checksDigits = false) =>
+        Reading.Fit(schema, schema, Prepared(schema, json, checksDigits));
+
     public override (Schema? Schema, Value Value) Read(ReadOnlyMemory<byte> payload)
     {
+        if (JsonSchemaTypes.IsAny(Schema))
+            return _plain.Read(payload.ToArray());
+        var json = Parsed(payload);
         try
         {
-            return IsAny(Schema) ? _plain.Read(payload.ToArray())
-                : (Schema, Raised(Schema, Parsed(payload)));
+            return (Schema, _isAnnotated ? Raised(Schema, json) : WithOriginal(Raised(Schema, json, true), json));
         }
         catch (FieldException) when (!_isAnnotated && _schema.Validate(payload.Span) is null)
         {
-            return _plain.Read(payload.ToArray());
+            return Extended(payload, json);
         }
     }
 
     public override void Write(Schema? from, Value value, CodecOptions options, WireOutput output)
     {
         _output.Clear();
-
-        // A null that Coercion would add for an absent member may not be allowed, so only a converter's schema is used.
-        if ((_isAnnotated && from is not null ? Schema : from) is { } to)
-            WriteValue(to, options.Coercion.Fit(to, from, value), options.IsNumeric, _output);
-        else
+        var coercion = options.Coercion;
+        if (from is null)
             value.WriteJson(_output);
+        else if (_isAnnotated || coercion.IsByPosition)
+            WriteValue(Schema, coercion.Fit(Schema, from, value), options.IsNumeric, _output);
+        else
+            new JsonSchemaWriter(coercion.DropsUnknownFields).Write(_root, from, Typed(from, value, coercion))
+                .WriteJson(_output);
         if (options.Validates && _schema.Validate(_output.Written) is { } misfit)
             throw new FieldException(null, misfit);
         output.Raw(_output.Written);
     }
 
-    private static bool IsAny(Schema schema) => ReferenceEquals(schema.Parameters, AnyJson.Parameters);
+    /// <summary>Applies a value's own defaults. An inferred schema has none, and may not fit every item.</summary>
+    private static Value Typed(Schema from, Value value, Coercion coercion) =>
+        from.IsInferred ? value : (coercion with { ChecksDigits = false }).Fit(from, from, value);
 
     private static Value Parsed(ReadOnlyMemory<byte> json)
     {
@@ -86,7 +106,7 @@ internal sealed class JsonSchemaCodec : Codec
 
     private static Value Lowered(Schema schema, Value value, bool isNumeric) => value.Kind switch
     {
-        DataKind.String when IsAny(schema) => OfJsonText(value),
+        DataKind.String when JsonSchemaTypes.IsAny(schema) => OfJsonText(value),
         DataKind.Bytes when isNumeric && LogicalTypes.IsDecimal(schema) =>
             Value.OfJson(LogicalTypes.DecimalText(schema, value.Text!)),
         DataKind.Struct => Value.Of(new Struct(schema,
@@ -99,124 +119,75 @@ internal sealed class JsonSchemaCodec : Codec
         _ => value,
     };
 
-    private static Value Raised(Schema schema, Value json) => Coercion.To(schema, schema, Prepared(schema, json));
-
     /// <summary>Replaces the forms that only this format has, so that <see cref="Coercion"/> checks the rest.</summary>
-    private static Value Prepared(Schema? schema, Value json) => json.Kind switch
+    private static Value Prepared(Schema? schema, Value json, bool checksDigits) => json.Kind switch
     {
         DataKind.Null => json,
         _ when schema is null => json,
-        _ when IsAny(schema) => Value.OfUtf8(json.ToJson()),
-        DataKind.Integer or DataKind.Number when LogicalTypes.IsDecimal(schema) => Coercion.To(schema, null, json),
+        _ when JsonSchemaTypes.IsAny(schema) => Value.OfUtf8(json.ToJson()),
+        DataKind.Integer or DataKind.Number when schema.Logical.Kind == LogicalKind.Decimal && schema.Type == "bytes" =>
+            Coercion.To(schema, null, json),
+        DataKind.Integer or DataKind.Number when checksDigits && schema.Type == "double" && MayBeRounded(json) =>
+            (Reading with { ChecksDigits = true }).Fit(schema, null, json),
         DataKind.Array when schema.Keys is not null && EntryOf(schema) is var pair => Value.OfEntries(
             [.. json.Items.Select(item => Raised(pair, item).Struct!.Values).Select(EntryOf)]),
-        DataKind.Array => Value.OfItems([.. json.Items.Select(item => Prepared(schema.Items, item))]),
-        DataKind.Map => Value.OfEntries([.. json.Entries.Select(
-            entry => KeyValuePair.Create(entry.Key, Prepared(MemberOf(schema, entry.Key.Text!), entry.Value)))]),
+        DataKind.Array => Value.OfItems([.. json.Items.Select(item => Prepared(schema.Items, item, checksDigits))]),
+        DataKind.Map => Value.OfEntries([.. json.Entries.Select(entry =>
+            KeyValuePair.Create(entry.Key, Prepared(MemberOf(schema, entry.Key.Text!), entry.Value, checksDigits)))]),
         _ => json,
     };
+
+    /// <summary>Lets a sink that writes JSON pass on the record's outermost objects as they are.</summary>
+    private static Value WithOriginal(Value value, Value json) => (value.Kind, json.Kind) switch
+    {
+        (DataKind.Struct, DataKind.Map) =>
+            Value.Of(new Struct(value.Struct!.Schema, value.Struct.Values.Array!) { Original = json }),
+        (DataKind.Array, DataKind.Array) => Value.OfItems([.. value.Items.Zip(json.Items, WithOriginal)]),
+        (DataKind.Map, DataKind.Map) => Value.OfEntries([.. value.Entries.Zip(
+            json.Entries, (entry, given) => KeyValuePair.Create(entry.Key, WithOriginal(entry.Value, given.Value)))]),
+        _ => value,
+    };
+
+    private static bool MayBeRounded(Value number) => number.Kind == DataKind.Integer
+        ? number.AsInt64 is < -SafeInteger or > SafeInteger
+        : number.Utf8.Length > SafeLength || number.Utf8.Span.ContainsAny("eE"u8);
 
     private static KeyValuePair<Value, Value> EntryOf(ArraySegment<Value> pair) => new(pair[0], pair[1]);
 
     private static Schema? MemberOf(Schema owner, string name) =>
         owner.IndexOf(name) is >= 0 and var index ? owner.Fields![index].Schema : owner.Values;
 
-    private static JsonElement? Member(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member) ? member : null;
-
-    private static string? Text(JsonElement json, string name) =>
-        Member(json, name) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
-
-    private static int? Number(JsonElement json, string name) =>
-        Member(json, name) is { ValueKind: JsonValueKind.Number } it && it.TryGetInt32(out var number) ? number : null;
-
-    private static List<JsonElement> Items(JsonElement json, string name) =>
-        Member(json, name) is { ValueKind: JsonValueKind.Array } items ? [.. items.EnumerateArray()] : [];
-
-    /// <param name="json">A part of the schema.</param>
-    /// <param name="followed">The references that lead to it.</param>
-    /// <param name="depth">The number of enclosing parts.</param>
-    private Schema SchemaOf(JsonElement json, List<string> followed, int depth)
+    /// <summary>Keeps the declared types of the members that fit them, and infers those of the others.</summary>
+    private (Schema? Schema, Value Value) Extended(ReadOnlyMemory<byte> payload, Value json)
     {
-        CountType();
-        depth = Deeper(depth);
-        if (Text(json, "$ref") is { } reference)
-            return followed.Contains(reference) || Target(reference) is not { } target ? AnyJson
-                : SchemaOf(target, [.. followed, reference], depth);
-        if (Items(json, "oneOf").Concat(Items(json, "anyOf")).ToList() is { Count: > 0 } branches)
+        var plain = _plain.Read(payload.ToArray());
+        if (Schema.Fields is not { } declared || plain.Value.Struct is not { } row)
+            return plain;
+        var (fields, values, misfits) = (new List<Field>(), new List<Value>(), new List<int>());
+        foreach (var field in declared)
         {
-            var others = branches.FindAll(branch => Text(branch, "type") != "null");
-            return others is not [var only] || Member(json, "properties") is not null ? AnyJson
-                : SchemaOf(only, followed, depth) is var one && others.Count < branches.Count ? one.AsOptional() : one;
+            var at = row.Schema.IndexOf(field.Name);
+            try
+            {
+                var alone = Value.OfEntries(at < 0 ? [] : [json.Entries[at]]);
+                values.Add(Raised(Schema with { Fields = [field] }, alone, checksDigits: true).Struct!.Values[0]);
+                fields.Add(field);
+            }
+            catch (FieldException) when (at >= 0)
+            {
+                values.Add(row.Values[at]);
+                fields.Add(row.Schema.Fields![at]);
+                misfits.Add(at);
+            }
         }
-        List<string> types = Text(json, "type") is { } type ? [type] : Items(json, "type").ConvertAll(it => $"{it}");
-        var isOptional = types.Remove("null");
-        _isAnnotated |= (Member(json, "connect.index") ?? Member(json, "connect.type")) is not null;
-        if (types is not [var single] || Plain(json, single, followed, depth) is not { } plain)
-            return AnyJson;
-        var schema = LogicalTypes.Check(plain with
+        foreach (var (at, field) in row.Schema.Fields!.Index().Where(it => Schema.IndexOf(it.Item.Name) < 0))
         {
-            Optional = isOptional,
-            Name = Text(json, "title"),
-            Doc = Text(json, "description"),
-            Version = Number(json, "connect.version"),
-            Parameters = Member(json, "connect.parameters") is { ValueKind: JsonValueKind.Object } parameters
-                ? [.. parameters.EnumerateObject().Select(p => (p.Name, p.Value.ToString()))] : null,
-        });
-        return schema with { Default = DefaultOf(schema, Member(json, "default")) };
-    }
-
-    private static string? DefaultOf(Schema schema, JsonElement? json)
-    {
-        try
-        {
-            return json is not { ValueKind: not JsonValueKind.Null } given ? null
-                : Encoding.UTF8.GetString(Raised(schema, Value.OfJson(given.GetRawText())).ToJson());
+            values.Add(row.Values[at]);
+            fields.Add(field);
         }
-        catch (Exception unfit) when (unfit is FormatException or JsonException)
-        {
-            return null; // JSON Schema does not require a default to be valid.
-        }
-    }
-
-    private Schema? Plain(JsonElement json, string type, List<string> followed, int depth)
-    {
-        var connect = Text(json, "connect.type");
-        var (items, others) = (Member(json, "items"), Member(json, "additionalProperties"));
-        switch (type)
-        {
-            case "integer": return new Schema(connect is "int8" or "int16" or "int32" ? connect : "int64");
-            case "number" or "string" when connect == "bytes": return Schema.Bytes;
-            case "number": return connect == "float32" ? Schema.Float : Schema.Double;
-            case "string" or "boolean": return new Schema(type);
-            case "array" when items is { ValueKind: JsonValueKind.Object }:
-                var item = SchemaOf(items.Value, followed, depth);
-                return connect == "map" && item.Fields is [var key, var value]
-                    ? Schema.MapOf(key.Schema, value.Schema) : Schema.ArrayOf(item);
-            case "object" when Member(json, "properties") is { ValueKind: JsonValueKind.Object } properties:
-                var required = Items(json, "required").ConvertAll(name => $"{name}");
-                return new Schema("struct")
-                {
-                    Fields = [.. properties.EnumerateObject().DistinctBy(p => p.Name)
-                        .OrderBy(p => Number(p.Value, "connect.index") ?? int.MaxValue).Select(p => new Field(p.Name,
-                            SchemaOf(p.Value, followed, depth) is var field && (required.Contains(p.Name)
-                                || Member(p.Value, "connect.index") is not null) ? field : field.AsOptional()))],
-                };
-            case "object" when others is { ValueKind: JsonValueKind.Object }:
-                return Schema.MapOf(Schema.String, SchemaOf(others.Value, followed, depth));
-            default: return null;
-        }
-    }
-
-    /// <summary>Follows a reference within the schema; null for one to another schema.</summary>
-    private JsonElement? Target(string reference)
-    {
-        JsonElement? found = reference.StartsWith("#/", StringComparison.Ordinal) ? _schema.Root : null;
-        foreach (var part in reference.Split('/').Skip(1).Select(Uri.UnescapeDataString))
-        {
-            found = found is not { } owner ? null : Member(owner,
-                part.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal));
-        }
-        return found;
+        var (known, key) = (_extended.GetOrCreateValue(row.Schema), string.Join(',', misfits));
+        if (!known.TryGetValue(key, out var schema))
+            known[key] = schema = row.Schema with { Name = row.Schema.Name ?? Schema.Name, Fields = fields };
+        return (schema, Value.Of(new Struct(schema, values) { Original = json }));
     }
 }

@@ -81,6 +81,10 @@ public static class Logical
             output.Raw(type.Text(value)!);
         else if (type.IsEncoded(value))
             output.String(type.Text(value)!);
+        else if (value.Kind == DataKind.String && JsonSchemaTypes.IsAny(schema))
+            Codec.OfJsonText(value).WriteJson(output);
+        else if (value.Struct is { Original.IsNull: false } read)
+            read.Original.WriteJson(output);
         else if (value.Struct is { } row)
             WriteObject(row.Values.Count, row, static (row, i) => (row.Schema.Fields![i], row.Values[i]), output);
         else if (value.Kind == DataKind.Map)

@@ -15,13 +15,25 @@ internal sealed class ProtobufCodec : Codec
     private readonly ProtobufSchema _file;
     private readonly ProtobufField _root;
 
+    /// <summary>The fields whose times count nanoseconds instead of microseconds.</summary>
+    private readonly HashSet<FieldDescriptorProto> _inNanos;
+
+    /// <summary>Takes over once a record has had a time with digits below a microsecond, so that none is cut.</summary>
+    private ProtobufCodec? _finer;
+
     /// <param name="file">The schema.</param>
     /// <param name="message">The message's full name, with a leading dot.</param>
     public ProtobufCodec(ProtobufSchema file, string message)
+        : this(file, new FieldDescriptorProto { type = Kind.TypeMessage, TypeName = message }, [])
+    {
+    }
+
+    private ProtobufCodec(ProtobufSchema file, FieldDescriptorProto root, HashSet<FieldDescriptorProto> inNanos)
     {
         _file = file;
-        var type = MessageOf(message, NoParameters, []);
-        _root = new ProtobufField(new FieldDescriptorProto { type = Kind.TypeMessage })
+        _inNanos = inNanos;
+        var type = MessageOf(root, NoParameters, []);
+        _root = new ProtobufField(new ProtoMember(root, file.File, isInMap: false))
         {
             Message = type,
             IsJson = type.IsDynamic,
@@ -31,20 +43,42 @@ internal sealed class ProtobufCodec : Codec
 
     public override Schema Schema => _root.Schema;
 
-    public override (Schema? Schema, Value Value) Read(ReadOnlyMemory<byte> payload) =>
-        (Schema, ReadOne(_root, (0, payload), 0, isInJson: false));
+    public override (Schema? Schema, Value Value) Read(ReadOnlyMemory<byte> payload)
+    {
+        var codec = _finer ?? this;
+        try
+        {
+            return ReadBy(codec);
+        }
+        catch (FinerTimeException finer) when (!codec._inNanos.Contains(finer.Field))
+        {
+            _finer = new ProtobufCodec(_file, _root.Descriptor, [.. codec._inNanos, finer.Field]);
+            return Read(payload);
+        }
+        catch (OverflowException) when (codec != this)
+        {
+            return ReadBy(this); // Nanoseconds reach only from 1677 to 2262.
+        }
 
-    public override void Write(Schema? from, Value value, CodecOptions options, WireOutput output) =>
-        WriteMessage(_root, options.Coercion.Fit(Schema, from, value), output);
+        (Schema, Value) ReadBy(ProtobufCodec it) =>
+            (it.Schema, ReadOne(it._root, new WireValue(0, payload), 0, isInJson: false));
+    }
 
-    private static Value ReadOne(
-        ProtobufField field, (ulong Bits, ReadOnlyMemory<byte> Bytes) raw, int depth, bool isInJson)
+    public override void Write(Schema? from, Value value, CodecOptions options, WireOutput output)
+    {
+        var codec = _finer is { } finer && ReferenceEquals(from, finer.Schema) ? finer : this;
+        WriteMessage(codec._root, options.Coercion.Fit(codec.Schema, from, value), output);
+    }
+
+    private static Value ReadOne(ProtobufField field, WireValue raw, int depth, bool isInJson)
     {
         if (field.Message is { } message)
         {
             var values = ReadFields(message, raw.Bytes, Deeper(depth), isInJson || field.IsJson);
+            if (message.Known is { Unit: > 1 and var unit } && values[^1].AsInt64 % unit != 0)
+                throw new FinerTimeException(field.Descriptor);
             var value = message.Known?.Raise(values) ?? Value.Of(new Struct(
-                field.IsJson || field.IsRepeated ? message.Schema : field.Schema, values));
+                field.IsJson || field.Member.IsRepeated ? message.Schema : field.Schema, values));
             return field.IsJson && !isInJson ? AsJsonText(message.Schema, value) : value;
         }
         return field.Descriptor.type switch
@@ -59,56 +93,45 @@ internal sealed class ProtobufCodec : Codec
 
     private static Value[] ReadFields(ProtobufMessage message, ReadOnlyMemory<byte> payload, int depth, bool isInJson)
     {
-        var (fields, reader) = (message.Fields, new PayloadReader(payload));
-        var values = new Value[fields.Count];
-        Dictionary<int, List<Value>>? lists = null;
-        while (!reader.IsAtEnd)
-        {
-            var tag = reader.Varint();
-            var raw = ProtobufWire.Read((int)(tag & 7), reader);
-            if (!message.Indexes.TryGetValue((int)(tag >> 3), out var index))
-                continue;
-            var field = fields[index < 0 ? ~index : index];
-            var expected = index < 0 ? 0 : ProtobufWire.WireTypeOf(field.Descriptor.type);
-            var isPacked = (int)(tag & 7) != expected;
-            if (isPacked && (!field.IsRepeated || (tag & 7) != ProtobufWire.Delimited))
-                throw new FieldException(field.Descriptor.Name, "the wire type does not match the schema");
-            if (!field.IsRepeated)
-            {
-                values[index] = ReadOne(field, raw, depth, isInJson);
-                continue;
-            }
-            if (!(lists ??= []).TryGetValue(index, out var list))
-                lists[index] = list = [];
-            var packed = isPacked ? new PayloadReader(raw.Bytes) : null;
-            for (var isFirst = true; packed is null ? isFirst : !packed.IsAtEnd; isFirst = false)
-            {
-                raw = packed is null ? raw : ProtobufWire.Read(expected, packed);
-                list.Add(index < 0 ? ProtobufWire.ValueOf(Kind.TypeSint32, raw.Bits)
-                    : ReadOne(field, raw, depth, isInJson));
-            }
-        }
+        var found = ProtobufWire.Split(message.Layout, payload, out var extension);
+        if (extension != 0)
+            throw new FormatException($"{message.Name[1..]} has the extension {extension}, which neither its schema "
+                + "nor its references declare");
+        var values = new Value[message.Fields.Count];
         for (var i = 0; i < values.Length; i++)
         {
-            if (fields[i].IsRepeated)
-                values[i] = Collected(fields[i], lists?.GetValueOrDefault(i) ?? [], lists?.GetValueOrDefault(~i) ?? []);
-            else if (values[i].IsNull && !fields[i].HasPresence)
-                values[i] = ReadOne(fields[i], default, depth, isInJson);
+            var field = message.Fields[i];
+            var own = found[field.Index];
+            if (field.Member.IsRepeated)
+            {
+                var nulls = field.Nulls > 0 ? found[message.Layout.Indexes[field.Nulls]].Items : null;
+                values[i] = Collected(field, ReadItems(field, own.Items ?? [], depth, isInJson),
+                    nulls?.ConvertAll(it => PayloadReader.Unzigzag(it.Bits)) ?? []);
+            }
+            else if (own.IsPresent || !field.Member.HasPresence)
+            {
+                values[i] = ReadOne(field, own.Value, depth, isInJson);
+            }
         }
         return values;
     }
 
-    private static Value Collected(ProtobufField field, List<Value> items, List<Value> nulls)
+    private static List<Value> ReadItems(ProtobufField field, List<WireValue> items, int depth, bool isInJson) =>
+        items.ConvertAll(item => ReadOne(field, item, depth, isInJson));
+
+    private static Value Collected(ProtobufField field, List<Value> items, List<long> nulls)
     {
-        if (nulls is [{ AsInt64: -1 }])
+        if (nulls is [-1])
             return default;
+        if (items.Count > 1 && field.Message?.Layout.Descriptor.Options?.MapEntry == true)
+            items = [.. items.GroupBy(entry => entry.Struct!.Values[0], (_, same) => same.Last())];
         if (field.Schema.Keys is not null)
             return Value.OfEntries(
                 [.. items.Select(it => KeyValuePair.Create(it.Struct!.Values[0], it.Struct.Values[1]))]);
         var all = new Value[items.Count + nulls.Count];
         for (int i = 0, skipped = 0; i < all.Length; i++)
         {
-            if (skipped < nulls.Count && nulls[skipped].AsInt64 == i)
+            if (skipped < nulls.Count && nulls[skipped] == i)
                 skipped++;
             else
                 all[i] = i - skipped < items.Count ? items[i - skipped]
@@ -131,19 +154,18 @@ internal sealed class ProtobufCodec : Codec
         {
             try
             {
-                if (!values[i].IsNull && member.Descriptor.ShouldSerializeOneofIndex()
-                    && oneOfs?.Add(member.Descriptor.OneofIndex) == false)
+                if (!values[i].IsNull && member.Member.Oneof >= 0 && oneOfs?.Add(member.Member.Oneof) == false)
                     throw new FieldException(null, "another field of the same oneof is set");
-                if (member.IsRepeated)
+                if (member.Member.IsRepeated)
                     WriteRepeated(member, values[i], output);
                 else if (!values[i].IsNull)
                     WriteOne(member, values[i], output);
-                else if (member.Descriptor.label == FieldDescriptorProto.Label.LabelRequired)
+                else if (member.Member.IsRequired)
                     throw new FieldException(null, "the value is null, but is required");
             }
             catch (Exception wrong) when (wrong is FormatException or OverflowException)
             {
-                throw (wrong as FieldException ?? new FieldException(null, wrong.Message)).In(member.Descriptor.Name);
+                throw (wrong as FieldException ?? new FieldException(null, wrong.Message)).In(member.Name);
             }
         }
     }
@@ -152,11 +174,18 @@ internal sealed class ProtobufCodec : Codec
     {
         var (kind, start) = (field.Descriptor.type, output.Length);
         bool isZero;
-        if (ProtobufWire.WireTypeOf(kind) is var wireType and not ProtobufWire.Delimited)
+        if (field.Member.Wire == WireType.StartGroup)
+        {
+            ProtobufWire.WriteTag(field.Descriptor.Number, WireType.StartGroup, output);
+            WriteMessage(field, value, output);
+            ProtobufWire.WriteTag(field.Descriptor.Number, WireType.EndGroup, output);
+            isZero = false;
+        }
+        else if (field.Member.Wire != WireType.Bytes)
         {
             var bits = BitsOf(field, value);
-            output.Varint((ulong)field.Descriptor.Number << 3 | (uint)wireType);
-            ProtobufWire.WriteBits(kind, bits, output);
+            ProtobufWire.WriteTag(field.Descriptor.Number, field.Member.Wire, output);
+            ProtobufWire.WriteBits(field.Member.Wire, bits, output);
             isZero = bits == 0;
         }
         else
@@ -169,7 +198,7 @@ internal sealed class ProtobufCodec : Codec
             isZero = output.Length == prefix + 1;
             ProtobufWire.End(prefix, output);
         }
-        if (isZero && !field.HasPresence && !field.IsRepeated)
+        if (isZero && field.Member is { HasPresence: false, IsRepeated: false })
             output.Length = start;
     }
 
@@ -184,8 +213,7 @@ internal sealed class ProtobufCodec : Codec
     {
         var items = value.IsNull ? [] : value.Kind == DataKind.Array ? value.Items
             : [.. value.Entries.Select(entry => Value.Of(new Struct(field.Message!.Schema, [entry.Key, entry.Value])))];
-        var kind = field.Descriptor.type;
-        var packed = ProtobufWire.WireTypeOf(kind) != ProtobufWire.Delimited && items.Any(item => !item.IsNull)
+        var packed = field.Member.IsPackable && items.Any(item => !item.IsNull)
             ? ProtobufWire.Begin(field.Descriptor.Number, output) : -1;
         List<int> nulls = value.IsNull && field.Nulls > 0 ? [-1] : [];
         for (var i = 0; i < items.Count; i++)
@@ -193,7 +221,7 @@ internal sealed class ProtobufCodec : Codec
             if (items[i].IsNull)
                 nulls.Add(field.Nulls > 0 ? i : throw new FormatException("a repeated field cannot hold null"));
             else if (packed >= 0)
-                ProtobufWire.WriteBits(kind, BitsOf(field, items[i]), output);
+                ProtobufWire.WriteBits(field.Member.Wire, BitsOf(field, items[i]), output);
             else
                 WriteOne(field, items[i], output);
         }
@@ -245,74 +273,78 @@ internal sealed class ProtobufCodec : Codec
     }
 
     private ProtobufMessage MessageOf(
-        string name, Dictionary<string, string> parameters, List<ProtobufMessage> enclosing)
+        FieldDescriptorProto owner, Dictionary<string, string> parameters, List<ProtobufMessage> enclosing)
     {
-        var (message, type) = (new ProtobufMessage(name), _file.Messages[name]);
+        var name = owner.TypeName;
+        var message = new ProtobufMessage(name, _file.LayoutOf(name) ?? throw new FormatException(
+            $"the field {owner.Name} has the type {name}, which neither its schema nor its references declare"));
         Deeper(enclosing.Count);
         enclosing.Add(message);
-        var options = type.Fields.ConvertAll(field => (Field: field,
-            Parameters: _file.ParamsOf(field).DistinctBy(p => p.Key).ToDictionary(p => p.Key, p => p.Value)));
+        var options = Array.ConvertAll(message.Layout.Members, member => (Member: member,
+            Parameters: _file.ParamsOf(member.Descriptor).DistinctBy(p => p.Key).ToDictionary(p => p.Key, p =>
+                p.Value)));
         var nulls = options.Where(it => it.Parameters.ContainsKey(ProtobufText.NullsOf))
-            .ToLookup(it => it.Parameters[ProtobufText.NullsOf], it => it.Field.Number);
-        foreach (var (field, own) in options.Where(it => !it.Parameters.ContainsKey(ProtobufText.NullsOf)))
-        {
-            var member = FieldOf(field, own, nulls[field.Name].FirstOrDefault(), enclosing);
-            message.Indexes[field.Number] = message.Fields.Count;
-            if (member is { IsRepeated: true, Nulls: > 0 })
-                message.Indexes[member.Nulls] = ~message.Fields.Count;
-            message.Fields.Add(member);
-        }
+            .ToLookup(it => it.Parameters[ProtobufText.NullsOf], it => it.Member.Descriptor.Number);
+        foreach (var (member, own) in options.Where(it => !it.Parameters.ContainsKey(ProtobufText.NullsOf)))
+            message.Fields.Add(FieldOf(member, own, nulls[member.Descriptor.Name].FirstOrDefault(), enclosing));
         enclosing.RemoveAt(enclosing.Count - 1);
         var isWrapper = message.Fields.Count == 1 && (options[0].Parameters.ContainsKey(ProtobufText.Wrapped)
             || (name.StartsWith(Google, StringComparison.Ordinal) && name.EndsWith("Value", StringComparison.Ordinal)));
         message.Known = message.IsDynamic ? Dynamic(name)
             : isWrapper ? new(message.Fields[0].Schema, fields => fields[0], value => [value])
-            : ProtobufKnown.Of(name, parameters);
+            : ProtobufKnown.Of(name, parameters, _inNanos.Contains(owner));
         message.Schema = message.Known?.Schema ?? new Schema("struct")
         {
-            Name = type.Name.StartsWith(ProtobufText.Unnamed, StringComparison.Ordinal) ? null : name[1..],
-            Fields = [.. message.Fields.Select(field => new Field(field.Descriptor.Name, field.Schema))],
+            Name = message.Layout.Descriptor.Name.StartsWith(ProtobufText.Unnamed, StringComparison.Ordinal) ? null
+                : name[1..],
+            Fields = [.. message.Fields.Select(field => new Field(field.Name, field.Schema))],
         };
         return message;
     }
 
-    private ProtobufField FieldOf(FieldDescriptorProto descriptor, Dictionary<string, string> parameters, int nulls,
-        List<ProtobufMessage> enclosing)
+    private ProtobufField FieldOf(
+        ProtoMember member, Dictionary<string, string> parameters, int nulls, List<ProtobufMessage> enclosing)
     {
         CountType();
-        var isProto2 = _file.File.Syntax != "proto3"
-            && !enclosing[^1].Name.StartsWith(".google.", StringComparison.Ordinal)
-            && enclosing[^1].Name != ".confluent.type.Decimal";
-        var field = new ProtobufField(descriptor)
+        var (descriptor, owner) = (member.Descriptor, enclosing[^1]);
+        var isTaken = member.Extension is not null && owner.Fields.Exists(other => other.Name == descriptor.Name);
+        var field = new ProtobufField(member)
         {
+            Name = isTaken ? $"{descriptor.Name}_{descriptor.Number}"
+                : parameters.GetValueOrDefault(ProtobufText.FieldName, descriptor.Name),
+            Index = owner.Layout.Indexes[descriptor.Number],
             Enum = descriptor.type == Kind.TypeEnum ? _file.Enums[descriptor.TypeName] : null,
-            HasPresence = descriptor.type == Kind.TypeMessage || descriptor.Proto3Optional || isProto2
-                || descriptor.ShouldSerializeOneofIndex(),
             Nulls = nulls,
         };
-        if (descriptor.type == Kind.TypeMessage)
+        if (member.IsMessage)
         {
             field.Message = enclosing.Find(outer => outer.Name == descriptor.TypeName);
             field.IsJson = field.Message is not null
-                || (field.Message = MessageOf(descriptor.TypeName, parameters, enclosing)).IsDynamic;
+                || (field.Message = MessageOf(descriptor, parameters, enclosing)).IsDynamic;
         }
-        var isMap = field
-            is { IsRepeated: true, IsJson: false, Message.Schema.Fields: [{ Name: "key" }, { Name: "value" }] }
+        var isMap = member.IsRepeated
+            && field is { IsJson: false, Message.Schema.Fields: [{ Name: "key" }, { Name: "value" }] }
             && (parameters.GetValueOrDefault("connect.type") == "map"
                 || descriptor.TypeName.EndsWith("Entry", StringComparison.Ordinal));
         var schema = Described(field.IsJson ? JsonSchemaOfText
             : isMap ? Schema.MapOf(field.Message!.Fields[0].Schema, field.Message.Fields[1].Schema)
             : field.Message?.Schema ?? ProtobufWire.SchemaOf(descriptor.type), parameters);
-        if (field.IsRepeated && !isMap)
+        if (member.IsRepeated && !isMap)
             schema = Schema.ArrayOf(schema with { Optional = nulls > 0 }) with
             {
                 Name = parameters.GetValueOrDefault("connect.array.name"),
             };
         field.Schema = schema with
         {
-            Optional = field.IsRepeated ? nulls > 0 : field.HasPresence,
+            Optional = member.IsRepeated ? nulls > 0 : member.HasPresence,
             Default = parameters.GetValueOrDefault("connect.default"),
         };
         return field;
+    }
+
+    private sealed class FinerTimeException(FieldDescriptorProto field)
+        : FormatException($"the time in the field {field.Name} has more digits than its type can hold")
+    {
+        public FieldDescriptorProto Field { get; } = field;
     }
 }

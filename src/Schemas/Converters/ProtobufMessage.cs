@@ -1,18 +1,18 @@
 using Google.Protobuf.Reflection;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Formats;
 
 namespace Millrace.Schemas.Converters;
 
 /// <summary>A message type at one place of a schema, with its form in Connect's data model.</summary>
-internal sealed class ProtobufMessage(string name)
+internal sealed class ProtobufMessage(string name, ProtoLayout layout)
 {
     /// <summary>The full name, with a leading dot.</summary>
     public string Name { get; } = name;
 
     public List<ProtobufField> Fields { get; } = [];
 
-    /// <summary>The index of each field by its number; for a field's list of nulls, the complement.</summary>
-    public Dictionary<int, int> Indexes { get; } = [];
+    public ProtoLayout Layout { get; } = layout;
 
     public Schema Schema { get; set; } = Schema.String;
 
@@ -25,11 +25,17 @@ internal sealed class ProtobufMessage(string name)
 }
 
 /// <summary>A field of a <see cref="ProtobufMessage"/>.</summary>
-internal sealed class ProtobufField(FieldDescriptorProto descriptor)
+internal sealed class ProtobufField(ProtoMember member)
 {
-    public FieldDescriptorProto Descriptor { get; } = descriptor;
+    public ProtoMember Member { get; } = member;
 
-    public bool IsRepeated => Descriptor.label == FieldDescriptorProto.Label.LabelRepeated;
+    public FieldDescriptorProto Descriptor => Member.Descriptor;
+
+    /// <summary>The name in Connect's schema.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>The position among the members of the message's layout.</summary>
+    public int Index { get; init; }
 
     public Schema Schema { get; set; } = Schema.String;
 
@@ -39,9 +45,6 @@ internal sealed class ProtobufField(FieldDescriptorProto descriptor)
 
     /// <summary>Whether the value is JSON text, because the message is recursive or dynamic.</summary>
     public bool IsJson { get; set; }
-
-    /// <summary>Whether an absent field is null. Otherwise it is zero or empty, and those are not written.</summary>
-    public bool HasPresence { get; init; }
 
     /// <summary>The number of the field that lists this one's nulls; 0 if there is none.</summary>
     public int Nulls { get; init; }

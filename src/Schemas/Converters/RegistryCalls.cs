@@ -16,15 +16,8 @@ internal sealed class RegistryCalls(Func<ISchemaRegistry?> open)
     public (RegistrySchema Found, ParsedSchema Parsed)? Load(
         string what, Func<ISchemaRegistry, CancellationToken, Task<RegistrySchema?>> find) =>
         Call<(RegistrySchema, ParsedSchema)?>(what, async (registry, cancellation) =>
-        {
-            if (await find(registry, cancellation) is not { } found)
-                return null;
-            var references = await registry.ResolveAsync(found, cancellation);
-            var format = SchemaFormats.Parse(found.Schema.Type)
-                ?? throw new FormatException($"{what} has the unknown type {found.Schema.Type}");
-            return (found, ParsedSchema.Parse(format, found.Schema.Text,
-                [.. references.Select(it => new ReferencedSchema(it.Key, it.Value))], isNew: false));
-        });
+            await find(registry, cancellation) is { } found ? (found, await registry.ParseAsync(found, cancellation))
+                : null);
 
     public (RegistrySchema Found, ParsedSchema Parsed)? Version(string subject, int version = ISchemaRegistry.Latest) =>
         Load($"the subject {subject}", (registry, stop) => registry.GetVersionAsync(subject, version, stop));

@@ -24,8 +24,7 @@ public sealed class RegistryConverter : IRecordConverter
 
     /// <summary>By topic too, because each context has its own ids, and the topic's subject selects the context.
     /// </summary>
-    private readonly Dictionary<(WireFrame, string), (ParsedSchema Schema, List<(int[] Indexes, Codec Codec)> Codecs)>
-        _read = [];
+    private readonly Dictionary<(WireFrame, string), Readers> _read = [];
 
     /// <summary>The required fields in which a source has had to write null, such as NaN in a decimal.</summary>
     private readonly HashSet<(string?, string)> _optional = [];
@@ -87,14 +86,15 @@ public sealed class RegistryConverter : IRecordConverter
             header = headers[i].Key == _header ? headers[i].Value : header;
         var frame = WireFrame.Read(header ?? bytes);
         if (!_read.TryGetValue((frame, topic), out var known))
-            _read[(frame, topic)] = known = (Load(frame, topic), []);
+            _read[(frame, topic)] = known = Load(frame, topic);
         var (payload, indexes) = frame.Split(bytes, header, known.Schema.Format == SchemaFormat.Protobuf);
         foreach (var (path, codec) in known.Codecs)
         {
             if (path.AsSpan().SequenceEqual(indexes))
                 return codec.Read(payload);
         }
-        known.Codecs.Add((indexes, Codec.Of(known.Schema, indexes)));
+        known.Codecs.Add((indexes,
+            known.Latest is null ? Codec.Of(known.Schema, indexes) : Codec.Of(known.Schema, indexes, known.Latest)));
         return known.Codecs[^1].Codec.Read(payload);
     }
 
@@ -109,7 +109,7 @@ public sealed class RegistryConverter : IRecordConverter
         _ => throw new FieldException(null, "the value has no schema, which a schema registry needs"),
     };
 
-    private ParsedSchema Load(WireFrame frame, string topic)
+    private Readers Load(WireFrame frame, string topic)
     {
         if (_read.Count >= MaxCached)
             _read.Clear();
@@ -117,8 +117,8 @@ public sealed class RegistryConverter : IRecordConverter
         {
             if (_registry.Load($"schema {frame}", (registry, stop) => frame.Guid is { } guid
                 ? registry.GetByGuidAsync(guid, stop)
-                : registry.GetByIdAsync(frame.Id, _subjects.OfTopic(topic), stop)) is var (_, parsed))
-                return parsed;
+                : registry.GetByIdAsync(frame.Id, _subjects.OfTopic(topic), stop)) is var (found, parsed))
+                return new Readers(parsed, _subjects.LatestFor(topic, found));
             _unknown = (frame, topic, Environment.TickCount64 + UnknownForMs);
         }
         throw new FormatException($"the registry has no schema {frame}; check the converter's schema.registry.url");
@@ -149,5 +149,12 @@ public sealed class RegistryConverter : IRecordConverter
             topics[topic] = writer = _subjects.WriterOf(topic, schema, _optional);
         _last = (topic, schema, writer);
         return writer;
+    }
+
+    /// <param name="Schema">The schema with which records were written.</param>
+    /// <param name="Latest">The schema with which they are read, if that is another.</param>
+    private sealed record Readers(ParsedSchema Schema, ParsedSchema? Latest)
+    {
+        public List<(int[] Indexes, Codec Codec)> Codecs { get; } = [];
     }
 }

@@ -45,7 +45,8 @@ internal static class RegistryProperties
         new(SchemaRegistries.Url, ConfigType.String, "", "The registry's URLs; by default the server's own registry"),
         Switch("auto.register.schemas", true, "Register each new schema"),
         Switch("normalize.schemas", false, "Normalize schemas when they are registered or looked up"),
-        Switch("use.latest.version", false, "Without auto.register.schemas: write with the subject's latest version"),
+        Switch("use.latest.version", false, "Read with the subject's latest version, and write with it if "
+            + "auto.register.schemas is false"),
         Switch("latest.compatibility.strict", true, "Stop at a field that the latest version lacks; else leave it out"),
         new("use.schema.id", ConfigType.Int, "-1", "Without auto.register.schemas: write with this schema",
             AtLeast(-1)),

@@ -16,6 +16,16 @@ internal static class SchemaChanges
         .SelectMany(pair => pair.Now.Fields!.Select(f => f.Name).Where(name => Find(pair.Old, name) is null))
             .Distinct();
 
+    /// <summary>Whether a struct would be written without any of its fields.</summary>
+    public static bool SharesNoField(Schema registered, Schema now) => Pairs(registered, now).Any(pair =>
+        pair.Now.Fields!.Count > 0 && (pair.Old.Fields!.Count > 0 || ReferenceEquals(pair.Now, now))
+        && !pair.Old.Fields!.Any(field => Has(pair.Now, field.Name)));
+
+    /// <summary>Whether a struct has a field that <see cref="Coercion"/> would write to one of this name.</summary>
+    public static bool Has(Schema owner, string name) => owner.Fields?.Any(field => field.Name == name
+        || field.Name.Equals(name.Replace("_", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase))
+        == true;
+
     /// <summary>The required fields that are optional in the older schema, each with its struct's name.</summary>
     public static IEnumerable<(string? Struct, string Field)> OptionalIn(Schema old, Schema now) =>
         from pair in Pairs(old, now)

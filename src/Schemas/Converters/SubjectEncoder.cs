@@ -10,9 +10,6 @@ namespace Millrace.Schemas.Converters;
 /// <summary>Encodes JSON that a user wrote by a version of a subject, in the wire format. Owned by one task.</summary>
 public sealed class SubjectEncoder
 {
-    private const string InvalidDecimal = ". The schema has a decimal that Avro treats as plain bytes: its precision "
-        + "and scale must be numbers without quotes, and the scale at most the precision";
-
     private readonly SubjectWriter _writer;
     private readonly WireOutput _output = new();
 
@@ -54,10 +51,7 @@ public sealed class SubjectEncoder
         }
         catch (FieldException wrong)
         {
-            var cause = _writer.Codec is AvroCodec avro && wrong.Message.Contains("bytes", StringComparison.Ordinal)
-                && AvroInput.HasInvalidDecimal(avro.Root) ? InvalidDecimal : "";
-            throw new FormatException(
-                $"{(wrong.Field is null ? "" : $"field {wrong.Field}: ")}{wrong.Message}{cause}", wrong);
+            throw new FormatException($"{(wrong.Field is null ? "" : $"field {wrong.Field}: ")}{wrong.Message}", wrong);
         }
     }
 

@@ -14,6 +14,9 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
 {
     private const int MaxCached = 1000;
 
+    /// <summary>How many earlier versions are searched for the number of a Protobuf field that returns.</summary>
+    private const int MaxHistory = 20;
+
     /// <summary>By subject and schema, for transforms that give every record a new but equal schema object.</summary>
     private readonly Dictionary<(string Subject, string Schema), SubjectWriter> _writers = [];
 
@@ -52,8 +55,20 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     /// <summary>Returns the subject of a topic's records; null if it is named after their schemas.</summary>
     public string? OfTopic(string topic) => topic.Length > 0 && IsByTopic ? $"{topic}-{Part}" : null;
 
+    /// <summary>Returns the version with which use.latest.version reads a record; null if that is its own.</summary>
+    public ParsedSchema? LatestFor(string topic, RegistrySchema written)
+    {
+        if (!Is("use.latest.version") || (OfTopic(topic) ?? written.Subject) is not { } name)
+            return null;
+        var subject = SubjectNames.InContextOf(written.Subject, name);
+        var (latest, parsed) = registry.Version(subject) ?? throw new SubjectException(
+            $"the subject {subject} does not exist", "register it, or set use.latest.version=false");
+        return latest.Id == written.Id ? null : parsed;
+    }
+
     /// <summary>Returns a writer that needs no registry, and whose records have no id.</summary>
-    public SubjectWriter LocalWriterOf(Schema schema) => WriterOf(0, schema, TextOf(schema, isOpen: false));
+    public SubjectWriter LocalWriterOf(Schema schema) =>
+        WriterOf(0, schema, TextOf(schema, false, ProtobufNumbers.None));
 
     /// <summary>Returns a writer for the message of a schema that has this name, or else for its first one.</summary>
     public static SubjectWriter WriterOf(int id, ParsedSchema parsed, string? message, CodecOptions options)
@@ -90,11 +105,11 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
         Validates = Is("json.fail.invalid.schema"),
     };
 
-    private SchemaText TextOf(Schema schema, bool isOpen) => new(format.Name(), format switch
+    private SchemaText TextOf(Schema schema, bool isOpen, ProtobufNumbers numbers) => new(format.Name(), format switch
     {
         SchemaFormat.Avro => new AvroText(Is("connect.meta.data"), Is("scrub.invalid.names")).Of(schema),
         SchemaFormat.Protobuf => new ProtobufText(
-            Is("optional.for.nullables"), Is("wrapper.for.nullables"), Is("scrub.invalid.names")).Of(schema),
+            Is("optional.for.nullables"), Is("wrapper.for.nullables"), Is("scrub.invalid.names")).Of(schema, numbers),
         _ => new JsonSchemaText(isOpen, CodecOptions().IsNumeric).Of(schema),
     }, []);
 
@@ -110,12 +125,18 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
         var isOpen = format == SchemaFormat.Json && (options["object.additional.properties"] is { Length: > 0 } given
             ? given == "true" : registry.Version(subject)?.Parsed is JsonSchema latest
                 && !latest.Canonical.Contains("\"additionalProperties\":false", StringComparison.Ordinal));
-        var (text, normalize) = (TextOf(schema, isOpen), Is("normalize.schemas"));
+        var numbers = format == SchemaFormat.Protobuf ? ProtobufNumbers.Of(History(subject)) : ProtobufNumbers.None;
+        var (text, normalize) = (TextOf(schema, isOpen, numbers), Is("normalize.schemas"));
         if (!Registers)
         {
-            var found = registry.Call(
-                $"the subject {subject}", (it, stop) => it.FindAsync(subject, text, normalize, stop));
-            return found is not null ? WriterOf(found.Id, schema, text) : throw new SubjectException(
+            // The schema may also be an older version, with its fields numbered by position.
+            foreach (var form in new[] { text, TextOf(schema, isOpen, ProtobufNumbers.None) }.DistinctBy(it => it.Text))
+            {
+                if (registry.Call($"the subject {subject}", (it, stop) => it.FindAsync(subject, form, normalize, stop))
+                    is { } found)
+                    return WriterOf(found.Id, schema, form);
+            }
+            throw new SubjectException(
                 $"the subject {subject} lacks the records' schema{Changes(subject, ISchemaRegistry.Latest, schema)}",
                 $"set auto.register.schemas=true or use.latest.version=true, or register this schema: {text.Text}");
         }
@@ -143,6 +164,20 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
         }
     }
 
+    /// <summary>Returns the latest version, and the earlier ones if it has dropped a field.</summary>
+    private IEnumerable<ProtobufSchema> History(string subject)
+    {
+        if (registry.Version(subject) is not (var found, ProtobufSchema latest))
+            yield break;
+        yield return latest;
+        var count = latest.Canonical.Contains("reserved ", StringComparison.Ordinal) ? MaxHistory : 0;
+        for (var version = found.Version - 1; version >= Math.Max(1, found.Version - count); version--)
+        {
+            if (registry.Version(subject, version)?.Parsed is ProtobufSchema earlier)
+                yield return earlier;
+        }
+    }
+
     private string Changes(string subject, int version, Schema schema) =>
         registry.Version(subject, version) is var (_, old)
         && string.Join(", ", SchemaChanges.Between(Codec.Of(old, []).Schema, schema)) is { Length: > 0 } changes
@@ -158,14 +193,33 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
         if (parsed.Format != format)
             throw new SubjectException(
                 $"{name} is {parsed.Format.Name()}, not {format.Name()}", "choose its converter");
+        var message = parsed is ProtobufSchema file ? MessageFor(file, schema, name) : null;
+        name = message is null ? name : $"the message {message} of {name}";
         var codec = CodecOptions();
         var isStrict = Is(id < 0 ? "latest.compatibility.strict" : "id.compatibility.strict");
-        var writer = WriterOf(found.Id, parsed, schema.Name,
+        var writer = WriterOf(found.Id, parsed, message,
             codec with { Coercion = codec.Coercion with { DropsUnknownFields = !isStrict, ChecksDigits = true } });
+        if (SchemaChanges.SharesNoField(writer.Codec.Schema, schema))
+            throw new SubjectException($"{name} has none of the records' fields",
+                "register a version that has them, and restart the connector, which continues with this record");
         return isStrict && SchemaChanges.Missing(writer.Codec.Schema, schema).ToList() is { Count: > 0 } missing
             ? throw new SubjectException($"{name} lacks {string.Join(", ", missing.Select(field => $"\"{field}\""))}",
                 "register a version that has every field, and restart the connector, which continues with this record; "
                 + $"or leave such fields out with {(id < 0 ? "latest" : "id")}.compatibility.strict=false")
             : writer;
+    }
+
+    /// <summary>Chooses the message that has the schema's name, or else the one that has most of its fields.</summary>
+    private static string? MessageFor(ProtobufSchema file, Schema schema, string version)
+    {
+        if (file.IndexesOf($".{schema.Name}") is not null)
+            return schema.Name;
+        var best = file.Messages.Where(it => file.IndexesOf(it.Key) is not null)
+            .GroupBy(it => it.Value.Fields.Count(field => SchemaChanges.Has(schema, field.Name)), it => it.Key[1..])
+            .MaxBy(same => same.Key)?.ToList() ?? [];
+        return best.Count == 0 || best.Contains(file.Name!) ? file.Name
+            : best is [var only] ? only
+            : throw new SubjectException($"the records fit the messages {string.Join(", ", best)} of {version} alike",
+                "name one of them in schema.name of the transform SetSchemaMetadata");
     }
 }

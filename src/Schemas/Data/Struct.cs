@@ -12,6 +12,12 @@ public sealed class Struct(Schema schema, IReadOnlyList<Value> values)
     /// <summary>Not an interface, whose calls on an array cost more than reading the value.</summary>
     public ArraySegment<Value> Values => _values;
 
+    /// <summary>
+    /// The JSON object that the struct was read from, without the nulls and defaults of absent members; null if there
+    /// is none.
+    /// </summary>
+    public Value Original { get; init; }
+
     /// <summary>The value of a field; its default where it is null, and null where there is no such field.</summary>
     public Value this[string field] => Schema.IndexOf(field) is var index and >= 0 ? At(index) : default;
 

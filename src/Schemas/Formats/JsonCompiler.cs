@@ -64,6 +64,7 @@ internal sealed class JsonCompiler(JsonResources resources, bool isStrict)
             schema.Constant = kind == JsonValueKind.True;
         else if (kind != JsonValueKind.Object)
             Refuse(_spot.Json, $"expected an object or boolean{place}, found {$"{kind}".ToUpperInvariant()}");
+        schema.Json = _spot.Json;
         schema.HasDefault = _members.ContainsKey("default");
         if (Draft <= 7 && _members.TryGetValue("$ref", out var only))
             _members = new() { ["$ref"] = only };
@@ -169,7 +170,7 @@ internal sealed class JsonCompiler(JsonResources resources, bool isStrict)
             return regex;
         if (_patterns.Count >= SchemaLimits.MaxPatterns && isStrict)
             throw Error(_spot, json, $"it has more than {SchemaLimits.MaxPatterns} different patterns");
-        (regex, var problem) = JsonPatterns.Compile(pattern, isLinear: _patterns.Count < SchemaLimits.MaxPatterns);
+        (regex, var problem) = JsonPatterns.Compile(pattern, _patterns.Count < SchemaLimits.MaxLinearPatterns);
         if (problem is not null)
             Refuse(json, $"the pattern {InvalidSchemaException.Excerpt(pattern)} {problem}");
         return _patterns[pattern] = regex;

@@ -59,7 +59,11 @@ internal sealed class JsonResources
     {
         var parts = target.Split('#', 2);
         var fragment = Uri.UnescapeDataString(parts.ElementAtOrDefault(1) ?? "");
-        if (!(Combine(from.Base, parts[0]) is { } uri && _named.TryGetValue(Name(uri), out var spot))
+        var uri = Combine(from.Base, parts[0]);
+        if (uri is not null && !_named.ContainsKey(Name(uri)) && !_named.ContainsKey(parts[0])
+            && JsonMetaSchemas.TextOf(uri) is { } builtIn)
+            Add(builtIn, new ReferencedSchema(Name(uri), builtIn), uri, 7);
+        if (!(uri is not null && _named.TryGetValue(Name(uri), out var spot))
             && !_named.TryGetValue(parts[0], out spot))
             return null;
         var anchor = fragment.Length == 0 ? RecursiveAnchor : fragment;
@@ -127,7 +131,11 @@ internal sealed class JsonResources
     private JsonSpot Identify(JsonSpot spot, Members members)
     {
         var id = Text(spot.File.Draft == 4 ? "id" : "$id")?.Split('#', 2);
-        if (id is [[_, ..] address, ..] && Combine(spot.Base, address) is { } uri)
+
+        // Up to draft 7 the siblings of $ref are ignored. Generators still give a document its address there.
+        var isIgnored = spot.File.Draft <= 7 && members.ContainsKey("$ref")
+            && spot.Key.Item2 != spot.File.Source.Offset(spot.File.Source.Root);
+        if (!isIgnored && id is [[_, ..] address, ..] && Combine(spot.Base, address) is { } uri)
         {
             spot = spot with { Base = _bases[spot.Key] = uri };
             _named.TryAdd(Name(uri), spot);

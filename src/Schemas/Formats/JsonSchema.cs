@@ -5,14 +5,13 @@ namespace Millrace.Schemas.Formats;
 
 public sealed class JsonSchema : ParsedSchema
 {
-    private readonly Subschema _compiled;
     private readonly int _size;
 
     internal JsonSchema(string text, IReadOnlyList<ReferencedSchema> references, bool isNew)
     {
         var resources = new JsonResources(text, references);
         var compiler = new JsonCompiler(resources, isNew);
-        (Root, _compiled, _size) = (resources.Root.Json, compiler.Compile(), compiler.Size);
+        (Root, Compiled, _size) = (resources.Root.Json, compiler.Compile(), compiler.Size);
         Canonical = Print(sorts: false);
     }
 
@@ -26,11 +25,13 @@ public sealed class JsonSchema : ParsedSchema
 
     public override string? Name => JsonSource.Text(JsonSource.Members(Root).GetValueOrDefault("title"));
 
+    internal Subschema Compiled { get; }
+
     public override string? Validate(ReadOnlySpan<byte> payload, ReadOnlySpan<int> messageIndexes = default) =>
-        JsonValues.Validate(_compiled, _size, payload);
+        JsonValues.Validate(Compiled, _size, payload);
 
     internal override IEnumerable<Finding> Read(ParsedSchema writer, Effort effort, bool lenient) =>
-        new JsonCompatibility(effort, lenient).Compare(((JsonSchema)writer)._compiled, _compiled);
+        new JsonCompatibility(effort, lenient).Compare(((JsonSchema)writer).Compiled, Compiled);
 
     private string Print(bool sorts) => new StringBuilder().Json(Root, sorts, isExact: true).ToString();
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -17,6 +18,7 @@ internal ref struct JsonValues
     private readonly bool _explains;
     private Misfit? _misfit;
     private long _stepsLeft;
+    private TimeSpan _backtracking;
     private int _depth;
 
     /// <summary>The steps allow every subschema to visit every token, which only exponential schemas exceed.</summary>
@@ -155,7 +157,19 @@ internal ref struct JsonValues
         }
 
         return FitsCount(length, rules.Min, rules.Max, "characters")
-            && (rules.Pattern?.IsMatch(text) != false || Fail("does not match the pattern {0}", rules.Source));
+            && (rules.Pattern is null || Matches(rules.Pattern, text)
+                || Fail("does not match the pattern {0}", rules.Source));
+    }
+
+    /// <summary>The patterns that backtrack share one time limit, however many strings the value has.</summary>
+    private bool Matches(Regex pattern, scoped ReadOnlySpan<char> text)
+    {
+        if (pattern.Options.HasFlag(RegexOptions.NonBacktracking))
+            return pattern.IsMatch(text);
+        var start = Stopwatch.GetTimestamp();
+        var isMatch = pattern.IsMatch(text);
+        _backtracking += Stopwatch.GetElapsedTime(start);
+        return _backtracking <= JsonPatterns.Timeout ? isMatch : throw new RegexMatchTimeoutException();
     }
 
     private bool FitsNumber(NumberRules rules, ReadOnlySpan<byte> number) =>
@@ -210,7 +224,7 @@ internal ref struct JsonValues
         _stepsLeft -= rules.Patterns.Length;
         foreach (var (pattern, schema) in rules.Patterns)
         {
-            if (!pattern.IsMatch(_tape.Text(name)))
+            if (!Matches(pattern, _tape.Text(name)))
                 continue;
             isKnown = true;
             if (!Fits(schema, name + 1))

@@ -6,7 +6,7 @@ namespace Millrace.Schemas.Formats;
 /// <summary>
 /// Finds patterns such as <c>(a+)+</c>, on which the backtracking engines of clients take exponential time. That
 /// happens if the pattern's position automaton has two different paths for one text within a loop. The check is
-/// bounded, and a pattern that exceeds the bound passes, because the server's own engine does not backtrack.
+/// bounded, and a pattern that exceeds the bound passes, because the server's own matches are bounded too.
 /// </summary>
 internal sealed partial class PatternAmbiguity
 {
@@ -21,7 +21,7 @@ internal sealed partial class PatternAmbiguity
 
     private PatternAmbiguity(string pattern) => _pattern = pattern;
 
-    /// <param name="pattern">A valid pattern without lookarounds and backreferences.</param>
+    /// <param name="pattern">A valid pattern.</param>
     public static bool IsExponential(string pattern)
     {
         var check = new PatternAmbiguity(pattern);
@@ -34,7 +34,7 @@ internal sealed partial class PatternAmbiguity
     private static partial Regex RepeatedGroup();
 
     [GeneratedRegex(
-        @"\G(?:\((?:\?(?:[a-z-]*:|<\w+>)?)?|\[\^?\]?(?:\\.|[^\]\\])*\]|\\[pP]\{\w+\}|\\u....|\\x..|\\c?.|.)",
+        @"\G(?:\((?:\?(?:[a-z-]*:|<?[=!]|<\w+>)?)?|\[\^?\]?(?:\\.|[^\]\\])*\]|\\[pP]\{\w+\}|\\u....|\\x..|\\c?.|.)",
         RegexOptions.Singleline)]
     private static partial Regex Atom();
 
@@ -92,7 +92,7 @@ internal sealed partial class PatternAmbiguity
         {
             var group = Alternatives();
             _at++;
-            return group;
+            return atom[^1] is '=' or '!' ? Part.Empty : group; // A lookaround consumes nothing.
         }
 
         if (atom is "^" or @"\z" or @"\b" or @"\B" or @"\A" or @"\Z")

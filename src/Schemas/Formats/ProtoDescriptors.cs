@@ -12,6 +12,7 @@ namespace Millrace.Schemas.Formats;
 /// <summary>Converts between text and FileDescriptorProto in base64, which non-Java clients send and request.</summary>
 internal static class ProtoDescriptors
 {
+    private const string Editions = "editions";
     private const int MaxFieldNumber = 536_870_911;
 
     /// <summary>The number of Confluent's options file_meta, message_meta, field_meta and so on.</summary>
@@ -77,16 +78,20 @@ internal static class ProtoDescriptors
 
     private static ProtoNode Outline(FileDescriptorProto file)
     {
-        var isProto3 = file.Syntax == "proto3";
+        var syntax = file.Syntax.Length == 0 ? "proto2" : file.Syntax;
         var node = new ProtoNode("file", "") { Options = Options(file.Options, "file") };
-        node.Children.Add(new("syntax", Quote(file.Syntax.Length == 0 ? "proto2" : file.Syntax)));
+        node.Children.Add(syntax == Editions ? new("edition", Quote($"{file.Edition}"["Edition".Length..]))
+            : new("syntax", Quote(syntax)));
         if (file.Package.Length > 0)
             node.Children.Add(new("package", file.Package));
         var shared = file.PublicDependencies?.ToHashSet() ?? [];
         node.Children.AddRange(file.Dependencies.Select((path, i) =>
             new ProtoNode("import", Quote(path)) { Label = shared.Contains(i) ? "public" : "" }));
-        node.Children.AddRange(file.MessageTypes.Select(message => Message(message, isProto3)));
-        node.Children.AddRange([.. file.EnumTypes.Select(Enum), .. Extends(file.Extensions, isProto3)]);
+        node.Children.AddRange(
+            file.OptionDependencies.Select(path => new ProtoNode("import", Quote(path)) { Label = "option" }));
+        node.Children.AddRange(file.MessageTypes.Select(message => Message(message, syntax)));
+        node.Children.AddRange([.. file.EnumTypes.Select(type => Enum(type, syntax)),
+            .. Extends(file.Extensions, syntax)]);
         node.Children.AddRange(file.Services.Select(service => new ProtoNode("service", service.Name)
         {
             Options = Options(service.Options, "service"),
@@ -103,41 +108,43 @@ internal static class ProtoDescriptors
         return node;
     }
 
-    private static ProtoNode Message(DescriptorProto message, bool isProto3)
+    private static ProtoNode Message(DescriptorProto message, string syntax)
     {
         var nested = new OrderedDictionary<string, ProtoNode>(
-            message.NestedTypes.Select(type => KeyValuePair.Create(type.Name, Message(type, isProto3))));
+            message.NestedTypes.Select(type => KeyValuePair.Create(type.Name, Message(type, syntax))));
         var fields = message.Fields.ToLookup(
             field => field.ShouldSerializeOneofIndex() && !field.Proto3Optional ? field.OneofIndex : -1, Member);
         return new("message", message.Name)
         {
+            Label = LabelOf(message.Visibility),
             Options = Options(message.Options, "message"),
             Children =
             [
                 .. message.ReservedRanges.Select(range => Range("reserved", range.Start, range.End - 1)),
-                .. message.ReservedNames.Select(Reserved),
+                .. message.ReservedNames.Select(name => Reserved(name, syntax)),
                 .. fields[-1],
                 .. message.OneofDecls.Index().Where(oneof => fields.Contains(oneof.Index)).Select(oneof =>
                     new ProtoNode("oneof", oneof.Item.Name) { Children = [.. fields[oneof.Index]] }),
                 .. message.ExtensionRanges.Select(range => Range("extensions", range.Start, range.End - 1)),
-                .. nested.Values, .. message.EnumTypes.Select(Enum), .. Extends(message.Extensions, isProto3),
+                .. nested.Values, .. message.EnumTypes.Select(type => Enum(type, syntax)),
+                .. Extends(message.Extensions, syntax),
             ],
         };
 
         ProtoNode Member(FieldDescriptorProto field)
         {
-            var node = Field(field, isProto3);
+            var node = Field(field, syntax);
             return field.type == FieldDescriptorProto.Type.TypeGroup
                 && nested.Remove(field.TypeName.Split('.')[^1], out var group)
                 ? group with { Kind = "group", Label = node.Label, Number = node.Number } : node;
         }
     }
 
-    private static IEnumerable<ProtoNode> Extends(List<FieldDescriptorProto> fields, bool isProto3) =>
-        fields.GroupBy(field => field.Extendee, field => Field(field, isProto3))
+    private static IEnumerable<ProtoNode> Extends(List<FieldDescriptorProto> fields, string syntax) =>
+        fields.GroupBy(field => field.Extendee, field => Field(field, syntax))
             .Select(extend => new ProtoNode("extend", extend.Key) { Children = [.. extend] });
 
-    private static ProtoNode Field(FieldDescriptorProto field, bool isProto3)
+    private static ProtoNode Field(FieldDescriptorProto field, string syntax)
     {
         var type = field.TypeName.Length > 0 ? field.TypeName : $"{field.type}"["Type".Length..].ToLowerInvariant();
         var options = Options(field.Options, "field");
@@ -153,18 +160,19 @@ internal static class ProtoDescriptors
         {
             Label.LabelRepeated => "repeated",
             Label.LabelRequired => "required",
-            _ => field.Proto3Optional || !(isProto3 || field.ShouldSerializeOneofIndex()) ? "optional" : "",
+            _ => field.Proto3Optional || (syntax == "proto2" && !field.ShouldSerializeOneofIndex()) ? "optional" : "",
         };
         return new("field", field.Name) { Label = label, Types = [type], Number = field.Number, Options = options };
     }
 
-    private static ProtoNode Enum(EnumDescriptorProto type) => new("enum", type.Name)
+    private static ProtoNode Enum(EnumDescriptorProto type, string syntax) => new("enum", type.Name)
     {
+        Label = LabelOf(type.Visibility),
         Options = Options(type.Options, "enum"),
         Children =
         [
             .. type.ReservedRanges.Select(range => Range("reserved", range.Start, range.End)),
-            .. type.ReservedNames.Select(Reserved),
+            .. type.ReservedNames.Select(name => Reserved(name, syntax)),
             .. type.Values.Select(value => new ProtoNode("constant", value.Name)
             {
                 Number = value.Number,
@@ -173,7 +181,15 @@ internal static class ProtoDescriptors
         ],
     };
 
-    private static ProtoNode Reserved(string name) => new("reserved", "") { Children = [new("range", Quote(name))] };
+    private static string LabelOf(SymbolVisibility visibility) => visibility switch
+    {
+        SymbolVisibility.VisibilityExport => "export",
+        SymbolVisibility.VisibilityLocal => "local",
+        _ => "",
+    };
+
+    private static ProtoNode Reserved(string name, string syntax) =>
+        new("reserved", "") { Children = [new("range", syntax == Editions ? name : Quote(name))] };
 
     private static ProtoNode Range(string kind, int first, int last) => new(kind, "")
     {
@@ -192,6 +208,8 @@ internal static class ProtoDescriptors
                 found.Add(new(name, value));
         }
 
+        if (options.GetType().GetProperty(nameof(FieldOptions.Features))?.GetValue(options) is FeatureSet features)
+            found.AddRange(Options(features, owner).Select(it => it with { Name = $"features.{it.Name}" }));
         using var extensions = new MemoryStream();
         using (var stored = options.GetExtensionObject(createIfMissing: false)?.BeginQuery())
             stored?.CopyTo(extensions);
@@ -256,6 +274,6 @@ internal static class ProtoDescriptors
         _ => $"{letter}",
     }))}\"";
 
-    private static string JsonName(string name) => string.Concat(name.Split('_')
+    public static string JsonName(string name) => string.Concat(name.Split('_')
         .Select((part, i) => i == 0 || part.Length == 0 ? part : char.ToUpperInvariant(part[0]) + part[1..]));
 }

@@ -5,6 +5,10 @@ namespace Millrace.Schemas.Formats;
 /// <summary>Has protobuf-net parse a schema with its imports, and turns the first error into an exception.</summary>
 internal static class ProtoFiles
 {
+    /// <summary>Confluent checks no custom option, and accepts the explicit map entries of a descriptor.</summary>
+    private static readonly string[] Tolerated =
+        ["unable to resolve custom option", "unable to assign custom option", "invalid value for", "'map_entry'"];
+
     public static bool IsScalar(string type) => type
         is "double" or "float" or "int32" or "int64" or "uint32" or "uint64"
         or "sint32" or "sint64" or "fixed32" or "fixed64" or "sfixed32" or "sfixed64" or "bool" or "string" or "bytes";
@@ -19,11 +23,14 @@ internal static class ProtoFiles
         var imported = outlines.Values.SelectMany(file => file.All("import")).Select(Path).ToHashSet();
         CheckImports(files, outlines);
         var set = new FileDescriptorSet { FileSystem = new ProtoImports() };
+        var plain = outlines.ToDictionary(file => file.Key, file => new ProtoPlainText(file.Value));
         try
         {
-            foreach (var (name, text) in ProtoImports.Confluent
-                .Where(file => imported.Contains(file.Key) && !files.ContainsKey(file.Key)).Concat(files))
-                set.Add(name, includeInOutput: name == main, new StringReader(text));
+            foreach (var (name, text) in ProtoImports.Texts
+                .Where(file => imported.Contains(file.Key) && !files.ContainsKey(file.Key)))
+                set.Add(name, includeInOutput: false, new StringReader(text));
+            foreach (var name in files.Keys)
+                set.Add(name, includeInOutput: name == main, new StringReader($"{plain[name]}"));
             set.Process();
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
@@ -33,15 +40,15 @@ internal static class ProtoFiles
                 $"Could not parse Protobuf - {InvalidSchemaException.Excerpt(failure.Message)}");
         }
 
-        // Unlike protoc, Confluent accepts undeclared options, and the explicit map entries of a compiled descriptor.
         if (isStrict && Array.Find(set.GetErrors(), error => error.IsError && error.File == main
-            && !error.Message.StartsWith("unable to resolve custom option", StringComparison.Ordinal)
-            && !error.Message.StartsWith("'map_entry'", StringComparison.Ordinal)) is { } first)
+            && !Array.Exists(Tolerated, start => error.Message.StartsWith(start, StringComparison.Ordinal)))
+                is { } first)
         {
             var reason = first.Message.StartsWith("type not found: '", StringComparison.Ordinal)
                 ? $"Could not resolve type: {first.Message.Split('\'')[1]}"
                 : $"Invalid protobuf schema definition: {InvalidSchemaException.Excerpt(first.Message)}";
-            throw new InvalidSchemaException(reason, $"line {first.LineNumber}, column {first.ColumnNumber}")
+            throw new InvalidSchemaException(reason,
+                InvalidSchemaException.After(files[main].AsSpan(0, plain[main].OffsetOf(first.LineNumber))))
             {
                 IsSyntax = false,
             };

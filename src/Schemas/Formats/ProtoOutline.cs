@@ -3,32 +3,8 @@ using System.Text;
 
 namespace Millrace.Schemas.Formats;
 
-/// <summary>A declaration of a .proto file, as it is written.</summary>
-/// <param name="Kind">Its keyword; "field" or "constant" if it has none, and "file" for the root.</param>
-/// <param name="Name">Its name, or the text of an import, a syntax or a range.</param>
-internal sealed record ProtoNode(string Kind, string Name)
-{
-    /// <summary>A field's label, or "public" for an import.</summary>
-    public string Label { get; init; } = "";
-
-    /// <summary>A field's type, a map's key and value, or a method's request and response.</summary>
-    public string[] Types { get; init; } = [];
-
-    public long Number { get; init; }
-
-    public List<ProtoOption> Options { get; init; } = [];
-
-    public List<ProtoNode> Children { get; init; } = [];
-
-    public IEnumerable<ProtoNode> All(string kind) => Children.Where(child => child.Kind == kind);
-}
-
-/// <summary>An option, a member of its value, or with an empty name an item of a list.</summary>
-/// <param name="Text">A scalar as it is printed, or "{" or "[" for a value with <paramref name="Parts"/>.</param>
-internal sealed record ProtoOption(string Name, string Text, List<ProtoOption>? Parts = null);
-
 /// <summary>
-/// Splits a .proto file into its declarations. The stored text keeps the order of options, the grouping of ranges and
+/// Parses protoc's grammar into declarations. The stored text keeps the order of options, the grouping of ranges and
 /// the spelling of type names, which the Protobuf library's descriptors lose. This pass also enforces the limits
 /// before the library, which has none, parses the text.
 /// </summary>
@@ -37,6 +13,7 @@ internal sealed class ProtoOutline(string text)
     private int _at;
     private int _depth;
     private int _options;
+    private bool _hasVisibility;
 
     /// <summary>The declarations and ranges read so far, including those of the files before this.</summary>
     public int Count { get; set; }
@@ -56,7 +33,7 @@ internal sealed class ProtoOutline(string text)
             return;
         Tally();
         var start = _at;
-        var word = Word();
+        var word = Keyword();
         if (word == "option")
         {
             parent.Options.Add(Option());
@@ -64,33 +41,38 @@ internal sealed class ProtoOutline(string text)
             return;
         }
 
-        parent.Children.Add((parent.Kind, word) switch
+        var visibility = _hasVisibility && parent.Kind != "enum" && word is "export" or "local" ? word : "";
+        word = visibility.Length == 0 ? word : Word();
+        if (visibility.Length > 0 && word is not ("message" or "enum"))
+            throw Error($"expected 'message' or 'enum' after '{visibility}'");
+        ProtoNode node = (parent.Kind, word) switch
         {
-            ("file", "edition") => throw Error("edition is not currently supported"),
-            ("file", "syntax") => End(new(word, Expect('=').Quoted())),
-            ("file", "package") => End(new(word, Word())),
+            ("file", "syntax" or "edition") => End(new(word, Expect('=').Quoted())),
+            ("file", "package") => End(new(word, Name())),
             ("file", "import") => Import(),
             ("file", "service") or ("file" or "message" or "group", "message" or "enum" or "extend")
-                or ("message" or "group", "oneof") => Block(new(word, Word())),
+                or ("message" or "group", "oneof") => Block(new(word, Name()) { Label = visibility }),
             ("message" or "group" or "enum", "reserved") or ("message" or "group", "extensions") => Ranges(word),
             ("service", "rpc") => Method(),
             ("file" or "service", _) => throw Error($"unexpected label: {word}", start),
             ("enum", _) => End(new("constant", word) { Number = Expect('=').Number(), Options = Bracketed() }),
             _ => Field(word),
-        });
+        };
+        _hasVisibility |= node is { Kind: "edition", Name: not "\"2023\"" };
+        parent.Children.Add(node with { Offset = start });
     }
 
     private ProtoNode Import()
     {
         var label = Peek() is '"' or '\'' ? "" : Word();
-        return End(new("import", Quoted()) { Label = label == "public" ? label : "" });
+        return End(new("import", Quoted()) { Label = label is "public" or "weak" or "option" ? label : "" });
     }
 
     private ProtoNode Field(string word)
     {
         var label = word is "optional" or "required" or "repeated" ? word : "";
-        var type = label.Length == 0 ? word : Word();
-        string[] types = type == "map" && Take('<') ? [Word(), Expect(',').Word()] : [type];
+        var type = label.Length == 0 ? Joined(word) : Name();
+        string[] types = type == "map" && Take('<') ? [Name(), Expect(',').Name()] : [type];
         var name = (types.Length == 2 ? Expect('>') : this).Word();
         var field = new ProtoNode(type == "group" ? type : "field", name)
         {
@@ -108,9 +90,10 @@ internal sealed class ProtoOutline(string text)
         do
         {
             Tally();
-            if (Peek() is '"' or '\'')
+            var isIdentifier = char.IsAsciiLetter(Peek()) || Peek() == '_';
+            if (isIdentifier || Peek() is '"' or '\'')
             {
-                ranges.Children.Add(new("range", Quoted()) { Number = long.MaxValue });
+                ranges.Children.Add(new("range", isIdentifier ? Word() : Quoted()) { Number = long.MaxValue });
                 continue;
             }
 
@@ -134,8 +117,8 @@ internal sealed class ProtoOutline(string text)
 
         string Argument()
         {
-            var type = Expect('(').Word();
-            type = type == "stream" && Peek() != ')' ? $"stream {Word()}" : type;
+            var type = Expect('(').Keyword();
+            type = type == "stream" && Peek() != ')' ? $"stream {Name()}" : Joined(type);
             Expect(')');
             return type;
         }
@@ -160,23 +143,35 @@ internal sealed class ProtoOutline(string text)
 
     private ProtoOption Option()
     {
-        var name = Take('(') ? $"({Word()})" : Word();
-        if (name[0] == '(' && Expect(')').Peek() == '.')
-            name += Word();
+        var (name, start) = ("", _at);
+        do
+        {
+            var isExtension = Take('(');
+            name = Limited(name + (isExtension ? $"({Name()})" : Word()), start);
+            if (isExtension)
+                Expect(')');
+        }
+        while (name[^1] == '.' || Peek() == '.');
         Expect('=');
         return Value(name);
     }
 
     private ProtoOption Value(string name) =>
         Take('{') ? new(name, "{", Parts('}', Member))
+        : Take('<') ? new(name, "{", Parts('>', Member))
         : Take('[') ? new(name, "[", Parts(']', () => Value("")))
-        : new(name, Peek() is '"' or '\'' ? Quoted() : Word());
+        : new(name, Peek() is '"' or '\'' ? Quoted() : Signed());
 
     private ProtoOption Member()
     {
-        var name = Take('[') ? $"[{Word()}]" : Word();
-        if (name[0] == '[')
+        var isExtension = Take('[');
+        var name = isExtension ? Name() : Word();
+        if (isExtension)
+        {
+            name = Take('/') ? $"[{name}/{Name()}]" : $"[{name}]";
             Expect(']');
+        }
+
         Take(':');
         return Value(name);
     }
@@ -211,7 +206,7 @@ internal sealed class ProtoOutline(string text)
 
     private long Number()
     {
-        var word = Word();
+        var word = Signed();
         var digits = word.TrimStart('-');
         try
         {
@@ -225,16 +220,39 @@ internal sealed class ProtoOutline(string text)
         }
     }
 
+    private string Signed() => Take('-') ? $"-{Word()}" : Word();
+
+    /// <summary>Reads a word, or only the keyword with which it begins if a type's full name may follow that.</summary>
+    private string Keyword()
+    {
+        var word = Word();
+        var first = word.Split('.')[0];
+        if (first is not ("optional" or "required" or "repeated" or "extend" or "stream"))
+            return word;
+        _at -= word.Length - first.Length;
+        return first;
+    }
+
+    /// <summary>Reads a dotted name, which may have white space and comments around its dots.</summary>
+    private string Name() => Joined(Word());
+
+    private string Joined(string name)
+    {
+        for (var start = _at; Peek() == '.' || (name[^1] == '.' && (char.IsAsciiLetter(Peek()) || Peek() == '_'));)
+            name = Limited(name + Word(), start);
+        return name;
+    }
+
+    private string Limited(string name, int start) => name.Length <= SchemaLimits.MaxNameLength ? name
+        : throw Error($"a name is longer than {SchemaLimits.MaxNameLength} characters", start);
+
     private string Word()
     {
         Peek();
         var start = _at;
         while (_at < text.Length && (char.IsAsciiLetterOrDigit(text[_at]) || text[_at] is '_' or '-' or '+' or '.'))
             _at++;
-        return _at == start ? throw Error("expected a word")
-            : _at - start > SchemaLimits.MaxNameLength
-                ? throw Error($"a name is longer than {SchemaLimits.MaxNameLength} characters", start)
-                : text[start.._at];
+        return _at == start ? throw Error("expected a word") : Limited(text[start.._at], start);
     }
 
     /// <summary>Reads adjacent strings as one, and returns it in double quotes with its escapes.</summary>
@@ -271,7 +289,7 @@ internal sealed class ProtoOutline(string text)
         while (_at < text.Length)
         {
             var rest = text.AsSpan(_at);
-            if (rest[0] is ' ' or '\t' or '\r' or '\n')
+            if (rest[0] is ' ' or (>= '\t' and <= '\r'))
                 _at++;
             else if (rest is ['/', '/', ..])
                 _at += rest.IndexOfAny('\n', '\r') is var end and >= 0 ? end : rest.Length;

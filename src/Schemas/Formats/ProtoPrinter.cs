@@ -8,6 +8,9 @@ namespace Millrace.Schemas.Formats;
 /// </param>
 internal sealed class ProtoPrinter(Func<string, string, string>? qualify)
 {
+    /// <summary>The order of imports. protoc wants those for options last.</summary>
+    private static readonly List<string> Modifiers = ["", "public", "weak", "option"];
+
     private readonly StringBuilder _text = new();
     private int _depth;
 
@@ -17,6 +20,8 @@ internal sealed class ProtoPrinter(Func<string, string, string>? qualify)
     {
         foreach (var syntax in file.All("syntax").Where(syntax => !Normalizes || syntax.Name != "\"proto2\""))
             Line($"syntax = {syntax.Name};");
+        foreach (var edition in file.All("edition"))
+            Line($"edition = {edition.Name};");
         var scope = "";
         foreach (var package in file.All("package"))
         {
@@ -24,17 +29,14 @@ internal sealed class ProtoPrinter(Func<string, string, string>? qualify)
             scope = $".{package.Name}";
         }
 
-        Section(ByName(file.All("import"), import => import.Name).OrderBy(import => import.Label.Length),
-            import => Line($"import {Labelled(import, import.Name)};"));
+        Section(ByName(file.All("import"), import => import.Name).OrderBy(import => Modifiers.IndexOf(import.Label)),
+            import => Line($"import {import.Labelled(import.Name)};"));
         Section(ByName(file.Options, option => option.Name), Statement);
         Section(file.All("message").Concat(file.All("enum")), type => Block(type, scope));
         Section(file.All("extend"), extend => Block(extend, scope));
         Section(file.All("service"), service => Block(service, scope));
         return _text.ToString();
     }
-
-    private static string Labelled(ProtoNode node, string rest) =>
-        node.Label.Length == 0 ? rest : $"{node.Label} {rest}";
 
     /// <summary>Replaces the entry messages of a compiled descriptor by the map fields that they stand for.</summary>
     private static ProtoNode WithMaps(ProtoNode message)
@@ -60,9 +62,9 @@ internal sealed class ProtoPrinter(Func<string, string, string>? qualify)
         node = Normalizes && node.Kind == "message" ? WithMaps(node) : node;
         Indent().Append(node.Kind switch
         {
-            "group" => Labelled(node, $"group {node.Name} = {node.Number} {{"),
+            "group" => node.Labelled($"group {node.Name} = {node.Number} {{"),
             "extend" => $"extend {Type(scope, node.Name)} {{",
-            _ => $"{node.Kind} {node.Name} {{",
+            _ => node.Labelled($"{node.Kind} {node.Name} {{"),
         });
         scope = node.Kind is "message" or "group" ? $"{scope}.{node.Name}" : scope;
         var start = _text.Length;
@@ -95,7 +97,7 @@ internal sealed class ProtoPrinter(Func<string, string, string>? qualify)
             [var only] => $"{Type(scope, only)} ",
             _ => "",
         };
-        Indent().Append(Labelled(field, $"{type}{field.Name} = {field.Number}"));
+        Indent().Append(field.Labelled($"{type}{field.Name} = {field.Number}"));
         List<ProtoOption> options = [.. ByName(
             field.Options.OrderBy(option => option.Name switch { "default" => 1, "json_name" => 2, _ => 0 }),
             option => option.Name)];

@@ -49,6 +49,9 @@ internal sealed class ProtobufCompatibility(ProtobufSchema writer, ProtobufSchem
         var other => other,
     };
 
+    private static bool IsRequired(Field field) => field.label == Field.Label.LabelRequired
+        || field.Options?.Features?.field_presence == FeatureSet.FieldPresence.LegacyRequired;
+
     private static DescriptorProto? MapEntry(ProtobufSchema schema, Field field) =>
         schema.Messages.GetValueOrDefault(field.TypeName) is { Options.MapEntry: true, Fields.Count: 2 } entry
             ? entry : null;
@@ -95,7 +98,7 @@ internal sealed class ProtobufCompatibility(ProtobufSchema writer, ProtobufSchem
                 if (now.OneofOf(field) is null)
                     Fields(was, field, here);
             }
-            else if ((field ?? was)!.label == Field.Label.LabelRequired)
+            else if (IsRequired((field ?? was)!))
             {
                 Add(field is null ? "REQUIRED_FIELD_REMOVED" : "REQUIRED_FIELD_ADDED", here);
             }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using Google.Protobuf.Reflection;
 
@@ -16,6 +17,8 @@ public sealed class ProtobufSchema : ParsedSchema
     private readonly Dictionary<FieldDescriptorProto, ProtoNode> _declarations = [];
     private readonly Dictionary<string, ProtoNode> _outlines = [];
     private readonly Dictionary<string, FileDescriptorProto> _files = [];
+    private readonly List<(string Scope, FieldDescriptorProto Field, FileDescriptorProto File)> _extensions = [];
+    private readonly ConcurrentDictionary<string, ProtoLayout> _layouts = [];
     private readonly ProtoNode _outline;
     private readonly string _scope;
     private ProtobufValues? _values;
@@ -38,14 +41,20 @@ public sealed class ProtobufSchema : ParsedSchema
         _outline = Add(Main, text);
         var set = ProtoFiles.Parse(files, _outlines, isNew);
         foreach (var file in set.Files)
+        {
+            _extensions.AddRange(file.Extensions.Select(field => (Scope(file), field, file)));
             Index(file, Scope(file), file.MessageTypes, file.EnumTypes, _outlines.GetValueOrDefault(file.Name));
+        }
+
+        ResolveByCase();
         File = set.Files.Single(file => file.Name == Main);
         (File.Name, _scope) = (FileName, Scope(File));
         Canonical = new ProtoPrinter(null).Print(_outline);
 
         ProtoNode Add(string name, string source)
         {
-            var reader = new ProtoOutline(files[name] = ProtoDescriptors.ToText(source) ?? source) { Count = count };
+            files[name] = ProtoDescriptors.ToText(source) ?? source.TrimStart('\uFEFF');
+            var reader = new ProtoOutline(files[name]) { Count = count };
             (_outlines[name], count) = (reader.Read(), reader.Count);
             return _outlines[name];
         }
@@ -121,10 +130,15 @@ public sealed class ProtobufSchema : ParsedSchema
     }
 
     public override string? Validate(ReadOnlySpan<byte> payload, ReadOnlySpan<int> messageIndexes = default) =>
-        (_values ??= new ProtobufValues(_messages, _outline, _scope)).Validate(payload, messageIndexes);
+        (_values ??= new ProtobufValues(this, _outline, _scope)).Validate(payload, messageIndexes);
 
     internal override IEnumerable<Finding> Read(ParsedSchema writer, Effort effort, bool lenient) =>
         new ProtobufCompatibility((ProtobufSchema)writer, this, effort).Compare();
+
+    /// <summary>Returns the fields of a message; null if the schema lacks the import that declares it.</summary>
+    internal ProtoLayout? LayoutOf(string fullName) =>
+        _messages.ContainsKey(fullName) ? _layouts.GetOrAdd(fullName, static (name, it) => it.Layout(name), this)
+            : null;
 
     /// <summary>Returns a field's label as it is written; empty if it has none.</summary>
     internal string LabelOf(FieldDescriptorProto field) => _declarations.GetValueOrDefault(field)?.Label ?? "";
@@ -154,6 +168,11 @@ public sealed class ProtobufSchema : ParsedSchema
         foreach (var type in enums)
             _enums[$"{scope}.{type.Name}"] = type;
         var outlines = (outer?.All("message") ?? []).ToLookup(node => node.Name);
+
+        // Clients index a descriptor's nested types with a record's indexes, which count only declared messages.
+        var ordered = messages.OrderBy(message => !outlines.Contains(message.Name)).ToList();
+        messages.Clear();
+        messages.AddRange(ordered);
         foreach (var message in messages)
         {
             var outline = outlines[message.Name].FirstOrDefault();
@@ -165,7 +184,38 @@ public sealed class ProtobufSchema : ParsedSchema
                 (message.Options ??= new()).MapEntry = true;
             var name = $"{scope}.{message.Name}";
             (_messages[name], _files[name]) = (message, file);
+            _extensions.AddRange(message.Extensions.Select(field => (name, field, file)));
             Index(file, name, message.NestedTypes, message.EnumTypes, outline);
+        }
+    }
+
+    private ProtoLayout Layout(string name)
+    {
+        var message = _messages[name];
+        var fields = message.Fields.Select(field => new ProtoMember(field, _files[name],
+            isInMap: IsMapEntry(message) || IsMapEntry(_messages.GetValueOrDefault(field.TypeName))));
+        var extensions = _extensions.Where(it => it.Field.Extendee == name).Select(it =>
+            new ProtoMember(it.Field, it.File, isInMap: false) { Extension = $"{it.Scope}.{it.Field.Name}"[1..] });
+        return new ProtoLayout(message, fields.Concat(extensions));
+
+        static bool IsMapEntry(DescriptorProto? type) => type is { Options.MapEntry: true };
+    }
+
+    /// <summary>The library ignores case when it resolves a type's name, and so may choose another type.</summary>
+    private void ResolveByCase()
+    {
+        foreach (var (name, message) in _messages)
+        {
+            foreach (var field in message.Fields.Where(field => field.TypeName.Length > 0))
+            {
+                if (_declarations.GetValueOrDefault(field)?.Types is not [var written]
+                    || field.TypeName.EndsWith(written, StringComparison.Ordinal)
+                    || Qualify(name, written) is not ['.', ..] exact)
+                    continue;
+                field.TypeName = exact;
+                field.type = _enums.ContainsKey(exact) ? FieldDescriptorProto.Type.TypeEnum
+                    : FieldDescriptorProto.Type.TypeMessage;
+            }
         }
     }
 

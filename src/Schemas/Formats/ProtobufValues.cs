@@ -1,6 +1,5 @@
-using Google.Protobuf.Reflection;
 using Kind = Google.Protobuf.Reflection.FieldDescriptorProto.Type;
-using Label = Google.Protobuf.Reflection.FieldDescriptorProto.Label;
+using Wire = Millrace.Schemas.Formats.WireType;
 
 namespace Millrace.Schemas.Formats;
 
@@ -16,20 +15,18 @@ internal sealed class ProtobufValues
 
     private readonly Message _file = new();
 
-    public ProtobufValues(Dictionary<string, DescriptorProto> descriptors, ProtoNode outline, string scope)
+    public ProtobufValues(ProtobufSchema schema, ProtoNode outline, string scope)
     {
-        var messages = descriptors.ToDictionary(entry => entry.Key, _ => new Message());
-        foreach (var (name, descriptor) in descriptors)
+        var messages = schema.Messages.ToDictionary(entry => entry.Key, _ => new Message());
+        foreach (var (name, message) in messages)
         {
-            var message = messages[name];
-            foreach (var field in descriptor.Fields.DistinctBy(field => field.Number))
+            foreach (var member in schema.LayoutOf(name)!.Members)
             {
-                var isRequired = field.label == Label.LabelRequired;
-                var plan = new Field(field.Name, WireOf(field.type), field.type == Kind.TypeString,
-                    field.label == Label.LabelRepeated, isRequired ? message.Required.Count : -1,
+                var field = member.Descriptor;
+                message.ByNumber[(ulong)field.Number] = new Field(field.Name, member.Wire,
+                    field.type == Kind.TypeString, member.IsPackable, member.IsRequired ? message.Required.Count : -1,
                     messages.GetValueOrDefault(field.TypeName));
-                message.ByNumber[(ulong)field.Number] = plan;
-                if (isRequired)
+                if (member.IsRequired)
                     message.Required.Add(field.Name);
             }
 
@@ -47,16 +44,6 @@ internal sealed class ProtobufValues
         })];
     }
 
-    private enum Wire
-    {
-        Varint,
-        Fixed64,
-        Bytes,
-        StartGroup,
-        EndGroup,
-        Fixed32,
-    }
-
     public string? Validate(ReadOnlySpan<byte> payload, ReadOnlySpan<int> indexes)
     {
         var message = _file;
@@ -70,15 +57,6 @@ internal sealed class ProtobufValues
         var cursor = new WireCursor(payload);
         return Read(message, ref cursor, 0, 0)?.ToString();
     }
-
-    private static Wire WireOf(Kind type) => type switch
-    {
-        Kind.TypeDouble or Kind.TypeFixed64 or Kind.TypeSfixed64 => Wire.Fixed64,
-        Kind.TypeFloat or Kind.TypeFixed32 or Kind.TypeSfixed32 => Wire.Fixed32,
-        Kind.TypeString or Kind.TypeBytes or Kind.TypeMessage => Wire.Bytes,
-        Kind.TypeGroup => Wire.StartGroup,
-        _ => Wire.Varint,
-    };
 
     /// <summary>Reads to the end of the bytes, or to the end of the group with a number other than 0.</summary>
     private static Misfit? Read(Message message, ref WireCursor cursor, ulong group, int depth)
@@ -137,10 +115,7 @@ internal sealed class ProtobufValues
     private static Misfit Cut() => new("is not complete");
 
     /// <param name="Required">The field's index among the required ones; -1 for others.</param>
-    private sealed record Field(string Name, Wire Wire, bool IsText, bool IsRepeated, int Required, Message? Message)
-    {
-        public bool IsPackable => IsRepeated && Wire != Wire.StartGroup;
-    }
+    private sealed record Field(string Name, Wire Wire, bool IsText, bool IsPackable, int Required, Message? Message);
 
     private sealed class Message
     {

@@ -33,7 +33,10 @@ public static class SchemaLimits
     public const int MaxSubschemas = 50_000;
 
     /// <summary>The different patterns of a JSON Schema.</summary>
-    public const int MaxPatterns = 100;
+    public const int MaxPatterns = 1000;
+
+    /// <summary>The patterns of a JSON Schema that get the linear engine, which needs far more memory.</summary>
+    public const int MaxLinearPatterns = 100;
 
     /// <summary>The comparisons in the compatibility check of two schemas.</summary>
     public const int MaxComparisons = 1_000_000;

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 
 namespace Millrace.Schemas.Formats;
@@ -18,6 +19,9 @@ internal enum JsonTypes
 /// <summary>The keywords of one JSON Schema object, as its draft defines them. Only the compiler changes it.</summary>
 internal sealed class Subschema
 {
+    /// <summary>The schema as it is written, for its annotations.</summary>
+    public JsonElement Json { get; set; }
+
     /// <summary>The value of a schema that is written as true or false.</summary>
     public bool? Constant { get; set; }
 

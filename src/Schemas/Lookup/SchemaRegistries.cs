@@ -1,3 +1,5 @@
+using Millrace.Schemas.Formats;
+
 namespace Millrace.Schemas.Lookup;
 
 /// <summary>Chooses the registry that a configuration names.</summary>
@@ -23,6 +25,18 @@ public static class SchemaRegistries
         Func<SocketsHttpHandler>? newHandler = null) =>
         properties.GetValueOrDefault(Url) is { Length: > 0 } ? new HttpSchemaRegistry(properties, newHandler)
             : Own?.Invoke(principal);
+
+    /// <summary>Parses a registered schema with its references.</summary>
+    /// <exception cref="FormatException">It cannot be parsed.</exception>
+    public static async Task<ParsedSchema> ParseAsync(
+        this ISchemaRegistry registry, RegistrySchema schema, CancellationToken cancellation)
+    {
+        var format = SchemaFormats.Parse(schema.Schema.Type)
+            ?? throw new FormatException($"its schema has the unknown type {schema.Schema.Type}");
+        var references = await registry.ResolveAsync(schema, cancellation);
+        return ParsedSchema.Parse(format, schema.Schema.Text,
+            [.. references.Select(it => new ReferencedSchema(it.Key, it.Value))], isNew: false);
+    }
 
     /// <summary>Returns the texts of all schemas that a schema imports by their names, each after its own imports.
     /// </summary>

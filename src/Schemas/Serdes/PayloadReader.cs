@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text.Json;
 
 namespace Millrace.Schemas.Serdes;
 
@@ -10,12 +9,6 @@ namespace Millrace.Schemas.Serdes;
 internal sealed class PayloadReader(ReadOnlyMemory<byte> bytes)
 {
     private const int MaxVarintBytes = 10;
-
-    /// <summary>
-    /// The limit on JSON output. It is generous because an absent optional field takes one byte, but its name takes
-    /// many.
-    /// </summary>
-    private readonly long _maxJsonBytes = (1 << 20) + 64L * bytes.Length;
 
     private int _position;
     private long _valuesLeft = 100_000 + 16L * bytes.Length;
@@ -62,13 +55,4 @@ internal sealed class PayloadReader(ReadOnlyMemory<byte> bytes)
     public long Zigzag() => Unzigzag(Varint());
 
     public static long Unzigzag(ulong value) => (long)(value >> 1) ^ -(long)(value & 1);
-
-    /// <summary>
-    /// Throws once the output exceeds its limit, since a payload can declare any number of zero-byte items.
-    /// </summary>
-    public void Limit(Utf8JsonWriter json)
-    {
-        if (json.BytesCommitted + json.BytesPending > _maxJsonBytes)
-            throw new FormatException("the payload declares too many items for its size");
-    }
 }

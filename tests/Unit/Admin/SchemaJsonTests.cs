@@ -2,7 +2,8 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Schemas.Serdes;
+using Millrace.Schemas.Display;
+using Millrace.Schemas.Formats;
 
 namespace Millrace.Unit.Admin;
 
@@ -25,10 +26,11 @@ public sealed class SchemaJsonTests
     private static readonly JsonNode Recorded = JsonNode.Parse(
         File.ReadAllText(Checkout.File("tests", "Data", "schema-registry", "recorded.json")))!;
 
-    private static AvroJson Orders => new(Schema("/schemas/ids/4"), []);
+    private static AvroDisplay Orders => Avro(Schema("/schemas/ids/4"));
 
-    private static ProtobufJson Visits => new(Schema("/schemas/ids/6"),
-        new Dictionary<string, string> { ["money.proto"] = Schema("/subjects/money.proto/versions/1") });
+    private static ProtobufDisplay Visits =>
+        Protobuf(Schema("/schemas/ids/6"),
+            new ReferencedSchema("money.proto", Schema("/subjects/money.proto/versions/1")));
 
     [Fact]
     public void AvroIsReadable()
@@ -45,20 +47,38 @@ public sealed class SchemaJsonTests
     [InlineData("""{"type":"long","logicalType":"own"}""", "03", "-2")]
     [InlineData("""{"type":"long","logicalType":"timestamp-millis"}""", "feffffffffffffffff01",
         "\"9223372036854775.807Z\"")]
+    [InlineData("""{"type":"bytes","logicalType":"decimal","scale":2}""", "3039", "\"123.45\"")]
     [InlineData("\"bytes\"", "616263", "\"YWJj\"")]
     [InlineData("""["null",{"type":"array","items":{"type":"map","values":"int"}}]""", "02010a020261020000",
         """[{"a":1}]""")]
     public void AvroHasItsOddities(string schema, string payload, string json) =>
-        Assert.Equal(json, Json(to => new AvroJson(schema, []).Write(to, Convert.FromHexString(payload))));
+        Assert.Equal(json, Json(to => Avro(schema).Write(to, Convert.FromHexString(payload))));
 
     [Fact]
     public void AvroFindsSchemasThatAreReferredTo()
     {
-        var schema = new AvroJson(
+        var schema = Avro(
             """{"type":"record","name":"B","namespace":"b","fields":[{"name":"a","type":"a.A"}]}""",
-            ["""{"type":"enum","name":"a.A","symbols":["X","Y"]}"""]);
+            new ReferencedSchema("a.A", """{"type":"enum","name":"a.A","symbols":["X","Y"]}"""));
         Assert.Equal("""{"a":"Y"}""", Json(json => schema.Write(json, new byte[] { 2 })));
     }
+
+    [Fact]
+    public void AvroSchemasMayEachDeclareTheSameType()
+    {
+        static ReferencedSchema Event(string name) => new(name, $$$"""
+            {"type":"record","name":"{{{name}}}","fields":[
+            {"name":"in","type":{"type":"enum","name":"U","symbols":["KG"]}}]}
+            """);
+        var schema = Avro("""["A","B"]""", Event("A"), Event("B"));
+        Assert.Equal("""{"in":"KG"}""", Json(json => schema.Write(json, new byte[] { 2, 0 })));
+    }
+
+    [Fact]
+    public void AMapsEntryIsNoNestedMessage() => Assert.Equal("""{"code":2}""", Json(json => Protobuf("""
+        syntax = "proto3";
+        message E { map<string, string> tags = 1; message Opened { int32 by = 1; } message Closed { int32 code = 1; } }
+        """).Write(json, new byte[] { 8, 2 }, [0, 1])));
 
     [Theory]
     [InlineData("""{"type":"array","items":"null"}""", "feffffffffffffffff01")] // as many as a number can say
@@ -67,7 +87,7 @@ public sealed class SchemaJsonTests
     [InlineData("""["null"]""", "08")]
     [InlineData("\"int\"", "0000")]
     public void AvroThatAnnouncesTooMuchIsRefused(string schema, string payload) => Assert.ThrowsAny<Exception>(
-        () => Json(json => new AvroJson(schema, []).Write(json, Convert.FromHexString(payload))));
+        () => Json(json => Avro(schema).Write(json, Convert.FromHexString(payload))));
 
     [Fact]
     public void ProtobufIsWhatItsOwnLibraryMakesOfIt()
@@ -89,7 +109,7 @@ public sealed class SchemaJsonTests
     {
         string Read() => Json(json => Visits.Write(json, Convert.FromHexString(payload), [1]));
         if (expected is null)
-            Assert.Throws<FormatException>(Read);
+            Assert.ThrowsAny<FormatException>(Read);
         else
             Assert.Equal(expected, Read());
     }
@@ -98,7 +118,7 @@ public sealed class SchemaJsonTests
     [Fact]
     public void ProtobufMayImportWhatNobodyHas()
     {
-        var schema = new ProtobufJson("""
+        var schema = Protobuf("""
             syntax = "proto3";
             import "confluent/meta.proto";
             import "confluent/type/decimal.proto";
@@ -108,7 +128,7 @@ public sealed class SchemaJsonTests
               int32 count = 2 [(confluent.field_meta) = { params: [{ value: "int16", key: "connect.type" }] }];
               own.Money fee = 3;
             }
-            """, new Dictionary<string, string>());
+            """);
         Assert.Equal("""{"total":"-0.05","count":3,"fee":"BQ=="}""",
             Json(json => schema.Write(json, Convert.FromHexString("0a050a01fb1802" + "1003" + "1a0105"), [0])));
     }
@@ -150,6 +170,12 @@ public sealed class SchemaJsonTests
         }
     }
 
+    private static AvroDisplay Avro(string text, params ReferencedSchema[] references) =>
+        new((AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, text, references, isNew: false));
+
+    private static ProtobufDisplay Protobuf(string text, params ReferencedSchema[] references) =>
+        new((ProtobufSchema)ParsedSchema.Parse(SchemaFormat.Protobuf, text, references, isNew: false));
+
     private static string Schema(string path) => (string)Recorded["answers"]![path]!["schema"]!;
 
     private static ReadOnlyMemory<byte> Payload(string name, int prefix) =>
@@ -158,7 +184,7 @@ public sealed class SchemaJsonTests
     private static string Json(Action<Utf8JsonWriter> write)
     {
         var output = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(output, SchemaRegistry.Form))
+        using (var json = new Utf8JsonWriter(output, RecordDisplay.Form))
             write(json);
         return Encoding.UTF8.GetString(output.WrittenSpan);
     }

@@ -46,6 +46,7 @@ public sealed class RegistrySettingsTests
     [InlineData("a.json", """{"type":"object"}""", "JSON")]
     [InlineData("-", """{"oneOf":[]}""", "JSON")]
     [InlineData("-", "// An order.\nmessage A {}", "PROTOBUF")]
+    [InlineData("a.json", """{"$schema":"http://json-schema.org/draft-07/schema#",}""", "JSON")]
     [InlineData("a.avsc", """{"type":"object"}""", "AVRO")]
     public void TheCommandRecognisesAFilesFormat(string path, string text, string type) =>
         Assert.Equal(type, SchemaFile.TypeOf(path, text));

@@ -24,7 +24,7 @@ public sealed class ForeignRecordTests
     private const string Reading = """
         {"type":"record","name":"R","fields":[{"name":"f","type":"float","default":0},
         {"name":"d","type":"double","default":0},{"name":"n","type":["null","int","long"],"default":null},
-        {"name":"b","type":["null",{"type":"bytes","logicalType":"decimal","precision":"9"}],"default":null}]}
+        {"name":"b","type":["null",{"type":"bytes","logicalType":"decimal","scale":2}],"default":null}]}
         """;
 
     private const string Visit = """
@@ -81,12 +81,14 @@ public sealed class ForeignRecordTests
             var (payload, indexes) = frame.Split(framed, null, hasIndexes: true);
             Assert.Equal(framed[..^payload.Length],
                 WireFrame.Prefix(frame.Id, schema.IndexesOf($"{row.GetProperty("message")}")));
-            if (schema.Messages[schema.MessageAt(indexes)!].Fields.Exists(field => $"{field.type}" == "TypeGroup"))
+            var codec = Codec.Of(schema, indexes);
+
+            // No type holds the nanoseconds of a time after 2262.
+            if (Record.Exception(() => codec.Read(payload)) is FormatException refused)
             {
-                Assert.Contains("groups", Assert.Throws<FormatException>(() => Codec.Of(schema, indexes)).Message);
+                Assert.Matches("the time in the field .* has more digits", refused.Message);
                 continue;
             }
-            var codec = Codec.Of(schema, indexes);
             var value = codec.Read(payload).Value;
             var again = Written(codec, value);
             Assert.Equal(($"{value}", null), ($"{codec.Read(again).Value}", schema.Validate(again, indexes)));
@@ -94,7 +96,7 @@ public sealed class ForeignRecordTests
             Damage(codec, payload.ToArray());
         }
 
-        // The others have unknown fields, unpacked numbers, nanoseconds or another order of fields.
+        // The others have unknown fields, unpacked numbers or another order of fields.
         Assert.InRange(identical, 100, rows["message"].Count());
     }
 
@@ -119,8 +121,8 @@ public sealed class ForeignRecordTests
         """{"f":0.1,"d":-0.25,"n":{"int":null,"long":5},"b":null}""")]
     [InlineData("AVRO", Reading, """{"f":16777217}""", "field f: the number has more digits than a float")]
     [InlineData("AVRO", Reading, """{"d":1e999}""", "field d: the number has more digits than a double")]
-    [InlineData("AVRO", Reading, """{"b":"19.90"}""",
-        "field b: the value is not Base64, as bytes must be. The schema has a decimal that Avro treats as plain")]
+    [InlineData("AVRO", Reading, """{"b":"19.90"}""", """{"f":0.0,"d":0.0,"n":null,"b":19.90}""")]
+    [InlineData("AVRO", Reading, """{"b":"MDk="}""", """{"f":0.0,"d":0.0,"n":null,"b":123.45}""")]
     [InlineData("AVRO", Order, """{"id":1} x""", "it is not valid JSON")]
     [InlineData("PROTOBUF", Visit, """{"userName":"a","big":"18446744073709551615","at":"1969-12-31T23:59:59.5Z","""
         + """ "flags":{"-1":true},"phone":0,"more":{"a":[1.5,null,{"b":"c"}]}}""",
@@ -129,7 +131,7 @@ public sealed class ForeignRecordTests
     [InlineData("PROTOBUF", Visit, """{"mail":"a","phone":1}""", "field phone: another field of the same oneof")]
     [InlineData("PROTOBUF", Visit, """{"phone":-1}""", "field phone: ")]
     [InlineData("JSON", Person, """{"home":{"city":"Bern"},"id":1,"any":[1]}""",
-        """{"id":1,"any":"[1]","home":{"city":"Bern"}}""")]
+        """{"home":{"city":"Bern"},"id":1,"any":[1]}""")]
     [InlineData("JSON", Person, """{"id":1,"undeclared":true}""", """{"id":1,"undeclared":true}""")]
     [InlineData("JSON", Person, """{"id":0}""", "field 'id' is less than")]
     public void JsonIsEncodedBySubjectAndReadByASink(string type, string schema, string json, string expected)
@@ -157,7 +159,7 @@ public sealed class ForeignRecordTests
     private static byte[] Written(Codec codec, Value value)
     {
         var output = new WireOutput();
-        codec.Write(codec.Schema, value, new CodecOptions(new Coercion()), output);
+        codec.Write(value.Struct?.Schema ?? codec.Schema, value, new CodecOptions(new Coercion()), output);
         return [.. output.Written];
     }
 

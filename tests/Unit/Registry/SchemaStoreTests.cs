@@ -131,6 +131,21 @@ public sealed class SchemaStoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ASubjectsLevelGoesWithItsLastVersion()
+    {
+        using var registry = new TestRegistry(_broker);
+        await registry.Register("a", Body("A", "x"));
+        await registry.Register("a", Body("A"));
+        await registry.Send("PUT /config/a", """{"compatibility":"NONE"}""");
+        foreach (var (version, error) in new (int, int?)[] { (1, null), (2, 40408) })
+        {
+            await registry.Send($"DELETE /subjects/a/versions/{version}");
+            await registry.Send($"DELETE /subjects/a/versions/{version}?permanent=true");
+            Assert.Equal(error, await registry.Error("GET /config/a"));
+        }
+    }
+
+    [Fact]
     public async Task NoSpellingOfASubjectReplacesItsVersions()
     {
         using var registry = new TestRegistry(_broker);

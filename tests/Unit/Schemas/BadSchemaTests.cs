@@ -28,9 +28,7 @@ public sealed class BadSchemaTests
         ["$ref chain"] = (SchemaFormat.Json, () => Definitions(9000, next => next), "deeper than 64"),
         ["forking default"] = (SchemaFormat.Avro, () => Record("R",
             """{"name":"a","type":["R","null"],"default":{}},{"name":"b","type":"R","default":{}}"""), "default"),
-        ["lookahead"] = (SchemaFormat.Json, () => Pattern("^(?=.*a)b"), "needs backtracking"),
-        ["backreference"] = (SchemaFormat.Json, () => Pattern(@"(a)\1"), "needs backtracking"),
-        ["huge count"] = (SchemaFormat.Json, () => Pattern("((a{999}){999}){999}"), "needs backtracking"),
+        ["ambiguous lookahead"] = (SchemaFormat.Json, () => Pattern("^(?=(a+)+b)"), "backtracks"),
         ["missing import"] = (SchemaFormat.Protobuf, () => Proto3 + "import \"other.proto\";", "other.proto"),
     };
 
@@ -178,7 +176,7 @@ public sealed class BadSchemaTests
             (SchemaFormat.Json,
                 $$$"""{"properties":{{{{Each(35_000, i => $$"""  "f{{i}}":{"type":"string"}""")}}}}}"""),
             (SchemaFormat.Json,
-                $$"""{"allOf":[{{Each(SchemaLimits.MaxPatterns, i => Pattern($@"^\p{{L}}{{1,999}}{i}"))}}]}"""),
+                $$"""{"allOf":[{{Each(SchemaLimits.MaxLinearPatterns, i => Pattern($@"^\p{{L}}{{1,999}}{i}"))}}]}"""),
             (SchemaFormat.Protobuf, Proto3 + Each(Half, i => $"message M{i} {{ M{Half - 1} f = 1; }}", "\n")),
             (SchemaFormat.Protobuf, $"{Proto3}message M {{{Each(2 * Half, i => $"M f{i} = {20_000 + i};", "")}}}"),
             (SchemaFormat.Protobuf, $"{Proto3}message M {{{Each(2 * Half, i => $"Nope f{i} = 1;", "")}}}"),

@@ -100,7 +100,8 @@ public sealed class SchemaFormatTests
         var compiled = (ProtobufSchema)ParsedSchema.Parse(SchemaFormat.Protobuf, written.Formatted("serialized"));
 
         Assert.Equal([0, 0], ((ProtobufSchema)written).IndexesOf("Order.Line")!);
-        Assert.Equal([0, 1], compiled.IndexesOf("Order.Line")!);
+        Assert.Equal([0, 0], compiled.IndexesOf("Order.Line")!);
+        Assert.Equal([0, 1], compiled.IndexesOf("Order.TagsEntry")!);
         Assert.Equal(written.Normalized, compiled.Normalized);
         Assert.Equal("", Recorded.Check(written, compiled) + Recorded.Check(compiled, written));
     }

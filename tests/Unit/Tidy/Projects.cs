@@ -14,7 +14,7 @@ public sealed class Projects
         ["Broker"] = (["Core", "Protocol"], []),
         ["Broker.Etcd"] = (["Broker", "Core", "Protocol"], []),
         ["Client"] = (["Protocol"], []),
-        ["Schemas"] = (["Protocol"], ["Apache.Avro", "protobuf-net.Reflection"]),
+        ["Schemas"] = (["Protocol"], ["protobuf-net.Reflection"]),
         ["Registry"] = (["Client", "Schemas"], []),
         ["Testing.Registry"] = (["Registry", "Testing"], ["protobuf-net.Reflection"]),
         ["Connect"] = (["Client", "Schemas", "Protocol"], []),
@@ -27,7 +27,8 @@ public sealed class Projects
         ["Connect.Redis"] = (["Connect"], ["StackExchange.Redis"]),
         ["Connect.PubSub"] = (["Connect"], ["Google.Cloud.PubSub.V1"]),
         ["Connect.Objects"] =
-            (["Connect", "Connect.S3"], ["Azure.Storage.Blobs", "Google.Cloud.Storage.V1", "Parquet.Net"]),
+            (["Connect", "Connect.S3"],
+                ["Apache.Avro", "Azure.Storage.Blobs", "Google.Cloud.Storage.V1", "Parquet.Net"]),
         ["Connect.S3"] = (["Connect"], ["AWSSDK.S3", "AWSSDK.SecurityToken"]),
         ["Streams"] = (["Client", "Schemas", "Protocol"], ["SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Admin"] = (["Client", "Connect", "Schemas", "Protocol"], []),
@@ -74,7 +75,7 @@ public sealed class Projects
     [InlineData("Web")]
     public void NoDatabaseDriverComesTransitively(string room)
     {
-        Assert.Contains("Apache.Avro", Packages(room));
+        Assert.Contains("protobuf-net.Reflection", Packages(room));
 
         // SQLite is no driver for a server: it is the disk store of SQL views, which the console shows.
         Assert.Empty(Packages(room).Intersect(Allowed["Connect.Postgres"].Packages)

@@ -59,8 +59,12 @@ internal sealed class SchemaFile
         }
         catch (JsonException)
         {
-            return text.TrimStart()[0] is '{' or '[' or '"' ? SchemaText.Avro : SchemaText.Protobuf;
+            if (text.TrimStart()[0] is not ('{' or '[' or '"'))
+                return SchemaText.Protobuf;
+            return Has("$schema") || (Has("properties") && !Has("fields")) ? SchemaText.Json : SchemaText.Avro;
         }
+
+        bool Has(string keyword) => text.Contains($"\"{keyword}\"", StringComparison.Ordinal);
     }
 
     private static string StandardInput()

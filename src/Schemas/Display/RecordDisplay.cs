@@ -2,9 +2,11 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Millrace.Schemas.Formats;
 using Millrace.Schemas.Lookup;
+using Millrace.Schemas.Serdes;
 
-namespace Millrace.Schemas.Serdes;
+namespace Millrace.Schemas.Display;
 
 /// <summary>
 /// Shows records as JSON, and caches the schemas that it fetches for that. If the registry is unavailable, all lookups
@@ -12,7 +14,7 @@ namespace Millrace.Schemas.Serdes;
 /// </summary>
 /// <param name="properties">The schema.registry.* settings of Confluent's client.</param>
 /// <param name="principal">Whose rights apply in the server's own registry; null for the server's.</param>
-internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> properties, string? principal) : IDisposable
+internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properties, string? principal) : IDisposable
 {
     private const string NoRegistry = "seems to need a schema registry: --schema-registry URL shows it as JSON";
     private const int MaxUnknown = 100;
@@ -27,13 +29,15 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
     };
 
     private readonly bool _isOwn = !properties.ContainsKey(SchemaRegistries.Url);
-    private readonly ConcurrentDictionary<WireFrame, Known> _known = new();
+
+    /// <summary>By subject too, because that selects the context, and each context has its own ids.</summary>
+    private readonly ConcurrentDictionary<(WireFrame Frame, string Subject), Known> _known = new();
     private readonly SemaphoreSlim _mutex = new(1);
     private ISchemaRegistry? _client;
     private Known? _outage;
     private int _unknown;
 
-    private delegate void PayloadWriter(Utf8JsonWriter json, ReadOnlyMemory<byte> payload, IReadOnlyList<int> path);
+    private delegate void PayloadWriter(Utf8JsonWriter json, ReadOnlyMemory<byte> payload, int[] path);
 
     /// <summary>The cluster's own registry first reads all of its schemas, which takes longer than one request.
     /// </summary>
@@ -41,17 +45,18 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
         ? TimeSpan.FromMilliseconds(ms) : TimeSpan.FromSeconds(_isOwn ? 30 : 3);
 
     /// <summary>Returns the JSON and the schema's name, or the decoding error.</summary>
+    /// <param name="subject">The subject that is named after the record's topic.</param>
     /// <param name="bytes">A key or value.</param>
     /// <param name="header">The schema id, if a header carries it instead of the payload.</param>
     /// <param name="cancellation">Cancels the wait for a schema.</param>
     public async ValueTask<(byte[]? Json, string? Schema, string? Problem)> OpenAsync(
-        byte[] bytes, byte[]? header, CancellationToken cancellation)
+        string subject, byte[] bytes, byte[]? header, CancellationToken cancellation)
     {
         WireFrame? read = null;
         try
         {
             var frame = (read = WireFrame.Read(header ?? bytes)).Value;
-            var known = Find(frame) ?? await FetchAsync(frame, cancellation);
+            var known = Find(frame, subject) ?? await FetchAsync(frame, subject, cancellation);
             if (known.Write is null)
                 return (null, null, known.Problem);
             var (payload, indexes) = frame.Split(bytes, header, known.Format == "Protobuf");
@@ -68,7 +73,7 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
 
     public void Dispose() => _client?.Dispose();
 
-    private static void WriteJson(Utf8JsonWriter json, ReadOnlyMemory<byte> payload, IReadOnlyList<int> path)
+    private static void WriteJson(Utf8JsonWriter json, ReadOnlyMemory<byte> payload, int[] path)
     {
         using var document = JsonDocument.Parse(payload);
         document.WriteTo(json);
@@ -77,21 +82,21 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
     private static Known Failed(string problem) =>
         new("", null, problem, Environment.TickCount64 + (long)Backoff.TotalMilliseconds);
 
-    private Known? Find(WireFrame frame) =>
-        _known.TryGetValue(frame, out var known) && known.IsValid ? known
+    private Known? Find(WireFrame frame, string subject) =>
+        _known.TryGetValue((frame, subject), out var known) && known.IsValid ? known
             : _outage is { IsValid: true } ? _outage : null;
 
-    private async Task<Known> FetchAsync(WireFrame frame, CancellationToken cancellation)
+    private async Task<Known> FetchAsync(WireFrame frame, string subject, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
         try
         {
-            if (Find(frame) is { } found)
+            if (Find(frame, subject) is { } found)
                 return found;
-            var known = await LoadAsync(frame, cancellation).WaitAsync(Timeout, cancellation);
+            var known = await LoadAsync(frame, subject, cancellation).WaitAsync(Timeout, cancellation);
             if (known.Write is null && ++_unknown % MaxUnknown == 0)
                 _outage = known;
-            return _known[frame] = known;
+            return _known[(frame, subject)] = known;
         }
         catch (Exception refused) when (!cancellation.IsCancellationRequested)
         {
@@ -101,7 +106,7 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
                 $"needs {(isDown ? "the schema registry" : $"schema {frame} of the registry")}: {refused.Message}");
             if (isDown || ++_unknown % MaxUnknown == 0)
                 _outage = problem;
-            return _known[frame] = problem;
+            return _known[(frame, subject)] = problem;
         }
         finally
         {
@@ -109,21 +114,19 @@ internal sealed class SchemaRegistry(IReadOnlyDictionary<string, string> propert
         }
     }
 
-    private async Task<Known> LoadAsync(WireFrame frame, CancellationToken cancellation)
+    private async Task<Known> LoadAsync(WireFrame frame, string subject, CancellationToken cancellation)
     {
         if ((_client ??= SchemaRegistries.Open(properties, principal)) is not { } client)
             return Failed(NoRegistry);
         if (await (frame.Guid is { } guid ? client.GetByGuidAsync(guid, cancellation)
-            : client.GetByIdAsync(frame.Id, null, cancellation)) is not { } found)
+            : client.GetByIdAsync(frame.Id, subject, cancellation)) is not { } found)
             return Failed(_isOwn ? NoRegistry : $"needs schema {frame} of the registry: Schema not found");
-        var (text, references) = (found.Schema.Text, await client.ResolveAsync(found, cancellation));
-        return found.Schema.Type switch
-        {
-            SchemaText.Avro when new AvroJson(text, references.Values) is var avro =>
-                new Known("Avro", (json, payload, _) => avro.Write(json, payload)),
-            SchemaText.Protobuf => new Known("Protobuf", new ProtobufJson(text, references).Write),
-            _ => new Known("JSON Schema", WriteJson),
-        };
+        if (found.Schema.Type is not (SchemaText.Avro or SchemaText.Protobuf))
+            return new Known("JSON Schema", WriteJson);
+        var parsed = await client.ParseAsync(found, cancellation);
+        return parsed is AvroSchema avro && new AvroDisplay(avro) is var display
+            ? new Known("Avro", (json, payload, _) => display.Write(json, payload))
+            : new Known("Protobuf", new ProtobufDisplay((ProtobufSchema)parsed).Write);
     }
 
     /// <summary>A cache entry: a schema, or a lookup error that expires.</summary>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 
-namespace Millrace.Schemas.Serdes;
+namespace Millrace.Schemas.Display;
 
 /// <summary>Formats values that JSON has no type for, as Protobuf's JSON mapping does.</summary>
 internal static class JsonForms
