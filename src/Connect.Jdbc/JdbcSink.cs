@@ -33,6 +33,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
 
     public bool IsKeyed(ConnectorConfig config) => new JdbcSettings(config, flavor).IsKeyed;
 
+    public bool KeepsAbsentFields => true;
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(config, cancellation);

@@ -1,7 +1,7 @@
-using System.Globalization;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo;
@@ -9,41 +9,48 @@ namespace Millrace.Connect.Mongo;
 /// <summary>Converts values to BSON without rounding: what does not fit is refused.</summary>
 internal static class BsonValues
 {
+    private static readonly DataType Double = new(LogicalKind.Float) { Bits = 64 };
+
     /// <summary>A record's document. An unavailable field has its stored value, or is left out.</summary>
     /// <param name="isWhole">Whether the document is the whole value, and not only an envelope's row.</param>
     public static BsonDocument Document(SinkRecord record, BsonValue id, bool isWhole, BsonDocument? stored = null)
     {
-        var document = new BsonDocument("_id", id);
+        const string Reserved = "a field's name must not begin with $";
         if ((isWhole ? record.Value.Struct : record.Row) is not { } row)
-            document.Merge(Parse(record.Value));
-        else
-            AddFields(document, record, row, stored);
+        {
+            var parsed = RawDocuments.WithId(BsonText.Parse(JsonOf(record.Value)), id);
+            return RawDocuments.HasReservedName(parsed) ? throw new SinkRecordException(Reserved, null, record)
+                : RawDocuments.Storable(parsed);
+        }
+        var document = new BsonDocument("_id", id);
+        AddFields(document, record, row, stored);
         return document.Names.FirstOrDefault(name => name.StartsWith('$')) is { } reserved
-            ? throw new SinkRecordException("a field's name must not begin with $", reserved, record) : document;
+            ? throw new SinkRecordException(Reserved, reserved, record) : document;
     }
 
-    /// <summary>Parses a string or bytes as MongoDB's extended JSON.</summary>
-    public static BsonDocument Parse(Value value)
+    /// <summary>Returns the extended JSON that a string or bytes hold, or that a struct is.</summary>
+    public static ReadOnlyMemory<byte> JsonOf(Value value) => value.Kind switch
     {
-        var json = value.Kind == DataKind.Bytes ? Value.OfUtf8(value.AsBytes) : value;
+        DataKind.Bytes => value.AsBytes,
+        DataKind.String => value.Utf8,
+        _ => value.ToJson(),
+    };
 
-        // The strict parser limits the nesting, which the driver's does not.
-        return json.Kind == DataKind.String && Documents.Members(json.Utf8) is not null
-            && BsonDocument.TryParse(json.Text, out var document)
-                ? document : throw new FormatException("the value is not a struct or a JSON object");
-    }
+    /// <summary>Kafka Connect's own times become dates. Debezium's stay numbers, as in MongoDB's connector.</summary>
+    public static bool IsDate(Schema? schema) => schema?.Name is LogicalTypes.Date or LogicalTypes.Time
+        or LogicalTypes.Timestamp;
 
     public static BsonValue Of(Schema? schema, Value value) => value.Kind switch
     {
         DataKind.Null => BsonNull.Value,
-        _ when Logical.TypeOf(schema) == LogicalType.Decimal => Exact(Logical.Text(schema, value)!),
+        _ when schema?.Logical is { Kind: LogicalKind.Decimal } type && type.IsEncoded(value) =>
+            Exact(type.Text(value)!),
         DataKind.Boolean => (BsonBoolean)value.AsBoolean,
         _ when schema is { Type: "float" or "double", IsInferred: false } => new BsonDouble(value.AsDouble),
         DataKind.Integer => schema switch
         {
-            { Name: "org.apache.kafka.connect.data.Date" } => new BsonDateTime(Logical.Micros(schema, value) / 1000),
-            { Name: "org.apache.kafka.connect.data.Timestamp" or "org.apache.kafka.connect.data.Time" } =>
-                new BsonDateTime(value.AsInt64),
+            _ when IsDate(schema) =>
+                new BsonDateTime(checked(value.AsInt64 * (schema!.Logical.NanosPerUnit / 1_000_000))),
             { Type: "int8" or "int16" or "int32" } => new BsonInt32(checked((int)value.AsInt64)),
             _ => new BsonInt64(value.AsInt64),
         },
@@ -81,7 +88,11 @@ internal static class BsonValues
     {
         var document = new BsonDocument();
         foreach (var (name, value) in members)
-            document[Name(name)] = value;
+        {
+            if (document.Contains(name))
+                throw new FormatException("two keys of the map have the same text");
+            document.Add(Name(name), value);
+        }
         return document;
     }
 
@@ -89,9 +100,8 @@ internal static class BsonValues
         ? throw new FormatException("a field's name has a NUL character") : name;
 
     /// <summary>A number without a schema is a double if that keeps its digits, and otherwise a decimal.</summary>
-    private static BsonValue Number(Value value) => double.IsFinite(value.AsDouble) && Exact(value.Text!) is var exact
-        && Decimal128.Parse(value.AsDouble.ToString("R", CultureInfo.InvariantCulture)) == exact.Value
-            ? new BsonDouble(value.AsDouble) : Exact(value.Text!);
+    private static BsonValue Number(Value value) => Fit.Check(DataType.Of(null), value, Double) == Loss.None
+        ? new BsonDouble(value.AsDouble) : Exact(value.Text!);
 
     private static BsonDecimal128 Exact(string digits) => Decimal128.TryParse(digits, out var number) ? new(number)
         : throw new FormatException("the number does not fit the 34 digits of MongoDB's decimal");

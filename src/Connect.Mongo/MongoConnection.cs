@@ -63,6 +63,11 @@ internal sealed class MongoConnection : IDisposable
     public Task<BsonDocument> AdminAsync(BsonDocument command, CancellationToken cancellation) =>
         Client.GetDatabase("admin").RunCommandAsync<BsonDocument>(command, cancellationToken: cancellation);
 
+    /// <summary>Counts the documents of a topic; null if other topics share its collection.</summary>
+    public async Task<long?> CountAsync(string topic, CancellationToken cancellation) => !Settings.OwnsCollection(topic)
+        ? null : await Collection(Settings.CollectionOf(topic)).CountDocumentsAsync(new BsonDocument(), null,
+            cancellation);
+
     /// <summary>Reads documents by _id. As on the server, numbers of different types can be equal.</summary>
     public static async Task<SortedDictionary<BsonValue, BsonDocument>> FindAsync(
         IMongoCollection<BsonDocument> collection, IClientSessionHandle session, IEnumerable<BsonValue> ids,

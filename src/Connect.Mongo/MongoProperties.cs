@@ -12,6 +12,16 @@ public enum MongoFlavor
     Debezium,
 }
 
+/// <summary>The events of a MongoDB source that a handler applies.</summary>
+internal enum MongoEvents
+{
+    None,
+    Debezium,
+
+    /// <summary>MongoDB's own source writes the events of a change stream as they are.</summary>
+    ChangeStream,
+}
+
 /// <summary>The properties of the MongoDB sink.</summary>
 internal static class MongoProperties
 {
@@ -19,8 +29,18 @@ internal static class MongoProperties
     public const string Handler = "change.data.capture.handler";
     public const string Override = "topic.override.";
     public const string InsertOne = Models + "InsertOneDefaultStrategy";
-    private const string Handlers = "com.mongodb.kafka.connect.sink.cdc.debezium.rdbms.";
+    public const string Copier = Cdc + "debezium.mongodb.ChangeStreamHandler";
+    public const string OverwritesId = "document.id.strategy.overwrite.existing";
+    private const string Cdc = "com.mongodb.kafka.connect.sink.cdc.";
+    private const string Handlers = Cdc + "debezium.rdbms.";
     private const string Models = "com.mongodb.kafka.connect.sink.writemodel.strategy.";
+
+    public static Dictionary<string, MongoEvents> DocumentHandlers { get; } = new()
+    {
+        [Copier] = MongoEvents.Debezium,
+        [Cdc + "debezium.mongodb.MongoDbHandler"] = MongoEvents.Debezium,
+        [Cdc + "mongodb.ChangeStreamHandler"] = MongoEvents.ChangeStream,
+    };
 
     public static IEnumerable<ConfigDefinition> Of(MongoFlavor flavor) =>
     [
@@ -30,13 +50,15 @@ internal static class MongoProperties
         new("collection", ConfigType.String, "${topic}", "The collection; ${topic} is the topic's name.")
         { Aliases = ["collection.name.format"] },
         new(Handler, ConfigType.String, flavor == MongoFlavor.Debezium ? Handlers + "RdbmsHandler" : "",
-            "Any of the handlers keeps one document for each key, with the key as its _id, and applies deletes.",
-            Among("", Handlers + "RdbmsHandler", Handlers + "postgres.PostgresHandler",
-                Handlers + "mysql.MysqlHandler")),
+            "Each handler keeps one document for each key, and applies deletes. Those for MongoDB copy documents.",
+            Among(["", Handlers + "RdbmsHandler", Handlers + "postgres.PostgresHandler",
+                Handlers + "mysql.MysqlHandler", .. DocumentHandlers.Keys])),
         new("document.id.strategy", ConfigType.String, Ids + "BsonOidStrategy", "Without a handler, where _id comes "
             + "from. With an ObjectId or Kafka's coordinates, each record is a new document.",
             Among(Ids + "BsonOidStrategy", Ids + "KafkaMetaDataStrategy", Ids + "FullKeyStrategy",
                 Ids + "ProvidedInKeyStrategy", Ids + "ProvidedInValueStrategy")),
+        new(OverwritesId, ConfigType.Boolean, "false",
+            "Whether an ObjectId or Kafka's coordinates replace the _id that a value has. Other strategies always do."),
         new("writemodel.strategy", ConfigType.String, Models + "DefaultWriteModelStrategy",
             "Documents are replaced whole, or inserted if each record has a new _id.",
             Among(Models + "DefaultWriteModelStrategy", Models + "ReplaceOneDefaultStrategy", InsertOne)),
@@ -54,7 +76,6 @@ internal static class MongoProperties
         "max.num.retries" or "retries.defer.timeout" => "errors.retry.* decides about retries",
         "max.batch.size" => "batch.size applies",
         "bulk.write.ordered" => "the changes of a document are always in order",
-        "document.id.strategy.overwrite.existing" => "the strategy always decides",
         "mongo.errors.tolerance" or "mongo.errors.log.enable" => "errors.tolerance decides",
         _ => null,
     };

@@ -13,12 +13,15 @@ internal sealed class MongoSettings
     private readonly MongoFlavor _flavor;
     private readonly string _strategy;
     private readonly bool _appliesTombstones;
+    private readonly bool _keepsOwnId;
 
     /// <exception cref="ConfigException">The connection string or a name is invalid.</exception>
     public MongoSettings(ConnectorConfig config, MongoFlavor flavor)
     {
         var hasHandler = config.String(MongoProperties.Handler).Length > 0;
         (Config, _flavor, _appliesTombstones) = (config, flavor, hasHandler || config.Bool("delete.on.null.values"));
+        Events = MongoProperties.DocumentHandlers.GetValueOrDefault(config.String(MongoProperties.Handler));
+        _keepsOwnId = !config.Bool(MongoProperties.OverwritesId);
         _strategy = hasHandler ? "FullKeyStrategy"
             : config.String("document.id.strategy")[MongoProperties.Ids.Length..];
         try
@@ -45,6 +48,8 @@ internal sealed class MongoSettings
 
     public MongoUrl Url { get; }
 
+    public MongoEvents Events { get; }
+
     /// <summary>Whether a key has one document. Otherwise each record's whole value is a new document.</summary>
     public bool IsKeyed => _strategy is not ("BsonOidStrategy" or "KafkaMetaDataStrategy");
 
@@ -61,26 +66,37 @@ internal sealed class MongoSettings
         : FormatOf(topic).Contains(Topic, StringComparison.Ordinal);
 
     /// <summary>Whether a record changes nothing.</summary>
-    public bool Skips(SinkRecord record) =>
-        record.IsTombstone ? !IsKeyed || !_appliesTombstones : IsKeyed && record.Kind == ChangeKind.Skip;
+    public bool Skips(SinkRecord record) => record.IsTombstone
+        ? !IsKeyed || !_appliesTombstones || Events == MongoEvents.ChangeStream
+        : IsKeyed && record.Kind == ChangeKind.Skip;
+
+    /// <summary>Returns an _id that MongoDB takes, and that a query does not take for an operator.</summary>
+    public static BsonValue Valid(BsonValue id, SinkRecord record) => id is BsonArray or BsonRegularExpression
+        || (id as BsonDocument)?.Names.Any(name => name is ['$', ..] and not ("$ref" or "$id" or "$db")) == true
+            ? throw new SinkRecordException("MongoDB does not allow this value as _id", "_id", record) : id;
 
     public BsonValue IdOf(SinkRecord record)
     {
         var id = _strategy switch
         {
+            _ when !IsKeyed && _keepsOwnId && Provided(record.Value.Struct, record.Value) is not BsonNull and var own =>
+                own,
             "BsonOidStrategy" => ObjectId.GenerateNewId(),
             "KafkaMetaDataStrategy" => $"{record.Partition.Topic}#{record.Partition.Partition}#{record.Offset}",
             "FullKeyStrategy" => BsonValues.Of(record.KeySchema, record.Key),
             "ProvidedInValueStrategy" when !record.IsTombstone =>
                 Provided(record.Row ?? record.Before, record.Value),
+
+            // ExtractNewDocumentState has the _id of a deleted document as id in the key.
+            "ProvidedInValueStrategy" when record.Key.Struct?.Schema.Fields is [{ Name: "id" } key] =>
+                BsonValues.Of(key.Schema, record.Key.Struct.Values[0]),
             _ => Provided(record.Key.Struct, record.Key),
         };
-        return id is not (BsonNull or BsonArray or BsonRegularExpression)
-            && (id as BsonDocument)?.Names.Any(name => name.StartsWith('$')) != true
-                ? id : throw new SinkRecordException($"{_strategy} finds no valid _id in the record", "_id", record);
+        return id is not BsonNull ? Valid(id, record)
+            : throw new SinkRecordException($"{_strategy} finds no valid _id in the record", "_id", record);
 
         static BsonValue Provided(Struct? holder, Value whole) =>
-            holder is null ? whole.IsNull ? BsonNull.Value : BsonValues.Parse(whole).GetValue("_id", BsonNull.Value)
+            holder is null ? whole.IsNull ? BsonNull.Value : RawDocuments.IdOf(BsonText.Parse(BsonValues.JsonOf(whole)))
             : holder.Schema.IndexOf("_id") is var at and >= 0
                 ? BsonValues.Of(holder.Schema.Fields![at].Schema, holder.Values[at]) : BsonNull.Value;
     }

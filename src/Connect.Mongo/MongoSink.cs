@@ -1,7 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
-using Millrace.Schemas.Data;
 using MongoDB.Bson;
 using MongoDB.Driver;
 
@@ -38,6 +37,9 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
 
     public bool IsKeyed(ConnectorConfig config) => new MongoSettings(config, flavor).IsKeyed;
 
+    public bool TakesDocumentEvents(ConnectorConfig config) =>
+        new MongoSettings(config, flavor).Events == MongoEvents.Debezium;
+
     public bool IsTransient(Exception error) => error switch
     {
         MongoAuthenticationException => error.InnerException is { } cause && IsTransient(cause),
@@ -72,6 +74,11 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
         if (!mongo.Settings.IsKeyed)
             findings.Add(Hint("documents_not_keyed", "each record becomes a new document",
                 $"to keep one document for each key, set {MongoProperties.Handler} or document.id.strategy"));
+        if (config.Family("transforms.").Any(it =>
+            it.Value.EndsWith("ExtractNewDocumentState", StringComparison.Ordinal)))
+            findings.Add(Hint("bson_types_not_kept",
+                "ExtractNewDocumentState turns ObjectIds and decimals into strings",
+                $"for an equal collection, remove it and set {MongoProperties.Handler}={MongoProperties.Copier}"));
         return findings;
     }
 
@@ -81,39 +88,15 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
         return new MongoTask(mongo, await mongo.Client.StartSessionAsync(null, CancellationToken.None), context);
     }
 
-    public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
-        IsKeyed(config) ? new Reader(await MongoConnection.OpenAsync(new(config, flavor), cancellation)) : null;
+    public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        var settings = new MongoSettings(config, flavor);
+        if (!settings.IsKeyed || settings.Events == MongoEvents.ChangeStream)
+            return null;
+        var mongo = await MongoConnection.OpenAsync(settings, cancellation);
+        return settings.Events == MongoEvents.Debezium ? new CopyReader(mongo) : new RowReader(mongo);
+    }
 
     private static Finding Hint(string name, string problem, string cure) =>
         new(name, problem, cure) { Severity = Severity.Hint };
-
-    private sealed class Reader(MongoConnection mongo) : ISinkReader
-    {
-        private readonly MongoSettings _settings = mongo.Settings;
-
-        public Value KeyOf(SinkRecord record) =>
-            _settings.Skips(record) ? default : Value.Of(_settings.IdOf(record).ToJson());
-
-        public IReadOnlyDictionary<string, string?> Expected(SinkRecord record) =>
-            Texts(BsonValues.Document(record, _settings.IdOf(record), isWhole: false));
-
-        public async Task<IReadOnlyList<IReadOnlyDictionary<string, string?>?>> ReadAsync(
-            IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
-        {
-            using var session = await mongo.Client.StartSessionAsync(null, cancellation);
-            var ids = records.Select(_settings.IdOf).ToList();
-            var found = await MongoConnection.FindAsync(
-                mongo.Collection(_settings.CollectionOf(records[0].Topic)), session, ids, onlyIds: false, cancellation);
-            return ids.ConvertAll(id => found.TryGetValue(id, out var document) ? Texts(document) : null);
-        }
-
-        public async Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
-            !_settings.OwnsCollection(topic) ? null : await mongo.Collection(_settings.CollectionOf(topic))
-                .CountDocumentsAsync(new BsonDocument(), null, cancellation);
-
-        public ValueTask DisposeAsync() => new(Task.Run(mongo.Dispose));
-
-        private static Dictionary<string, string?> Texts(BsonDocument document) =>
-            document.ToDictionary(member => member.Name, string? (member) => member.Value.ToJson());
-    }
 }

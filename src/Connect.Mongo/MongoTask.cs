@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol;
 using MongoDB.Bson;
 using MongoDB.Driver;
 
@@ -21,7 +22,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
     /// <summary>The codes of write errors that a document causes: bad values and names, validation, and index keys.
     /// </summary>
     private static readonly int[] OfDocument =
-        [2, 14, 52, 53, 55, 56, 57, 66, 121, 171, 11000, 16755, 17262, .. TooLarge];
+        [2, 14, 28, 40, 52, 53, 55, 56, 57, 66, 121, 171, 11000, 16755, 17262, .. TooLarge];
 
     private readonly MongoSettings _settings = mongo.Settings;
     private readonly IMongoCollection<BsonDocument> _offsets =
@@ -59,8 +60,12 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         }
         await CommitAsync(batch.Ranges, async () =>
         {
-            foreach (var collection in records.GroupBy(record => record.Topic))
-                await WriteAsync(mongo.Collection(_settings.CollectionOf(collection.Key)), collection, cancellation);
+            foreach (var topic in records.GroupBy(record => record.Topic))
+            {
+                var collection = mongo.Collection(_settings.CollectionOf(topic.Key));
+                await (_settings.Events == MongoEvents.None ? WriteAsync(collection, topic, cancellation)
+                    : CopyAsync(collection, topic, cancellation));
+            }
         }, cancellation);
     }
 
@@ -141,8 +146,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         }
         var upserts = latest.Where(change => !_settings.IsKeyed || change.Value.Kind == ChangeKind.Upsert).ToList();
         var deletes = latest.Where(change => _settings.IsKeyed && change.Value.Kind == ChangeKind.Delete);
-        foreach (var ids in deletes.Select(change => change.Key).Chunk(DeletesPerTransaction))
-            await collection.DeleteManyAsync(session, MongoConnection.Among(ids), null, cancellation);
+        await DeleteAsync(collection, deletes.Select(change => change.Key), cancellation);
 
         // An insert is several times faster than an upsert, and the transaction keeps what was read true.
         var existing = await MongoConnection.FindAsync(collection, session,
@@ -159,12 +163,52 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
             return mongo.HasTransactions && !existing.ContainsKey(id) ? new InsertOneModel<BsonDocument>(document)
                 : new ReplaceOneModel<BsonDocument>(new BsonDocument("_id", id), document) { IsUpsert = true };
         });
-
-        // An unordered write would continue in the transaction that a refusal has aborted, and hide the refusal.
-        if (writes.Count > 0)
-            await collection.BulkWriteAsync(session, writes.OrderBy(write => write is InsertOneModel<BsonDocument>),
-                new BulkWriteOptions { IsOrdered = true }, cancellation);
+        await BulkWriteAsync(collection, writes, cancellation);
     }
+
+    private async Task CopyAsync(
+        IMongoCollection<BsonDocument> collection, IEnumerable<SinkRecord> records, CancellationToken cancellation)
+    {
+        var writes = new DocumentWrites(records.Select(ChangeOf).OfType<DocumentChange>());
+        await DeleteAsync(collection, writes.Deleted, cancellation);
+        var existing = await MongoConnection.FindAsync(
+            collection, session, mongo.HasTransactions ? writes.Replaced : [], onlyIds: true, cancellation);
+        await BulkWriteAsync(
+            collection, [.. writes.Whole(id => !mongo.HasTransactions || existing.ContainsKey(id))], cancellation);
+        var updates = writes.Partial();
+        if (await BulkWriteAsync(collection, updates, cancellation) is { } result
+            && result.MatchedCount < updates.Count)
+            context.Log($"{collection.CollectionNamespace.FullName.As("collection")} lacks documents whose partial "
+                + $"updates were skipped. Take a snapshot of the source collection to copy them");
+    }
+
+    private DocumentChange? ChangeOf(SinkRecord record)
+    {
+        if (_settings.Events == MongoEvents.Debezium)
+        {
+            // A later event deletes the document, which may already be in a state that this update does not fit.
+            return record.Raw.Headers.Any(header => header.Key == Transforms.DocumentEvents.DeletedHeader) ? null
+                : DocumentChange.OfDebezium(record);
+        }
+        var change = DocumentChange.OfChangeStream(record);
+        if (change is null)
+            context.Log($"skipped {record.Id.As("record")}: its operationType changes no single document");
+        return change;
+    }
+
+    private async Task DeleteAsync(
+        IMongoCollection<BsonDocument> collection, IEnumerable<BsonValue> ids, CancellationToken cancellation)
+    {
+        foreach (var some in ids.Chunk(DeletesPerTransaction))
+            await collection.DeleteManyAsync(session, MongoConnection.Among(some), null, cancellation);
+    }
+
+    /// <summary>An unordered write would continue in the transaction that a refusal has aborted, and hide it.</summary>
+    private async Task<BulkWriteResult?> BulkWriteAsync(
+        IMongoCollection<BsonDocument> collection, List<WriteModel<BsonDocument>> writes,
+            CancellationToken cancellation) =>
+        writes.Count == 0 ? null : await collection.BulkWriteAsync(session,
+            writes.OrderBy(write => write is InsertOneModel<BsonDocument>), new() { IsOrdered = true }, cancellation);
 
     /// <summary>Deletes in several transactions, because one has limits of size and time. Each is fenced.</summary>
     private async Task TruncateAsync(SinkRecord record, IReadOnlyList<SinkRange> ranges, CancellationToken cancellation)

@@ -21,9 +21,15 @@ internal enum JsonForm
     Update,
 }
 
-/// <summary>Writes BSON as the text that Debezium gets from MongoDB's Java driver, byte for byte.</summary>
+/// <summary>
+/// Writes BSON as the text that Debezium gets from MongoDB's Java driver, byte for byte, and notes in
+/// <see cref="TypeHints"/> what that text loses.
+/// </summary>
 internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
 {
+    /// <summary>The NaN that the text stands for without a hint.</summary>
+    public const ulong PlainNaN = 0x7FF8_0000_0000_0000;
+
     /// <summary>A deprecated type that the driver has no name for.</summary>
     public const BsonType DbPointer = (BsonType)0x0C;
 
@@ -38,6 +44,9 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
     [ThreadStatic]
     private static JsonOutput? _scratch;
 
+    [ThreadStatic]
+    private static StringBuilder? _hints;
+
     private bool IsStrict => form == JsonForm.Document;
 
     private ReadOnlySpan<byte> Comma => form == JsonForm.Update ? ", "u8 : ","u8;
@@ -49,14 +58,22 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
     {
         var text = _scratch is { Length: < 1 << 20 } reused ? reused : _scratch = new JsonOutput();
         text.Clear();
+        _hints = null;
         new ExtendedJson(form, text).Write(type, value, rules, 0);
         return text.Written;
     }
+
+    /// <summary>Returns the hints for the thread's last text, once; null if it needs none.</summary>
+    public static string? TakeHints() => Interlocked.Exchange(ref _hints, null)?.ToString();
+
+    public static string DecimalText(ReadOnlySpan<byte> value) =>
+        Decimal128.FromIEEEBits((ulong)Int64(value[8..]), (ulong)Int64(value)).ToString();
 
     private void Write(BsonType type, ReadOnlySpan<byte> value, FieldRules? rules, int depth)
     {
         if (depth > MaxDepth)
             throw new FormatException($"the document has more than {MaxDepth} levels");
+        var start = output.Length;
         switch (type)
         {
             case BsonType.String: String(RawFields.TextOf(value)); break;
@@ -73,6 +90,30 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
             case BsonType.Binary: Binary(value[4], value[4] == 2 && value.Length >= 9 ? value[9..] : value[5..]); break;
             default: Rare(type, value, depth); break;
         }
+        if (HintOf(type, value, start) is { } hint && depth > 0)
+            TypeHints.Add(_hints ??= new StringBuilder(), start, hint);
+    }
+
+    private string? HintOf(BsonType type, ReadOnlySpan<byte> value, int start) => type switch
+    {
+        BsonType.Document when output.Written[start..] is [_, _, (byte)'$', ..] text
+            && !text.StartsWith("{\"$ref\""u8) => TypeHints.Document,
+        BsonType.Int64 when !IsStrict && Int64(value) == (int)Int64(value) => TypeHints.Long,
+        BsonType.Double when double.IsNaN(BinaryPrimitives.ReadDoubleLittleEndian(value))
+            && (ulong)Int64(value) != PlainNaN => Convert.ToHexStringLower(value),
+        BsonType.Decimal128 when !IsCanonical(value) => Convert.ToHexStringLower(value),
+        DbPointer => TypeHints.Pointer,
+        _ => null,
+    };
+
+    /// <summary>A NaN's sign and payload are not printed, and a coefficient of over 34 digits counts as zero.</summary>
+    private static bool IsCanonical(ReadOnlySpan<byte> number)
+    {
+        const ulong Infinity = 0x7800_0000_0000_0000, NaN = 0x7C00_0000_0000_0000, Sign = 1UL << 63;
+        var (low, high) = ((ulong)Int64(number), (ulong)Int64(number[8..]));
+        var isSpecial = ((high >> 61) & 3) == 3;
+        return isSpecial ? low == 0 && high is NaN or Infinity or (Infinity | Sign)
+            : new UInt128(high & ((1UL << 49) - 1), low) < (UInt128)100_000_000_000_000_000 * 100_000_000_000_000_000;
     }
 
     private void Members(bool isArray, ReadOnlySpan<byte> value, FieldRules? rules, int depth)
@@ -126,9 +167,8 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
         switch (type)
         {
             case BsonType.Decimal128:
-                var number = Decimal128.FromIEEEBits((ulong)Int64(value[8..]), (ulong)Int64(value));
                 output.Raw("{\"$numberDecimal\": "u8);
-                output.String(number.ToString());
+                output.String(DecimalText(value));
                 break;
             case BsonType.Timestamp:
                 output.Raw("{\"$timestamp\": {\"t\": "u8);

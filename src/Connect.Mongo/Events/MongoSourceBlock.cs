@@ -7,7 +7,8 @@ using Millrace.Schemas.Json;
 namespace Millrace.Connect.Mongo.Events;
 
 /// <summary>The source block of MongoDB's events. The stream sets its values before each change.</summary>
-internal sealed class MongoSourceBlock(ConnectorConfig config, ulong time) : SourceBlock(config, "mongodb")
+internal sealed class MongoSourceBlock(ConnectorConfig config, ulong time, bool looksUp)
+    : SourceBlock(config, "mongodb")
 {
     public static readonly Schema Layout = SchemaOf("io.debezium.connector.mongo.Source", 1,
         new("collection", Schema.String), new("ord", Schema.Int32), new("lsid", Schema.String.AsOptional()),
@@ -21,7 +22,7 @@ internal sealed class MongoSourceBlock(ConnectorConfig config, ulong time) : Sou
     /// <summary>Milliseconds since the Unix epoch; 0 before MongoDB 6.0.</summary>
     public long WallTime { get; set; }
 
-    public override Envelope NewEnvelope() => new DocumentEnvelope(this);
+    public override Envelope NewEnvelope() => new DocumentEnvelope(this, looksUp);
 
     public override string Describe() => MongoPosition.Describe(Time);
 

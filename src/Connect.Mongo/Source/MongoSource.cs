@@ -48,7 +48,7 @@ internal sealed class MongoKind : SourceKind
                 "set capture.mode=change_streams_update_full");
 
     public override SourceBlock NewSourceBlock(ConnectorConfig config, LogPosition at) =>
-        new MongoSourceBlock(config, ((MongoPosition)at).Next);
+        new MongoSourceBlock(config, ((MongoPosition)at).Next, SourceSettings.LooksUp(config));
 
     public override async Task<ISourceDatabase> OpenAsync(SourceContext context, CancellationToken cancellation) =>
         new Deployment(await MongoServer.OpenAsync(context.Config, cancellation), context);

@@ -58,6 +58,11 @@ internal static class SourceSettings
         config.String("capture.mode").Contains("update_full", StringComparison.Ordinal)
             ? config.String("capture.mode.full.update.type") : null;
 
+    /// <summary>Whether an update lacks its document only if that is gone. Other stages than $match may remove it.
+    /// </summary>
+    public static bool LooksUp(ConnectorConfig config) => AfterOf(config) is not null
+        && PipelineOf(config).All(stage => (stage as BsonDocument)?.Contains("$match") == true);
+
     /// <exception cref="FormatException">cursor.pipeline is not an array in JSON.</exception>
     public static BsonArray PipelineOf(ConnectorConfig config) =>
         config.String("cursor.pipeline") is { Length: > 0 } json ? CaptureScope.Parse<BsonArray>(json) : [];

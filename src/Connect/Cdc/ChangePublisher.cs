@@ -102,7 +102,7 @@ internal class ChangePublisher
                 _ => KeyOf(table, change.After, BeforeKind.None, change.Before),
             };
             var value = EventOf(table, change, change.Operation, position);
-            var written = SendAsync(table.Topic, key, value, _context, cancellation);
+            var written = SendAsync(table.Topic, key, value, _envelope.AddHeaders(_context), cancellation);
             return change.Operation == Operation.Delete && _tombstones && isKeyKnown
                 ? TombstoneAsync(written, table.Topic, key, cancellation) : written;
         }

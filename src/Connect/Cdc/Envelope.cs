@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 
@@ -44,6 +45,9 @@ internal class Envelope(ISourceBlock source)
         source.Write(table.Schema, table.Table, position, output);
         WriteEnd(table, operation, output);
     }
+
+    /// <summary>Returns the headers with those of the event that was written last.</summary>
+    public virtual RecordHeader[] AddHeaders(RecordHeader[] headers) => headers;
 
     /// <summary>Writes op and the timestamps, and closes the event.</summary>
     protected void WriteEnd(TableSchema table, Operation operation, JsonOutput output)

@@ -41,6 +41,12 @@ public interface ISink
     /// <summary>Whether the target compares <see cref="SinkRecord.Version"/>.</summary>
     bool UsesVersions(ConnectorConfig config) => false;
 
+    /// <summary>Whether the sink reads the documents of MongoDB's events, which are text and not rows.</summary>
+    bool TakesDocumentEvents(ConnectorConfig config) => false;
+
+    /// <summary>Whether an upsert leaves the target's fields that its row lacks as they are.</summary>
+    bool KeepsAbsentFields => false;
+
     /// <summary>Whether an exception of the sink's driver may go away by itself.</summary>
     bool IsTransient(Exception error) => false;
 

@@ -35,9 +35,10 @@ public sealed record SinkRecord
     /// <param name="raw">The record as it was read.</param>
     /// <param name="key">The key after transforms.</param>
     /// <param name="value">The value after transforms.</param>
+    /// <param name="takesDocuments">Whether an event of MongoDB, which has no row, can be applied.</param>
     /// <exception cref="FormatException">The value is a change event that cannot be applied.</exception>
     public SinkRecord(TopicPartition partition, ReadRecord raw, (Schema? Schema, Value Value) key,
-        (Schema? Schema, Value Value) value)
+        (Schema? Schema, Value Value) value, bool takesDocuments = false)
     {
         (Partition, Raw, Topic, Version) = (partition, raw, partition.Topic, raw.Offset);
         Timestamp = raw.Timestamp.ToUnixTimeMilliseconds();
@@ -52,10 +53,11 @@ public sealed record SinkRecord
         Source = ChangeLayout.Child(content, layout.Source);
         Before = ChangeLayout.Child(content, layout.Before);
         Row = layout.IsEnvelope ? ChangeLayout.Child(content, layout.After) : content;
-        if (Kind == ChangeKind.Upsert && Row is null)
+        if (Kind == ChangeKind.Upsert && Row is null && !takesDocuments)
             throw new FieldException("after", content.Schema.IndexOf("updateDescription") < 0
                 ? "the change event has no row" : "a MongoDB event has its document as text. Add the transform "
-                    + "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState to the sink");
+                    + "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState to the sink, or set "
+                    + "change.data.capture.handler to a handler for MongoDB in the MongoDB sink");
     }
 
     /// <summary>The topic after transforms, which names the table or index.</summary>

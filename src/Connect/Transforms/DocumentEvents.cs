@@ -6,6 +6,9 @@ namespace Millrace.Connect.Transforms;
 /// <summary>What the transforms of MongoDB's events share. Owned by one task.</summary>
 internal sealed class DocumentEvents(TransformOptions options)
 {
+    /// <summary>Marks an update without its document, which had been deleted when the source looked it up.</summary>
+    public const string DeletedHeader = "__millrace.deleted.later";
+
     private const int MaxSchemas = 1000;
     private readonly Dictionary<string, Schema> _schemas = new(StringComparer.Ordinal);
 

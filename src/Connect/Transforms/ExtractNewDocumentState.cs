@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -6,7 +7,8 @@ namespace Millrace.Connect.Transforms;
 
 /// <summary>
 /// Debezium's ExtractNewDocumentState: replaces an event of MongoDB with its document as a struct, and the JSON text
-/// in its key with a typed value. Other records pass through; truncates are dropped.
+/// in its key with a typed value. Other records pass through. Truncates are dropped, and so are updates of documents
+/// that have been deleted since.
 /// </summary>
 internal sealed class ExtractNewDocumentState : ITransform
 {
@@ -51,17 +53,38 @@ internal sealed class ExtractNewDocumentState : ITransform
         var operation = envelope["op"].Text;
         if (operation == "t" || (operation == "d" && _deletes == "drop"))
             return null;
+        var isPartial = operation == "u" && envelope["after"].IsNull;
+        if (isPartial && record.Headers.Any(header => header.Name == DocumentEvents.DeletedHeader))
+            return null;
         var value = operation == "d" && !Rewrites ? null : RowOf(record, envelope, isDeleted: operation == "d");
         return WithKey(record) with
         {
             ValueSchema = value?.Schema,
             Value = Value.Of(value),
-            Headers = _headers.Length == 0 ? record.Headers
-                : [.. record.Headers, .. _headers.Select(h => h.Header(envelope))],
+            Headers = _headers.Length == 0 && !isPartial ? record.Headers
+                : [.. record.Headers, .. _headers.Select(h => h.Header(envelope)), .. isPartial ? Partial(envelope)
+                    : []],
         };
     });
 
     public ConnectRecord? Locate(ConnectRecord row) => _deletes is "drop" or "rewrite" ? null : WithKey(row);
+
+    /// <summary>Tells sinks that the row has only the changed fields, and whether those say all of the change.
+    /// </summary>
+    private RecordHeader[] Partial(Struct envelope)
+    {
+        var update = envelope.Child("updateDescription");
+        var setsWholeFields =
+            update is not null && IsEmpty(update["removedFields"]) && IsEmpty(update["truncatedArrays"])
+            && DocumentValues.Parse(update["updatedFields"].Text ?? "{}").EnumerateObject().All(IsWhole);
+        return [RecordHeader.Text(PartialRows.Header, setsWholeFields ? PartialRows.Fields : PartialRows.Paths)];
+
+        static bool IsEmpty(Value paths) => paths.IsNull || paths.Items.Count == 0;
+
+        // A flattened document replaces all columns of its earlier members, which are not known here.
+        bool IsWhole(JsonProperty field) => !field.Name.Contains('.', StringComparison.Ordinal)
+            && (_delimiter is null || _values.Of(field.Value, field.Name).Schema.Fields is null);
+    }
 
     private Struct RowOf(ConnectRecord record, Struct envelope, bool isDeleted)
     {

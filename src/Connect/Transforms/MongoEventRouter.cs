@@ -10,10 +10,14 @@ internal sealed class MongoEventRouter(TransformOptions options) : ITransform
     private static readonly JsonSerializerOptions Indented =
         new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 256 };
 
+    /// <summary>A number in the timestamp's field counts milliseconds since 1970.</summary>
+    private static readonly Schema Millis = Schema.Int64.Named("io.debezium.time.Timestamp").AsOptional();
+
     private readonly EventRouter _router = new(options, "collection", "_id");
     private readonly DocumentEvents _events = new(options);
     private readonly DocumentValues _values = new(arraysAsStructs: false, name => name);
     private readonly string _payload = options.Text("collection.field.event.payload", "payload");
+    private readonly string? _timestamp = options.Optional("collection.field.event.timestamp");
     private readonly bool _expands = options.Flag("collection.expand.json.payload", false);
 
     public ConnectRecord? Apply(ConnectRecord record) => _events.Converted(record, () =>
@@ -28,7 +32,8 @@ internal sealed class MongoEventRouter(TransformOptions options) : ITransform
                     && field.Value.ValueKind is JsonValueKind.Object or JsonValueKind.Array
                         ? (Schema.String.AsOptional(), Value.Of(JsonSerializer.Serialize(field.Value, Indented)))
                         : _values.Of(field.Value, $"{name}.{field.Name}");
-                return (new Field(field.Name, schema), value);
+                var isMillis = field.Name == _timestamp && schema is { Type: "int64" or "int32", Name: null };
+                return (new Field(field.Name, isMillis ? Millis : schema), value);
             })]);
         return _router.Apply(record with { Value = Value.Of(envelope.With(envelope.Schema, "after", Value.Of(row))) });
     });

@@ -97,7 +97,8 @@ public sealed partial class RecordedCaseTests(SharedMongo mongo)
                 ["key"] = JsonNode.Parse(record.Key ?? "null"),
                 ["value"] = JsonNode.Parse(record.Value ?? "null"),
                 ["headers"] = new JsonObject(record.Headers
-                    .Where(header => !header.Name.StartsWith("__debezium.context.", StringComparison.Ordinal))
+                    .Where(header => !header.Name.StartsWith("__debezium.context.", StringComparison.Ordinal)
+                        && !header.Name.StartsWith("__millrace.", StringComparison.Ordinal))
                     .Select(header => KeyValuePair.Create(header.Name, (JsonNode?)header.Value))),
             }.ToJsonString().Replace(capture.Name, "p", StringComparison.Ordinal))!),
     ];

@@ -14,7 +14,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
 {
     private const int MaxLetters = 10_000;
     private const int MaxBytes = 32 << 20;
-    private readonly SinkPipeline _pipeline = new(context.Config, context.Log, sink.UsesKeys(context.Config));
+    private readonly SinkPipeline _pipeline = new(context.Config, context.Log, sink);
     private readonly DeadLetterLog _letters = new(router, context.Config, deadLetterTopic);
     private long _total;
     private long _superseded;

@@ -44,10 +44,14 @@ internal readonly record struct SinkItem(
 /// <summary>Applies a sink's converters and then its transforms. Owned by one thread at a time.</summary>
 /// <param name="config">The sink's properties.</param>
 /// <param name="log">Receives the transforms' log lines.</param>
-/// <param name="usesKeys">False leaves keys null and unread, unless a transform may need them.</param>
-internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, bool usesKeys = true)
+/// <param name="sink">Says which records it takes. Keys that it and the transforms do not use stay null and unread.
+/// </param>
+internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, ISink? sink = null)
 {
-    private readonly IRecordConverter? _keys = usesKeys || TransformsMayUseKeys(config) ? config.KeyConverter() : null;
+    private readonly IRecordConverter? _keys =
+        sink?.UsesKeys(config) != false || TransformsMayUseKeys(config) ? config.KeyConverter() : null;
+    private readonly bool _takesDocuments = sink?.TakesDocumentEvents(config) == true;
+    private readonly PartialRows? _partialRows = sink?.IsKeyed(config) == true ? new(sink.KeepsAbsentFields) : null;
     private readonly IRecordConverter _values = config.ValueConverter();
     private readonly IRecordConverter _headers = config.HeaderConverter();
     private readonly TransformChain? _transforms = TransformChain.Of(config.All, log);
@@ -86,14 +90,15 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, b
                 (key, value) = ((changed.KeySchema, changed.Key), (changed.ValueSchema, changed.Value));
             }
             stage = RecordFailure.Put;
-            return new(partition, raw.Offset + 1, new SinkRecord(partition, raw, key, value)
+            var record = new SinkRecord(partition, raw, key, value, _takesDocuments)
             {
                 Topic = topic,
                 Timestamp = timestamp,
                 Headers = headers,
                 Version = _epoch | raw.Offset,
                 Placeholder = _placeholder,
-            });
+            };
+            return new(partition, raw.Offset + 1, _partialRows?.Complete(record) ?? record);
         }
         catch (SubjectException refused)
         {

@@ -55,7 +55,7 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
             $"the target of connector {config.Name} cannot be read back by key",
                 "compare it with the target's own tools");
         using var router = new RequestRouter(ContextOf(config, bootstrapServers).Cluster);
-        return await new SinkVerification(reader, router, config, report).RunAsync(cancellation);
+        return await new SinkVerification(sink, reader, router, config, report).RunAsync(cancellation);
     }
 
     public async Task<IReadOnlyList<ConnectorOffset>> OffsetsAsync(

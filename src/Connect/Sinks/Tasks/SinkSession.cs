@@ -59,7 +59,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             await CommitAsync(ended);
             var isolation = context.Config.String(SinkProperties.Consumer + "isolation.level") == "read_committed"
                 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
-            var pipeline = new SinkPipeline(context.Config, context.Log, sink.UsesKeys(context.Config));
+            var pipeline = new SinkPipeline(context.Config, context.Log, sink);
             var feed = new SinkFeed(router, isolation, pipeline, context.Config.Int("batch.size"));
             var token = reading.Token;
             feeding = Task.Run(() => feed.RunAsync(starts.ToDictionary(s => s.Key, s => s.Value.Start), token), token);

@@ -13,13 +13,13 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// neither right nor wrong. Differences name keys and fields, but no values.
 /// </summary>
 internal sealed class SinkVerification(
-    ISinkReader reader, RequestRouter router, ConnectorConfig config, Action<string> report)
+    ISink sink, ISinkReader reader, RequestRouter router, ConnectorConfig config, Action<string> report)
 {
     private const int ChunkSize = 500;
     private const int MaxShown = 100;
     private const int MaxIdlePolls = 50;
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
-    private readonly SinkPipeline _pipeline = new(config, _ => { });
+    private readonly SinkPipeline _pipeline = new(config, _ => { }, sink);
     private readonly Dictionary<string, Fold> _topics = [];
     private long _unreadable;
 

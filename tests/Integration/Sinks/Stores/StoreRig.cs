@@ -26,7 +26,7 @@ internal sealed class StoreRig : IAsyncDisposable
         foreach (var pair in all.Select(property => property.Split('=', 2)))
             properties[pair[0]] = pair[1];
         (_sink, Config) = (sink, new SinkPlugin(sink).Validate(properties));
-        _pipeline = new SinkPipeline(Config, _ => { });
+        _pipeline = new SinkPipeline(Config, _ => { }, sink);
     }
 
     public string Topic { get; } = "t" + Guid.NewGuid().ToString("N")[..8];

@@ -89,7 +89,7 @@ public sealed class SinkSetupTests
         ISink sink = new S3Sink();
         var config = Validate(sink, $"{S3} key.converter=org.apache.kafka.connect.storage.StringConverter "
             + $"value.converter.schemas.enable=false {properties}");
-        var item = new SinkPipeline(config, _ => { }, sink.UsesKeys(config)).Convert(new("t", 0),
+        var item = new SinkPipeline(config, _ => { }, sink).Convert(new("t", 0),
             new ReadRecord(0, 0, DateTimeOffset.UnixEpoch, [0, 0x80], Encoding.UTF8.GetBytes("""{"a":1}"""), []));
         Assert.Equal(stage, item.Failure?.Stage);
         Assert.Equal(stage is null, item.Record is not null);
