@@ -20,7 +20,7 @@ public sealed class ProtobufGrammarTests
         ".google.type.Decimal")]
     [InlineData(Proto3 + "import 'google/type/interval.proto'; message M { google.type.Interval f = 1; }",
         ".google.type.Interval")]
-    [InlineData(Proto3 + Rule + "message M { M f = 1 [(p . rule) = { r < d: - inf > r [{ d: 1e+5 }, <d: 1.5f>] }]; }",
+    [InlineData(Proto3 + Rule + "message M { M f = 1 [(p . rule) = { r < d: - inf > r [{ d: 1e+5 }, <d: 1.5>] }]; }",
         ".p.M")]
     [InlineData(Proto2 + "message M { optional E f = 1; } enum E { reserved -5 to - 2, 9; B = - 0x1; } /***/", ".p.E")]
     [InlineData(Proto3 + "message M { M f = 1; } service S { rpc R (stream .p.M) returns (p . M) { ; } }", ".p.M")]
