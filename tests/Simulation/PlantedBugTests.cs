@@ -24,10 +24,10 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [Theory]
     [InlineData("AckBeforeReplication", "committed record", 1)]
     [InlineData("FollowerPromotesItself", "two leaders", 1)]
-    [InlineData("NoDivergenceCheck", "the replicas differ", 11)]
+    [InlineData("NoDivergenceCheck", "the replicas differ", 24)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 4)]
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
-    [InlineData("RestoredEtcdIsTrusted", "was given twice", 1)]
+    [InlineData("RestoredEtcdIsTrusted", "was given twice", 19)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));
 
