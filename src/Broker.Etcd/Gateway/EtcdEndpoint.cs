@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -21,6 +22,9 @@ internal sealed class EtcdException(string message, Exception? cause = null) : I
 /// <summary>One etcd member's JSON gateway, which versions 3.4 to 3.6 all serve below /v3/. Thread-safe.</summary>
 internal sealed class EtcdEndpoint : IDisposable
 {
+    private const string NoAuthentication =
+        "etcd's authentication is not supported: turn it off, and protect etcd with client certificates";
+
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>gRPC's codes for an invalid, forbidden or unauthenticated call, and for a full database.</summary>
@@ -91,11 +95,13 @@ internal sealed class EtcdEndpoint : IDisposable
         {
             using var response = await SendAsync(path, request, needsLeader: false, deadline.Token);
             deadline.CancelAfter(timeout);
+            RefuseWithoutGateway(response);
             await using var stream = await response.Content.ReadAsStreamAsync(deadline.Token);
             var body = await JsonNode.ParseAsync(stream, cancellationToken: deadline.Token) as JsonObject ?? [];
             if (response.IsSuccessStatusCode && body["header"] is not null)
                 return body;
-            throw new EtcdException($"{body["message"] ?? $"HTTP status {(int)response.StatusCode}"}")
+            var message = $"{body["message"] ?? $"HTTP status {(int)response.StatusCode}"}";
+            throw new EtcdException(message.Contains("user name is empty") ? $"{message}. {NoAuthentication}" : message)
             {
                 IsLasting = body["code"] is JsonValue code && code.TryGetValue(out int number)
                     && LastingCodes.Contains(number),
@@ -144,6 +150,22 @@ internal sealed class EtcdEndpoint : IDisposable
         if (needsLeader)
             request.Headers.Add("Grpc-Metadata-Hasleader", "true");
         return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+    }
+
+    /// <summary>etcd answers in plain text where its gateway is off, or refuses a certificate for its logins.</summary>
+    private static void RefuseWithoutGateway(HttpResponseMessage response)
+    {
+        var reason = response.Content.Headers.ContentType?.MediaType == "application/json" ? null
+            : response.StatusCode switch
+            {
+                HttpStatusCode.NotFound => "it does not serve its JSON gateway at /v3/. Set 'enable-grpc-gateway: true' "
+                    + "in its configuration file",
+                HttpStatusCode.BadRequest when response.RequestMessage?.RequestUri?.Scheme == "https" =>
+                    $"its JSON gateway refuses this client's certificate. {NoAuthentication}",
+                _ => null,
+            };
+        if (reason is not null)
+            throw new EtcdException(reason) { IsLasting = true };
     }
 
     private static bool IsOfConnection(Exception failure) => failure is HttpRequestException or IOException

@@ -21,6 +21,10 @@ internal sealed partial class EtcdProcess
     /// <summary>The warnings that an operator can act on. etcd also warns of every peer that is down.</summary>
     private static readonly string[] Warnings = ["slow fdatasync", "space exceeded", "corrupt"];
 
+    /// <summary>What etcd says when it starts with its data, and when it joins, beside newer members.</summary>
+    private static readonly string[] VersionConflicts =
+        ["lower than determined cluster version", "incompatible with current running cluster"];
+
     private readonly TaskCompletionSource<int> _exited = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<int> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HashSet<string> _logged = [];
@@ -35,9 +39,7 @@ internal sealed partial class EtcdProcess
             WorkingDirectory = folder, RedirectStandardError = true, RedirectStandardInput = true,
         };
 
-        // etcd refuses to start if a variable contradicts a flag.
-        var inherited = start.Environment.Keys.ToList();
-        foreach (var name in inherited.Where(it => it.StartsWith("ETCD_", StringComparison.Ordinal)))
+        foreach (var name in start.Environment.Keys.Where(IsHarmful).ToList())
             start.Environment.Remove(name);
         if (RuntimeInformation.OSArchitecture == Architecture.Arm64)
             start.Environment["ETCD_UNSUPPORTED_ARCH"] = "arm64";
@@ -57,6 +59,14 @@ internal sealed partial class EtcdProcess
 
     /// <summary>Whether the other members have removed this one. Read it after the exit.</summary>
     public bool WasRemoved { get; private set; }
+
+    /// <summary>Whether etcd refused to run beside members of another minor version. Read it after the exit.</summary>
+    public bool HasVersionConflict =>
+        VersionConflicts.Any(text => Reason?.Contains(text, StringComparison.Ordinal) == true);
+
+    /// <summary>Whether etcd gave up because its disk is full. Read it after the exit.</summary>
+    public bool IsOutOfSpace =>
+        Reason is { } reason && (reason.Contains("no space left") || reason.Contains("disk quota"));
 
     /// <summary>The start of the command line that runs etcd.</summary>
     /// <exception cref="RefusedNodeException">A program is missing.</exception>
@@ -83,6 +93,12 @@ internal sealed partial class EtcdProcess
             await Task.WhenAny(Exited, Task.Delay(StopTimeout));
         }
     }
+
+    /// <summary>
+    /// etcd refuses to start if a variable contradicts a flag, and it applies proxy variables to unix sockets too.
+    /// </summary>
+    private static bool IsHarmful(string variable) => variable.StartsWith("ETCD_", StringComparison.Ordinal)
+        || variable.EndsWith("_proxy", StringComparison.OrdinalIgnoreCase);
 
     private void Run(ProcessStartInfo start)
     {

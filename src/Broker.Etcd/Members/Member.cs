@@ -84,8 +84,7 @@ internal sealed class Member : IDisposable
             else
             {
                 _log($"etcd exited with code {(await process.Exited).As("exit_code")} and is restarted: "
-                    + $"{(process.Reason ?? "it gave no reason").As("reason")}. If its data is damaged, stop this "
-                    + $"node, delete {_folder.Path.As("path")} while the other voters run, and start the node again.");
+                    + $"{(process.Reason ?? "it gave no reason").As("reason")}. {RemedyFor(process).As("remedy")}");
                 _folder.Reconcile();
             }
 
@@ -97,6 +96,16 @@ internal sealed class Member : IDisposable
     {
         _tunnels.Dispose();
         _folder.Dispose();
+    }
+
+    private string RemedyFor(EtcdProcess process)
+    {
+        if (process.HasVersionConflict)
+            return "The other voters run another minor version of etcd: install theirs here. The data is not damaged.";
+        if (process.IsOutOfSpace)
+            return "The disk is full: enlarge it or remove other programs' files. Keep the data directory whole.";
+        return "Stop no other voter meanwhile. Only if its data is damaged and a majority of the voters runs without "
+            + $"it: stop this node, move {_folder.Path} aside and start it. Otherwise see 'millrace cluster recover'.";
     }
 
     private void CheckVoters(string founders)
