@@ -158,7 +158,7 @@ internal sealed class EtcdEndpoint : IDisposable
         var reason = response.Content.Headers.ContentType?.MediaType == "application/json" ? null
             : response.StatusCode switch
             {
-                HttpStatusCode.NotFound => "it does not serve its JSON gateway at /v3/. Set 'enable-grpc-gateway: true' "
+                HttpStatusCode.NotFound => "it serves no JSON gateway at /v3/. Set 'enable-grpc-gateway: true' "
                     + "in its configuration file",
                 HttpStatusCode.BadRequest when response.RequestMessage?.RequestUri?.Scheme == "https" =>
                     $"its JSON gateway refuses this client's certificate. {NoAuthentication}",
