@@ -18,6 +18,9 @@ request 0-4 flexible 0
   IsMigratingZkBroker        bool 1..
   LogDirs                    []uuid 2..
   PreviousBrokerEpoch        int64 3.. = -1
+  FormerIncarnations         []uuid? tag 10100 = null
+  WasCleanShutdown           bool tag 10101
+  StoredMetadataOffset       int64 tag 10102 = -1
 
 response 0-4 flexible 0
   ThrottleTimeMs             int32

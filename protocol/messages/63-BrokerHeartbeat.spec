@@ -10,6 +10,16 @@ request 0-2 flexible 0
   OfflineLogDirs             []uuid 1.. tag 0
   CordonedLogDirs            []uuid? 2 tag 1 = null
   Problems                   []string tag 10000
+  ReplicaLogs                []ReplicaLog? tag 10100 = null
+    TopicId                  uuid
+    PartitionIndex           int32
+    LeaderEpoch              int32
+    EndOffset                int64
+    HighWatermark            int64
+    IsIncomplete             bool
+    Epochs                   []EpochEnd
+      Epoch                  int32
+      EndOffset              int64
 
 response 0-2 flexible 0
   ThrottleTimeMs             int32

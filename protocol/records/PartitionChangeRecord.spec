@@ -13,3 +13,5 @@ versions 0-2 flexible 0
   Directories                []uuid? 1.. tag 8 = null
   EligibleLeaderReplicas     []int32? 2 tag 6 = null
   LastKnownElr               []int32? 2 tag 7 = null
+  AwaitsAllLogs              int8 tag 10100 = -1
+  UncleanLeaderEpoch         int32 tag 10101 = -1

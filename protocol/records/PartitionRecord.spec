@@ -15,3 +15,5 @@ versions 0-2 flexible 0
   Directories                []uuid 1..
   EligibleLeaderReplicas     []int32? 2 tag 1 = null
   LastKnownElr               []int32? 2 tag 2 = null
+  AwaitsAllLogs              bool tag 10100
+  UncleanLeaderEpoch         int32 tag 10101 = -1

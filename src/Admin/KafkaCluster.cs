@@ -41,6 +41,7 @@ public sealed class KafkaCluster : IDisposable
         Records = new RecordAdmin(_router, Topics, Schemas);
         Configs = new Configs(_router);
         Replication = new ReplicationAdmin(_router, Topics, Configs);
+        Elections = new ElectionAdmin(_router);
         Acls = new Acls(_router);
         Users = new Users(_router);
         Quotas = new Quotas(_router);
@@ -66,6 +67,8 @@ public sealed class KafkaCluster : IDisposable
     public Configs Configs { get; }
 
     public ReplicationAdmin Replication { get; }
+
+    public ElectionAdmin Elections { get; }
 
     public Acls Acls { get; }
 

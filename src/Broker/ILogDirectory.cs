@@ -6,6 +6,10 @@ internal interface ILogDirectory
     /// <summary>The absolute path.</summary>
     string Path { get; }
 
+    /// <summary>A word that differs for a copy of the directory's files, though not for a snapshot of its disk.
+    /// </summary>
+    string Fingerprint => "";
+
     /// <summary>Returns the volume's total and usable bytes; -1 if unknown.</summary>
     (long Total, long Usable) Space();
 }

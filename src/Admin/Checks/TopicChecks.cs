@@ -1,3 +1,4 @@
+using Millrace.Admin.Replication;
 using Millrace.Admin.Topics;
 using Millrace.Connect;
 
@@ -27,6 +28,7 @@ internal static class TopicChecks
             yield return new Finding("partition_offline",
                 $"{topic.Name} has no leader for partition {string.Join(", ", offline)}: it can't be read or written.",
                 diskAdvice
+                ?? OfflineAdvice.For(facts.Status?.Offline.Where(it => it.Id.Topic == topic.Name) ?? [])
                 ?? $"Start the brokers that have its replicas; 'millrace topic describe {topic.Name}' lists them.");
         else if (topic.Partitions.Where(partition => partition.InSync.Count < partition.Replicas.Count)
             .Select(partition => partition.Id).ToList() is { Count: > 0 } behind)

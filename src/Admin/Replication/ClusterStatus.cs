@@ -46,6 +46,10 @@ public sealed record PartitionStatus(
     /// <summary>The replicas that a running reassignment deletes when it completes.</summary>
     public IReadOnlyList<int> Removing { get; init; } = [];
 
+    /// <summary>See <see cref="OfflinePartition.WaitsFor"/>; null if there is a leader, or the cluster does not say.
+    /// </summary>
+    public IReadOnlyList<int>? WaitsFor { get; init; }
+
     public bool IsReassigning => Adding.Count + Removing.Count > 0;
 
     public bool IsUnderReplicated => Leader >= 0 && InSync.Count < Copies;

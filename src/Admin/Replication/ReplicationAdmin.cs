@@ -35,6 +35,9 @@ public sealed class ReplicationAdmin
             problems.AddRange(await ProblemsOfBrokersAsync(cluster, cancellation));
         var running = quorum?.Leader < 0 ? [] : await ReassignmentsAsync(cancellation);
         var topics = await _topics.ListAsync(cancellation);
+        var isAnyOffline = quorum?.Leader >= 0 && topics.Any(topic => topic.Partitions.Any(p => p.Leader < 0));
+        var offline = isAnyOffline ? await new ElectionAdmin(_router).OfflineAsync(cancellation) : [];
+        var awaited = offline.ToDictionary(partition => partition.Id, partition => partition.WaitsFor);
         var minimums = await _configs.NumbersAsync(
             [.. topics.Where(topic => topic.Partitions.Any(p => p.Replicas.Count > 1)).Select(topic => topic.Name)],
             "min.insync.replicas", cancellation);
@@ -51,6 +54,7 @@ public sealed class ReplicationAdmin
                     MinInSync = minimums.GetValueOrDefault(topic.Name, 1),
                     Adding = move?.AddingReplicas ?? [],
                     Removing = move?.RemovingReplicas ?? [],
+                    WaitsFor = awaited.GetValueOrDefault(id),
                 };
             }))])
         {

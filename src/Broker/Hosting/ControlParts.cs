@@ -113,6 +113,7 @@ internal sealed class ControlParts : IDisposable
             Background = _machine.Background,
             Directories = _directories,
             Reports = _directories.Several is null ? null : new(loop, _directories, replicas, Metadata, Channel),
+            Logs = new LogReports(loop, replicas),
             Settings = cluster,
             Host = host,
             Session = session,

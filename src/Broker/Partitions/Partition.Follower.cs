@@ -1,5 +1,6 @@
 using Millrace.Core.Log;
 using Millrace.Core.Model;
+using ReplicaLog = Millrace.Protocol.Messages.BrokerHeartbeatRequest.ReplicaLog;
 
 namespace Millrace.Broker.Partitions;
 
@@ -9,6 +10,9 @@ namespace Millrace.Broker.Partitions;
 /// </content>
 internal sealed partial class Partition
 {
+    /// <summary>The newest leader epochs by which the controller finds where two logs diverge.</summary>
+    private const int MaxDescribedEpochs = 16;
+
     private LeaderEpoch _agreedIn = LeaderEpoch.None; // the epoch whose leader found this log to be a prefix of its own
     private int _lag;
 
@@ -76,6 +80,47 @@ internal sealed partial class Partition
             ReportFailure();
             return true;
         }
+    }
+
+    /// <summary>
+    /// Whether a truncation to the offset removes records that may have been acknowledged. Those above the high
+    /// watermark were not, unless a later leader was elected without the proof that it had every committed record.
+    /// </summary>
+    public bool MayDiscardAcknowledged(Offset offset)
+    {
+        lock (_lock)
+        {
+            if (_log is not { } log)
+                return false;
+            var first = Offset.Max(offset, log.LogStartOffset);
+            return first < log.LogEndOffset && (first.Value < _highWatermark || log.LatestEpoch < Image.UncleanEpoch);
+        }
+    }
+
+    /// <summary>Describes the log for an election. Its end is -1 if it cannot be read. May open the log.</summary>
+    /// <param name="epoch">A leader epoch without a leader that this replica has reached.</param>
+    public ReplicaLog DescribeLog(LeaderEpoch epoch)
+    {
+        var described = new ReplicaLog { TopicId = TopicId, PartitionIndex = Id.Partition, LeaderEpoch = epoch.Value };
+        if (IsUnused)
+            return described;
+        if (!TryOpen() || Log.IsOffline)
+        {
+            described.EndOffset = -1;
+            return described;
+        }
+
+        lock (_lock)
+        {
+            var log = Log;
+            described.EndOffset = log.LogEndOffset.Value;
+            described.HighWatermark = _highWatermark;
+            described.IsIncomplete = log.IsIncomplete;
+            foreach (var (own, end) in log.EpochEnds().Take(MaxDescribedEpochs))
+                described.Epochs.Add(new() { Epoch = own.Value, EndOffset = end.Value });
+        }
+
+        return described;
     }
 
     private bool Follows(LeaderEpoch epoch, Offset end) =>

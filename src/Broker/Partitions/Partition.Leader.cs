@@ -141,7 +141,8 @@ internal sealed partial class Partition
             {
                 // This leader has lost committed records, or they went in an unclean election. Any follower may be the
                 // first to show it, and would otherwise join the ISR and so disqualify the replicas that are whole.
-                if ((isInIsr || !Image.EligibleLeaderReplicas.IsEmpty) && end.EndOffset < knownCommitted)
+                var hasRivals = !Image.EligibleLeaderReplicas.IsEmpty || !Image.LastKnownElr.IsEmpty;
+                if ((isInIsr || hasRivals) && end.EndOffset < knownCommitted)
                     Resign(leader, Resignation.Incomplete);
                 return false;
             }

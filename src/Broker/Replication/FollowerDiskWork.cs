@@ -31,12 +31,25 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
         partition, replicaLog => DirectoryOf(partition).Checkpoints.NoteGaps(replicaLog, below),
         () => partition.Replica.Log.AllowGaps(below)));
 
+    /// <summary>Removes what the leader lacks, after copying it if it may have been acknowledged.</summary>
     public void Truncate(FollowedPartition partition, Offset offset)
     {
-        var end = partition.FetchedAt;
-        Truncate(partition, offset, () => log.Info(
-            $"{partition.Replica.Id.As("partition")} ended at offset {end.As("end")} and continues at "
-            + $"{offset.As("offset")}, to match its leader."));
+        var (replica, end) = (partition.Replica, partition.FetchedAt);
+        DirectoryOf(partition).Maintenance.Post(() =>
+        {
+            var needsCopy = replica.LeaderEpoch == partition.Epoch && replica.MayDiscardAcknowledged(offset);
+            if (needsCopy && !_work.Try(
+                () => DiscardedRecords.Keep(replica, offset, log), $"The end of {replica.Id}",
+                "can't be copied before it is discarded", "is copied"))
+            {
+                Finish(partition, hasFailed: true);
+                return;
+            }
+
+            Truncate(partition, offset, () => log.Info(
+                $"{replica.Id.As("partition")} ended at offset {end.As("end")} and continues at "
+                + $"{offset.As("offset")}, to match its leader."));
+        });
     }
 
     /// <param name="then">Runs after the truncation, before the partition resumes.</param>

@@ -50,14 +50,17 @@ internal sealed class ClusterControl
             ? long.Parse(interval)
             : DefaultHeartbeatMs;
         _sessionMs = Math.Max(settings.Int(Session), settings.Given.ContainsKey(Session) ? 0 : _heartbeatMs * 9 / 2);
-        _sessions = new BrokerSessions(_sessionMs, now);
+        _sessions = new BrokerSessions(_sessionMs, _heartbeatMs, now);
+        Logs = new ReplicaLogs(_sessions);
         Index = new ReplicaIndex(image.Topics);
         Fencing = new BrokerFencing(_sessions, Index);
-        _registrations = new BrokerRegistrations(activation.ClusterId, _sessions, Index);
+        _registrations = new BrokerRegistrations(activation.ClusterId, _sessions, Fencing, Index);
         _nextBalance = NextBalance(now);
     }
 
     public ReplicaIndex Index { get; }
+
+    public ReplicaLogs Logs { get; }
 
     public BrokerFencing Fencing { get; }
 
@@ -81,7 +84,7 @@ internal sealed class ClusterControl
             decision.Add(floor);
         SetMinInSync(decision);
         foreach (var id in decision.Image.Brokers.Unfenced)
-            _sessions.Start(id, id == _activation.FormerController ? 2 * _heartbeatMs : _sessionMs);
+            _sessions.Inherit(id, id == _activation.FormerController ? 2 * _heartbeatMs : _sessionMs);
 
         // This controller's settings may allow an election that the former one's did not.
         foreach (var topic in decision.Image.Topics.InOrder())

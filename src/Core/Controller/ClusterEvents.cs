@@ -10,7 +10,7 @@ internal static class ClusterEvents
     /// <summary>Logs the records that turned <paramref name="before"/> into <paramref name="after"/>.</summary>
     public static void Log(ClusterImage before, ClusterImage after, IReadOnlyList<IMessage> records, Action<Notice> log)
     {
-        List<string> offline = [], unclean = [], lost = [];
+        List<string> offline = [], unclean = [], restored = [], lost = [];
         foreach (var record in records)
         {
             if (record is not PartitionChangeRecord change)
@@ -23,8 +23,12 @@ internal static class ClusterEvents
                 || after.Find(change.TopicId) is not { } changed)
                 continue;
             var (was, now) = (topic.Partitions[change.PartitionId], changed.Partitions[change.PartitionId]);
+            var isOutsider = now.HasLeader && !was.MayLead(now.Leader) && !was.AddingReplicas.Contains(now.Leader);
             var list = was.HasLeader && !now.HasLeader ? offline
-                : now.HasLeader && !was.MayLead(now.Leader) && !was.AddingReplicas.Contains(now.Leader) ? unclean
+                : now.UncleanEpoch != was.UncleanEpoch ? unclean
+                : was is { HasLeader: false, AwaitsAllLogs: true } && now is { HasLeader: true, AwaitsAllLogs: false }
+                    ? restored
+                : isOutsider ? unclean
                 : now.Replicas.Any(id => now.IsLost(id) && !was.IsLost(id)) ? lost
                 : null;
             list?.Add($"{topic.Name}-{change.PartitionId}");
@@ -33,13 +37,21 @@ internal static class ClusterEvents
         if (offline.Count > 0)
         {
             log($"{offline.Count.As("partitions")} partitions, such as {offline[0].As("partition")}, have no leader "
-                + $"until a replica that was in sync returns.");
+                + $"until a replica is known to have every committed record. 'millrace cluster status' shows which "
+                + $"brokers they wait for.");
         }
 
         if (unclean.Count > 0)
         {
             log($"{unclean.Count.As("partitions")} partitions, such as {unclean[0].As("partition")}, got a leader that "
                 + $"was not known to be in sync. Records that it lacks are lost.");
+        }
+
+        if (restored.Count > 0)
+        {
+            log($"{restored.Count.As("partitions")} partitions, such as {restored[0].As("partition")}, may have had a "
+                + $"replica from an earlier time, so the one with the most committed records leads. Records that no "
+                + $"replica has are lost.");
         }
 
         if (lost.Count > 0)

@@ -93,7 +93,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
             records.Add(new AbortTransactionRecord { Reason = "The controller that began it is gone." });
         _cluster = new ClusterControl(settings, activation, Image, now);
         _cluster.Index.Update(Image.Topics);
-        _cluster.Activate(new Decision(Image, settings, records));
+        _cluster.Activate(new Decision(Image, settings, records) { Logs = _cluster.Logs });
         AddInitialUsers(records);
     }
 
@@ -128,6 +128,14 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
     public AlterPartitionReassignmentsResponse Reassign(
         AlterPartitionReassignmentsRequest request, List<IMessage> records) =>
         Reassignments.Alter(request, NewPlacement(), Decide(records));
+
+    public ListPartitionReassignmentsResponse ListReassignments(ListPartitionReassignmentsRequest request)
+    {
+        var response = Reassignments.List(request, Image);
+        if (request.IncludeLeaderless)
+            response.Leaderless.AddRange(OfflinePartitions.Describe(Decide([])));
+        return response;
+    }
 
     public CreateTopicsResponse CreateTopics(CreateTopicsRequest request, List<IMessage> records) =>
         Topics().CreateTopics(request, records);
@@ -224,7 +232,7 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
     private Decision Decide(List<IMessage> records)
     {
         UpdateIndex();
-        return new Decision(Image, settings, records);
+        return new Decision(Image, settings, records) { Logs = _cluster?.Logs };
     }
 
     private TopicChanges Topics() => new(

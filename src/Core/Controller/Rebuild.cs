@@ -52,6 +52,7 @@ internal sealed record Rebuild(int Epoch, long EndOffset, long FirstProducerId)
         PartitionEpoch = Epoch,
         Isr = [],
         EligibleLeaderReplicas = [],
-        LastKnownElr = [.. partition.Replicas.Where(partition.MayLead)],
+        LastKnownElr = [.. partition.Replicas.Where(id => !partition.IsLost(id))],
+        AwaitsAllLogs = true,
     };
 }

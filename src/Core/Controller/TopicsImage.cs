@@ -39,7 +39,14 @@ internal sealed record PartitionImage(
 
     public ImmutableArray<int> EligibleLeaderReplicas { get; init; } = [];
 
+    /// <summary>The replicas that had every committed record until a restart that leaves this unproven.</summary>
     public ImmutableArray<int> LastKnownElr { get; init; } = [];
+
+    /// <summary>Whether one of <see cref="LastKnownElr"/> is known to have returned from an earlier time.</summary>
+    public bool AwaitsAllLogs { get; init; }
+
+    /// <summary>The last leader epoch whose leader may have lacked committed records; None if there was none.</summary>
+    public LeaderEpoch UncleanEpoch { get; init; } = LeaderEpoch.None;
 
     /// <summary>
     /// The replicas that were lost, have a directory again, and have not been in sync since. Kafka's records have no
@@ -96,6 +103,8 @@ internal sealed record PartitionImage(
         EligibleLeaderReplicas = [.. record.EligibleLeaderReplicas ?? []],
         LastKnownElr = [.. record.LastKnownElr ?? []],
         LeaderRecoveryState = record.LeaderRecoveryState,
+        AwaitsAllLogs = record.AwaitsAllLogs,
+        UncleanEpoch = new LeaderEpoch(record.UncleanLeaderEpoch),
     };
 
     /// <summary>Applies a change record. Naming a leader, even the current one, bumps the leader epoch.</summary>
@@ -112,6 +121,8 @@ internal sealed record PartitionImage(
         EligibleLeaderReplicas = change.EligibleLeaderReplicas is { } eligible ? [.. eligible] : EligibleLeaderReplicas,
         LastKnownElr = change.LastKnownElr is { } lastKnown ? [.. lastKnown] : LastKnownElr,
         LeaderRecoveryState = change.LeaderRecoveryState < 0 ? LeaderRecoveryState : change.LeaderRecoveryState,
+        AwaitsAllLogs = change.AwaitsAllLogs < 0 ? AwaitsAllLogs : change.AwaitsAllLogs > 0,
+        UncleanEpoch = change.UncleanLeaderEpoch < 0 ? UncleanEpoch : new LeaderEpoch(change.UncleanLeaderEpoch),
         Refilling = Refilling.IsEmpty && !Directories.Contains(LostDirectory) ? [] : RefillingAfter(change),
     };
 
@@ -137,6 +148,8 @@ internal sealed record PartitionImage(
         Directories = [.. Directories],
         EligibleLeaderReplicas = EligibleLeaderReplicas.IsEmpty ? null : [.. EligibleLeaderReplicas],
         LastKnownElr = LastKnownElr.IsEmpty ? null : [.. LastKnownElr],
+        AwaitsAllLogs = AwaitsAllLogs,
+        UncleanLeaderEpoch = UncleanEpoch.Value,
     };
 }
 

@@ -80,6 +80,17 @@ internal sealed class LeaderEpochs
         return new EpochEndOffset(above == 0 ? epoch : entries[above - 1].Epoch, entries[above].StartOffset);
     }
 
+    /// <summary>Each epoch with its end, the newest first.</summary>
+    public IEnumerable<EpochEndOffset> Ends(Offset logEndOffset)
+    {
+        Offset end = logEndOffset;
+        foreach (Entry entry in Enumerable.Reverse(_entries))
+        {
+            yield return new EpochEndOffset(entry.Epoch, end);
+            end = entry.StartOffset;
+        }
+    }
+
     /// <summary>Removes the epochs that start at or above an offset.</summary>
     public void TruncateTo(Offset offset)
     {

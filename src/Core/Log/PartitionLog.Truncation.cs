@@ -10,6 +10,8 @@ namespace Millrace.Core.Log;
 /// </content>
 internal sealed partial class PartitionLog
 {
+    private const int CopyBytes = 1 << 20;
+
     private int _truncations;
 
     /// <summary>How often the log was truncated since it was opened.</summary>
@@ -44,6 +46,34 @@ internal sealed partial class PartitionLog
             }
         }
     }
+
+    /// <summary>
+    /// Copies the segments' bytes from an offset, or from a few batches before it, to flushed files of the same names
+    /// in another folder of the data directory. Encrypted batches stay encrypted.
+    /// </summary>
+    /// <exception cref="IOException">The copy is incomplete.</exception>
+    public void CopyFrom(Offset offset, string folder)
+    {
+        using Lock.Scope maintaining = _maintaining.EnterScope();
+        Span<byte> window = stackalloc byte[BatchScanner.WindowSize];
+        byte[] buffer = new byte[CopyBytes];
+        foreach (Segment segment in _segments.Where(it => it.NextOffset > offset))
+        {
+            long start = segment.ScanTo(offset, window).Next;
+            using IDiskFile copy = DiskFiles.Replace(_disk, folder + segment.Path[segment.Path.LastIndexOf('/')..], []);
+            for (long at = start; at < segment.Size; at += CopyBytes)
+            {
+                Span<byte> part = buffer.AsSpan(0, (int)Math.Min(CopyBytes, segment.Size - at));
+                segment.Read(at, part);
+                copy.Write(at - start, part);
+            }
+
+            copy.Flush();
+        }
+    }
+
+    /// <summary>The log's leader epochs with the offsets at which they end, the newest first.</summary>
+    public IEnumerable<EpochEndOffset> EpochEnds() => _epochs.Ends(LogEndOffset);
 
     /// <summary>Whether truncation to the offset keeps the start of the log.</summary>
     internal bool IsInside(Offset offset) => offset >= LogStartOffset && offset <= LogEndOffset;

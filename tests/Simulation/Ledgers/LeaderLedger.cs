@@ -22,7 +22,7 @@ internal sealed class LeaderLedger(World world)
 
     /// <summary>Whether every partition that the node may lead has another replica that may lead it.</summary>
     public bool HasOtherCandidates(int node) => _histories.Values.All(history =>
-        history.Image.Isr.Concat(history.Image.EligibleLeaderReplicas).ToList() is var candidates
+        history.Image.Replicas.Where(history.Image.MayLead).ToList() is var candidates
         && (candidates.Count > 1 || !candidates.Contains(node)));
 
     public bool IsDeposed(SimNode node)

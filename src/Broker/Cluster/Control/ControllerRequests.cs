@@ -75,7 +75,7 @@ internal sealed class ControllerRequests(
         UpdateFeaturesRequest it => FeatureUpdates.Update(it, core.Image.Features, records),
         ElectLeadersRequest it => core.ElectLeaders(it, records),
         AlterPartitionReassignmentsRequest it => core.Reassign(it, records),
-        ListPartitionReassignmentsRequest it => Reassignments.List(it, core.Image),
+        ListPartitionReassignmentsRequest it => core.ListReassignments(it),
         UnregisterBrokerRequest it => core.UnregisterBroker(it, records),
         UnregisterControllerRequest it =>
             Registrations.Unregister(it, core.Image.Brokers, metadataLog.Leader!.NodeId, records),

@@ -26,8 +26,11 @@ internal sealed class BrokerLifecycle(
     private Instant _dueAt;
     private Instant? _duplicateSince;
     private (MetadataLeader? To, Offset End, bool WantFence, bool WantShutDown, int Offline, int Problems) _reported;
+    private int _reportedLogs;
 
     public required NodeProblems Problems { get; init; }
+
+    public required LogReports Logs { get; init; }
 
     /// <summary>The broker epoch; null until the broker is registered.</summary>
     public long? Epoch { get; private set; }
@@ -51,9 +54,10 @@ internal sealed class BrokerLifecycle(
         // New metadata is reported at once, because a stopping broker waits until all others have it.
         var offline = directories.Several is null ? 0 : directories.OfflineIds.Count;
         var report = (log.Leader, published.PublishedEnd, wantFence, wantShutDown, offline, Problems.Version);
-        if (!isDue && report == _reported)
+        if (!isDue && report == _reported && Logs.Version == _reportedLogs)
             return;
         _reported = report;
+        _reportedLogs = Logs.Version;
         var heartbeat = new BrokerHeartbeatRequest
         {
             BrokerId = settings.NodeId,
@@ -62,6 +66,7 @@ internal sealed class BrokerLifecycle(
             WantFence = wantFence,
             WantShutDown = wantShutDown,
             OfflineLogDirs = directories.OfflineIds,
+            ReplicaLogs = Logs.Current,
             Problems = Problems.ToJson(settings.NodeId),
         };
         Send<BrokerHeartbeatResponse>(

@@ -1,5 +1,6 @@
 using Millrace.Broker.Cluster.Control;
 using Millrace.Broker.Cluster.Quorum;
+using Millrace.Broker.Partitions;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Core.Model;
@@ -33,6 +34,7 @@ internal sealed class ClusterMember
     private Instant? _leavesBy;
     private Instant _reportsAt;
     private bool _hasReported;
+    private bool _mayBeDecommissioned; // until the metadata shows whether the stored registration still exists
     private volatile string? _notReady = "The node is starting.";
 
     private enum Stage
@@ -53,6 +55,8 @@ internal sealed class ClusterMember
 
     /// <summary>Null on a node that has only ever had one data directory.</summary>
     public required DirectoryReports? Reports { get; init; }
+
+    public required LogReports Logs { get; init; }
 
     public required ClusterSettings Settings { get; init; }
 
@@ -130,11 +134,15 @@ internal sealed class ClusterMember
         });
         _stage = Stage.Registering;
         MetadataLog.Start(Listener);
+
+        // Forming a quorum may remove registrations too.
+        _mayBeDecommissioned = Settings.IsBroker && Registration?.Epoch >= cluster.SeedEnd;
         _broker = new BrokerLifecycle(
             Session, Settings, MetadataLog, Channel, Published, Directories,
             Settings.IsBroker ? Request(cluster) : null)
         {
             Problems = Problems,
+            Logs = Logs,
         };
     }
 
@@ -156,6 +164,10 @@ internal sealed class ClusterMember
             ? [.. Directories.OnlineIds, PartitionImage.UnassignedDirectory]
             : Directories.OnlineIds,
         PreviousBrokerEpoch = AreLogsWhole ? Registration?.Epoch ?? 0 : -1,
+        FormerIncarnations = DirectoryHistory.Continue(
+            Directories, Host.IncarnationId, Registration?.Registration.IncarnationId, AreLogsWhole, Log),
+        WasCleanShutdown = Directories.WereLogsClosed,
+        StoredMetadataOffset = MetadataLog.EndOffset.Value - 1,
     };
 
     private void Tick()
@@ -176,10 +188,18 @@ internal sealed class ClusterMember
             return;
         Duties.Tick();
         if (_isRecovered)
+        {
             Reports?.Tick();
-        _broker!.Tick(
-            wantFence: !_isRecovered || Disk.Failure is not null || Reports is { HasAgreed: false },
-            wantShutDown: _leavesBy is not null);
+            Logs.Tick();
+        }
+
+        if (MayRegister())
+        {
+            _broker!.Tick(
+                wantFence: !_isRecovered || Disk.Failure is not null || Reports is { HasAgreed: false },
+                wantShutDown: _leavesBy is not null);
+        }
+
         if (_leavesBy is { } deadline)
         {
             if (IsHandedOver(deadline))
@@ -191,8 +211,7 @@ internal sealed class ClusterMember
         }
         else if (Settings.IsBroker && Registration is null)
         {
-            DiskFiles.WriteAtomically(Disk, Decommissioned, "");
-            FailAsDecommissioned();
+            Decommission();
         }
         else if (Settings.IsBroker && !IsOwn(Registration))
         {
@@ -204,6 +223,22 @@ internal sealed class ClusterMember
             Report();
             Host.OnReady();
         }
+    }
+
+    /// <summary>A broker that was unregistered while it was down must learn that before it registers again.</summary>
+    private bool MayRegister()
+    {
+        if (_mayBeDecommissioned && Registration is null)
+            Decommission();
+        else if (MetadataLog.IsCaughtUp)
+            _mayBeDecommissioned = false;
+        return !_mayBeDecommissioned;
+    }
+
+    private void Decommission()
+    {
+        DiskFiles.WriteAtomically(Disk, Decommissioned, "");
+        FailAsDecommissioned();
     }
 
     private void RecoverIfRegistered()
@@ -222,6 +257,8 @@ internal sealed class ClusterMember
         {
             Directories.Generations?.Advance();
             publish();
+            foreach (var dir in Directories.Online)
+                dir.Maintenance.Post(() => DiscardedRecords.Report(dir, Log));
             Host.OnRecovered();
             _isRecovered = true;
         }));

@@ -69,9 +69,13 @@ internal static class Elections
 
         if (type == Unclean)
         {
-            return decision.Settle(topic!, index, Election.Unclean).HasLeader
-                ? ApiError.None
-                : new ApiError(ErrorCode.EligibleLeadersNotAvailable, "No replica is on an active broker.");
+            if (decision.Settle(topic!, index, Election.Unclean).HasLeader)
+                return ApiError.None;
+            return new ApiError(
+                ErrorCode.EligibleLeadersNotAvailable,
+                decision.Compare(topic!, index, partition).IsPending
+                    ? "A running broker has not reported the end of its log yet. Try again."
+                    : "No replica is on an active broker.");
         }
 
         if (!partition.Isr.Contains(preferred))

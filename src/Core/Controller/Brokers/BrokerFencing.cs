@@ -19,6 +19,7 @@ internal sealed class BrokerFencing(BrokerSessions sessions, ReplicaIndex index)
             return new BrokerHeartbeatResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };
 
         sessions.Renew(id, request.CurrentMetadataOffset);
+        var hasLogs = decision.Logs!.Note(request);
         if (broker.Without(request.OfflineLogDirs) is { } failure)
         {
             decision.Add(failure);
@@ -33,6 +34,8 @@ internal sealed class BrokerFencing(BrokerSessions sessions, ReplicaIndex index)
             Fence([id], decision);
         else if (broker is { IsFenced: true, IsStopping: false } && isCaughtUp && !wantsFence && !request.WantShutDown)
             Unfence(broker, decision);
+        else if (hasLogs)
+            ElectLeaderless(id, decision);
         if (mayStop)
             sessions.End(id);
         return new BrokerHeartbeatResponse
@@ -43,14 +46,28 @@ internal sealed class BrokerFencing(BrokerSessions sessions, ReplicaIndex index)
         };
     }
 
-    public void FenceExpired(Decision decision) => Fence(
-        [.. decision.Image.Brokers.Unfenced.Where(id => !sessions.IsAlive(id))], decision);
+    public void FenceExpired(Decision decision) => Fence(Expired(decision.Image.Brokers) ?? [], decision);
+
+    /// <summary>
+    /// The unfenced brokers without a session; null while another one may have died with them. Brokers that fail
+    /// together must leave the ISR together. Otherwise the dead ones count for its minimum, and the first is not
+    /// eligible.
+    /// </summary>
+    public List<int>? Expired(BrokersImage brokers)
+    {
+        List<int> expired = [.. brokers.Unfenced.Where(id => !sessions.IsAlive(id))];
+        var isInDoubt = expired.Count > 0
+            && brokers.Unfenced.Any(id => expired.TrueForAll(dead => sessions.MayHaveDiedWith(id, dead)));
+        return isInDoubt ? null : expired;
+    }
 
     /// <summary>Fences all the brokers before any election, so that none of them is elected.</summary>
-    public void Fence(IReadOnlyList<int> brokers, Decision decision)
+    /// <param name="first">Changes partitions after the brokers are fenced and before they are settled.</param>
+    public void Fence(IReadOnlyList<int> brokers, Decision decision, Action? first = null)
     {
         foreach (var id in brokers)
             decision.Add(Change(decision.Image.Brokers.Find(id)!, fenced: 1));
+        first?.Invoke();
         foreach (var id in brokers)
             SettlePartitions(id, decision);
     }
@@ -91,7 +108,12 @@ internal sealed class BrokerFencing(BrokerSessions sessions, ReplicaIndex index)
     private void Unfence(BrokerImage broker, Decision decision)
     {
         decision.Add(Change(broker, fenced: -1));
-        foreach (var (topic, number) in index.Of(broker.Id, decision.Image.Topics))
+        ElectLeaderless(broker.Id, decision);
+    }
+
+    private void ElectLeaderless(int broker, Decision decision)
+    {
+        foreach (var (topic, number) in index.Of(broker, decision.Image.Topics))
         {
             if (!decision.Partition(topic, number).HasLeader)
                 decision.Settle(topic, number);

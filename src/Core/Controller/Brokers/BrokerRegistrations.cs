@@ -8,8 +8,22 @@ namespace Millrace.Core.Controller.Brokers;
 /// Handles BrokerRegistration (KIP-631). A registration starts fenced, so a restarted broker gives up every partition
 /// that it led, and leads again only in a new leader epoch.
 /// </summary>
-internal sealed class BrokerRegistrations(string clusterId, BrokerSessions sessions, ReplicaIndex index)
+internal sealed class BrokerRegistrations(
+    string clusterId, BrokerSessions sessions, BrokerFencing fencing, ReplicaIndex index)
 {
+    /// <summary>What is known of a restarted broker's logs.</summary>
+    private enum Logs
+    {
+        /// <summary>They are as the last registered process closed them.</summary>
+        Whole,
+
+        /// <summary>They look as after a crash, and so does a snapshot of the last run.</summary>
+        Unproven,
+
+        /// <summary>They may lack what the last registered process wrote.</summary>
+        Restored,
+    }
+
     /// <summary>The message for a refused registration, whose response has only an error code.</summary>
     public static string Explain(ErrorCode error, BrokerRegistrationRequest request) => error switch
     {
@@ -36,15 +50,44 @@ internal sealed class BrokerRegistrations(string clusterId, BrokerSessions sessi
         if (former?.Registration.IncarnationId == request.IncarnationId)
             return new BrokerRegistrationResponse { BrokerEpoch = former.Epoch };
 
+        List<int> dead = [];
+        if (former is { IsFenced: false })
+        {
+            // The broker repeats its request. It waits at most until the sessions of silent brokers end.
+            sessions.Expire(former.Id);
+            if (fencing.Expired(decision.Image.Brokers) is not { } expired)
+                return new BrokerRegistrationResponse { ErrorCode = ErrorCode.RequestTimedOut };
+            dead = expired.FindAll(id => id != former.Id);
+        }
+
+        var logs = Judge(request, former);
         var epoch = logEnd + decision.RecordCount;
         decision.Add(Record(request, epoch, decision.Image.Features));
         sessions.Start(request.BrokerId);
-
-        // A directory that has missed the broker's last run is a restored backup. 0 means that it names no epoch.
-        var isWhole = request.PreviousBrokerEpoch == 0 || request.PreviousBrokerEpoch >= (former?.Epoch ?? 0);
-        foreach (var (topic, number) in index.Of(request.BrokerId, decision.Image.Topics))
-            decision.Change(topic, number, AfterRestart(decision.Partition(topic, number), request, isWhole));
+        fencing.Fence(dead, decision, first: () =>
+        {
+            foreach (var (topic, number) in index.Of(request.BrokerId, decision.Image.Topics))
+                decision.Change(topic, number, AfterRestart(decision.Partition(topic, number), request, logs));
+        });
         return new BrokerRegistrationResponse { BrokerEpoch = epoch };
+    }
+
+    private Logs Judge(BrokerRegistrationRequest request, BrokerImage? former)
+    {
+        // Release 0.2.0 reports no logs that could be compared, so its word is taken. 0 means that it names no epoch.
+        if (request.FormerIncarnations is not { } incarnations)
+        {
+            var isCurrent = request.PreviousBrokerEpoch == 0 || request.PreviousBrokerEpoch >= (former?.Epoch ?? 0);
+            return isCurrent ? Logs.Whole : Logs.Unproven;
+        }
+
+        if (former is null || !incarnations.Contains(former.Registration.IncarnationId))
+            return Logs.Restored;
+        if (request.WasCleanShutdown)
+            return Logs.Whole;
+
+        // A node flushes the metadata before it reports having it.
+        return request.StoredMetadataOffset < sessions.MetadataOffset(former.Id) ? Logs.Restored : Logs.Unproven;
     }
 
     private ErrorCode? Refusal(BrokerRegistrationRequest request, BrokerImage? former, FeaturesImage features)
@@ -71,22 +114,16 @@ internal sealed class BrokerRegistrations(string clusterId, BrokerSessions sessi
         && former.Registration.EndPoints.Select(it => (it.Name, it.Host, it.Port))
             .SequenceEqual(request.Listeners.Select(it => (it.Name, it.Host, it.Port)));
 
-    /// <summary>
-    /// A replica in another directory is lost, unless the broker says that such directories are only offline. A broker
-    /// that is not whole may have lost the end of its logs, so it leads only if no replica is known to be whole.
+    /// <summary>A replica in another directory is lost, unless the broker says that such directories are only offline.
     /// </summary>
-    private static PartitionImage AfterRestart(
-        PartitionImage partition, BrokerRegistrationRequest request, bool isWhole)
+    private static PartitionImage AfterRestart(PartitionImage partition, BrokerRegistrationRequest request, Logs logs)
     {
         var broker = request.BrokerId;
         var directory = partition.DirectoryOf(broker);
         if (!request.LogDirs.Contains(directory) && !PartitionImage.IsReserved(directory)
             && !request.LogDirs.Contains(PartitionImage.UnassignedDirectory))
             return PartitionRules.Lose(partition, broker);
-        var wasWhole = partition.Isr.Contains(broker) || partition.EligibleLeaderReplicas.Contains(broker);
-        return isWhole || !wasWhole
-            ? partition
-            : PartitionRules.Disqualify(partition, broker) with { LastKnownElr = partition.LastKnownElr.Add(broker) };
+        return logs == Logs.Whole ? partition : PartitionRules.Doubt(partition, broker, logs == Logs.Restored);
     }
 
     private static RegisterBrokerRecord Record(BrokerRegistrationRequest request, long epoch, FeaturesImage features) =>

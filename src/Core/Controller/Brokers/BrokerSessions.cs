@@ -7,7 +7,7 @@ namespace Millrace.Core.Controller.Brokers;
 /// <para>1. Sessions expire on a clock that stands still while the controller is paused or cannot write, so the
 /// controller does not fence brokers for heartbeats that it failed to read.</para>
 /// </summary>
-internal sealed class BrokerSessions(long timeoutMs, Instant start)
+internal sealed class BrokerSessions(long timeoutMs, long heartbeatMs, Instant start)
 {
     private readonly SortedDictionary<int, Session> _sessions = [];
     private Instant _lastSeen = start;
@@ -20,8 +20,12 @@ internal sealed class BrokerSessions(long timeoutMs, Instant start)
         _lastSeen = now;
     }
 
-    /// <summary>Starts a new session, which lasts at most <paramref name="limitMs"/> without a heartbeat.</summary>
-    public void Start(int broker, long limitMs = long.MaxValue) =>
+    /// <summary>Starts the session of a broker that has just registered.</summary>
+    public void Start(int broker) =>
+        _sessions[broker] = new Session { ExpiresAt = _clock + timeoutMs, HeardAt = _clock };
+
+    /// <summary>Starts the session of a broker that only the former controller has heard.</summary>
+    public void Inherit(int broker, long limitMs) =>
         _sessions[broker] = new Session { ExpiresAt = _clock + Math.Min(timeoutMs, limitMs) };
 
     /// <summary>Renews or starts a session, and notes the metadata offset that the broker has applied.</summary>
@@ -30,10 +34,28 @@ internal sealed class BrokerSessions(long timeoutMs, Instant start)
         if (!_sessions.TryGetValue(broker, out var session))
             _sessions[broker] = session = new Session();
         session.ExpiresAt = _clock + timeoutMs;
+        session.HeardAt = _clock;
         session.MetadataOffset = metadataOffset;
     }
 
     public void End(int broker) => _sessions.Remove(broker);
+
+    /// <summary>Ends the session of a process whose successor has appeared. What it has reported stays known.</summary>
+    public void Expire(int broker) => _sessions.GetValueOrDefault(broker)?.ExpiresAt = _clock;
+
+    /// <summary>Whether a broker whose session lasts has been silent since about when another one died.</summary>
+    public bool MayHaveDiedWith(int broker, int dead)
+    {
+        if (!IsAlive(broker))
+            return false;
+        var slackMs = 2 * heartbeatMs;
+        var diedAt = _sessions.GetValueOrDefault(dead)?.HeardAt ?? 0;
+        return _sessions[broker].HeardAt is not { } heardAt
+            || (heardAt < _clock - slackMs && heardAt <= diedAt + slackMs);
+    }
+
+    /// <summary>The metadata offset that the broker last reported; -1 if this controller has heard none.</summary>
+    public long MetadataOffset(int broker) => _sessions.GetValueOrDefault(broker)?.MetadataOffset ?? -1;
 
     public bool IsAlive(int broker) => _sessions.TryGetValue(broker, out var session) && session.ExpiresAt > _clock;
 
@@ -46,6 +68,8 @@ internal sealed class BrokerSessions(long timeoutMs, Instant start)
     private sealed class Session
     {
         public long ExpiresAt { get; set; }
+
+        public long? HeardAt { get; set; }
 
         public long MetadataOffset { get; set; } = -1;
 

@@ -20,6 +20,9 @@ internal sealed class Decision(ClusterImage image, BrokerSettings settings, List
 
     public int RecordCount => records.Count;
 
+    /// <summary>Null on a single node.</summary>
+    public ReplicaLogs? Logs { get; init; }
+
     /// <summary>Adds a record that is not about a partition.</summary>
     public void Add(IMessage record)
     {
@@ -50,6 +53,13 @@ internal sealed class Decision(ClusterImage image, BrokerSettings settings, List
         return rules;
     }
 
+    public LogComparison Compare(TopicImage topic, int index, PartitionImage partition)
+    {
+        var reports = partition.Replicas.Select(Image.Brokers.Find).OfType<BrokerImage>().Select(
+            broker => Logs?.Of(broker, topic.Id, index, partition) ?? new(broker.Id, ReportState.Unsupported));
+        return new LogComparison(partition, Image.Brokers, [.. reports]);
+    }
+
     /// <summary>Adapts a partition to the brokers and configs as they now are.</summary>
     public PartitionImage Settle(TopicImage topic, int index, Election election = Election.Online) =>
         Change(topic, index, Partition(topic, index), election);
@@ -64,7 +74,7 @@ internal sealed class Decision(ClusterImage image, BrokerSettings settings, List
         TopicImage topic, int index, PartitionImage wanted, Election election = Election.Online, bool isForced = false)
     {
         var before = Partition(topic, index);
-        var after = Rules(topic).Settle(wanted, election);
+        var after = Rules(topic).Settle(wanted, election, leaderless => Compare(topic, index, leaderless));
 
         // A leader that was deposed and elected again may have lost records. A removed replica must stop fetching.
         var isNewEpoch = after.Leader != before.Leader || wanted.Leader != before.Leader
@@ -81,11 +91,13 @@ internal sealed class Decision(ClusterImage image, BrokerSettings settings, List
             RemovingReplicas = IfChanged(before.RemovingReplicas, after.RemovingReplicas),
             EligibleLeaderReplicas = IfChanged(before.EligibleLeaderReplicas, after.EligibleLeaderReplicas),
             LastKnownElr = IfChanged(before.LastKnownElr, after.LastKnownElr),
+            AwaitsAllLogs = (sbyte)(after.AwaitsAllLogs == before.AwaitsAllLogs ? -1 : after.AwaitsAllLogs ? 1 : 0),
+            UncleanLeaderEpoch = after.UncleanEpoch == before.UncleanEpoch ? -1 : after.UncleanEpoch.Value,
         };
         if (!isForced && !isNewEpoch && change is
             {
                 Isr: null, Replicas: null, Directories: null, AddingReplicas: null, RemovingReplicas: null,
-                EligibleLeaderReplicas: null, LastKnownElr: null,
+                EligibleLeaderReplicas: null, LastKnownElr: null, AwaitsAllLogs: -1,
             })
             return before;
         records.Add(change);

@@ -96,7 +96,7 @@ internal static class IsrChanges
             return ErrorCode.InvalidRequest;
         if (!members.Exists(member => member.Id == sender))
         {
-            return current.Isr.Length + current.EligibleLeaderReplicas.Length > 1
+            return current.Replicas.Count(current.MayLead) > 1
                 ? ErrorCode.None
                 : ErrorCode.EligibleLeadersNotAvailable;
         }

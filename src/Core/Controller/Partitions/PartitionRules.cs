@@ -13,7 +13,7 @@ internal enum Election
     /// <summary>Moves leadership to the first replica if it is in sync.</summary>
     Preferred,
 
-    /// <summary>As a last resort, elects a replica that may lack committed records.</summary>
+    /// <summary>As a last resort, elects the best available replica, which may lack committed records.</summary>
     Unclean,
 }
 
@@ -24,6 +24,7 @@ internal enum Election
 /// <para>2. ISR members are online and active, except a stopping leader that has no successor.</para>
 /// <para>3. ISR and ELR are disjoint subsets of the replicas, and their members have all committed records.</para>
 /// <para>4. The ELR is empty unless the ISR is below its minimum, where the high watermark cannot move.</para>
+/// <para>5. A leader from outside the ISR and the ELR has won a <see cref="LogComparison"/>.</para>
 /// </summary>
 /// <param name="Brokers">The brokers, with the changes of the current decision.</param>
 /// <param name="MinInSync">The topic's <c>min.insync.replicas</c>.</param>
@@ -49,6 +50,15 @@ internal sealed record PartitionRules(BrokersImage Brokers, int MinInSync, bool 
         EligibleLeaderReplicas = partition.EligibleLeaderReplicas.Remove(broker),
         LastKnownElr = partition.LastKnownElr.Remove(broker),
     };
+
+    /// <summary>Makes a replica that was known to be whole one whose log must be compared before it leads.</summary>
+    /// <param name="isRestored">Whether it is known to have returned from an earlier time.</param>
+    public static PartitionImage Doubt(PartitionImage partition, int broker, bool isRestored) =>
+        !partition.MayLead(broker) ? partition : Disqualify(partition, broker) with
+        {
+            LastKnownElr = [.. partition.LastKnownElr.Union([broker])],
+            AwaitsAllLogs = partition.AwaitsAllLogs || isRestored,
+        };
 
     /// <summary>Marks a replica's log as lost. The mark stays until the replica is in sync or relocated.</summary>
     public static PartitionImage Lose(PartitionImage partition, int broker) =>
@@ -78,11 +88,13 @@ internal sealed record PartitionRules(BrokersImage Brokers, int MinInSync, bool 
 
     /// <summary>Removes inactive brokers from the ISR, completes a reassignment if it can, and elects a leader.
     /// </summary>
-    public PartitionImage Settle(PartitionImage partition, Election election)
+    /// <param name="compare">Gives the replicas' logs, if none is known to be whole.</param>
+    public PartitionImage Settle(
+        PartitionImage partition, Election election, Func<PartitionImage, LogComparison> compare)
     {
-        partition = Elect(CompleteReassignment(WithoutInactive(partition)), election);
+        partition = Elect(CompleteReassignment(WithoutInactive(partition)), election, compare);
         if (partition.Isr.Length >= partition.MinIsr(MinInSync))
-            partition = partition with { EligibleLeaderReplicas = [], LastKnownElr = [] };
+            partition = WithoutCandidates(partition);
         partition = WithDirectoriesOfIsr(partition);
 
         Invariant.That(partition.HasLeader ? partition.Isr.Contains(partition.Leader) : partition.Isr.IsEmpty);
@@ -112,7 +124,8 @@ internal sealed record PartitionRules(BrokersImage Brokers, int MinInSync, bool 
             : WithReplicas(partition, target) with { AddingReplicas = [], RemovingReplicas = [] };
     }
 
-    private PartitionImage Elect(PartitionImage partition, Election election)
+    private PartitionImage Elect(
+        PartitionImage partition, Election election, Func<PartitionImage, LogComparison> compare)
     {
         if (election == Election.Preferred && partition.Isr.Contains(partition.Replicas[0]))
             return partition with { Leader = partition.Replicas[0] };
@@ -121,22 +134,38 @@ internal sealed record PartitionRules(BrokersImage Brokers, int MinInSync, bool 
         if (!partition.Isr.IsEmpty)
             return partition with { Leader = partition.Replicas.First(partition.Isr.Contains) };
 
-        // When no replica is known to be whole, those that were in sync until an unclean shutdown are the best ones.
-        var eligible = partition.EligibleLeaderReplicas.IsEmpty
-            ? partition.LastKnownElr
-            : partition.EligibleLeaderReplicas;
-        if (FirstActive(partition, partition.Replicas.Where(eligible.Contains)) is { } clean)
-            return WithIsr(partition, [clean]) with { Leader = clean };
+        var eligible = partition.Replicas.Length == 1
+            ? partition.Replicas
+            : partition.Replicas.Where(partition.EligibleLeaderReplicas.Contains);
+        return FirstActive(partition, eligible) is { } whole
+            ? WithIsr(partition, [whole]) with { Leader = whole }
+            : ElectByLog(partition, election, compare(partition));
+    }
+
+    private PartitionImage ElectByLog(PartitionImage partition, Election election, LogComparison logs)
+    {
+        var nextEpoch = new LeaderEpoch(partition.LeaderEpoch.Value + 1);
+        if (logs.Winner is { } winner)
+        {
+            return WithIsr(partition, [winner.Broker]) with
+            {
+                Leader = winner.Broker,
+                LastKnownElr = partition.LastKnownElr.RemoveAll(id => id == winner.Broker || logs.IsWorse(id, winner)),
+                AwaitsAllLogs = false,
+                UncleanEpoch = logs.IsDisputed(winner) ? nextEpoch : partition.UncleanEpoch,
+            };
+        }
 
         // If every log is lost, waiting cannot save a record. That includes a partition whose folders were never made.
         var isUncleanAllowed = election == Election.Unclean || AllowsUnclean
             || partition.Replicas.All(partition.MayBeEmpty);
-        var byCompleteness =
-            partition.Replicas.OrderBy(id => (partition.MayBeEmpty(id), !partition.LastKnownElr.Contains(id)));
-        return isUncleanAllowed && FirstActive(partition, byCompleteness) is { } unclean
-            ? partition with { Leader = unclean, Isr = [unclean], EligibleLeaderReplicas = [], LastKnownElr = [] }
+        return isUncleanAllowed && !logs.IsPending && logs.BestAvailable is { Broker: var best }
+            ? WithoutCandidates(partition) with { Leader = best, Isr = [best], UncleanEpoch = nextEpoch }
             : partition with { Leader = PartitionImage.NoLeader };
     }
+
+    private static PartitionImage WithoutCandidates(PartitionImage partition) =>
+        partition with { EligibleLeaderReplicas = [], LastKnownElr = [], AwaitsAllLogs = false };
 
     private int? FirstActive(PartitionImage partition, IEnumerable<int> candidates) =>
         candidates.Where(id => Brokers.CanServe(id, partition)).Select(id => (int?)id).FirstOrDefault();

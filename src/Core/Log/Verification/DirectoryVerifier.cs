@@ -158,6 +158,9 @@ internal sealed class DirectoryVerifier(
         else if (name.EndsWith("-stray", StringComparison.Ordinal))
             findings.Note("leftover", "The folder of a partition that the cluster did not know.",
                 "It may have the only copy of its records. Delete it by hand only if you no longer need them.");
+        else if (name == "discarded")
+            findings.Note("leftover", "Records that a replica had to remove because its leader lacked them.",
+                "They may have been acknowledged. Read them with 'millrace log dump --records'.");
         else if (name.EndsWith("-future", StringComparison.Ordinal))
             findings.Note("leftover", "A partition that was being moved here from another data directory.");
         else if (name.EndsWith(".tmp", StringComparison.Ordinal))
@@ -165,7 +168,7 @@ internal sealed class DirectoryVerifier(
         else if (!_checkpoints.ContainsKey(name)
             && name is not (MetaProperties or CleanShutdown or ".lock" or "bootstrap.checkpoint" or "lost+found")
             && name is not (DataKeys.FileName or DataKeys.CopyName or "connector-secrets.key")
-            && name is not ("log-dirs.list" or "log-dirs.generations"))
+            && name is not ("log-dirs.list" or "log-dirs.generations" or "broker-runs.list"))
             findings.Note("unknown-file", "Not a partition folder or a known data directory file.");
     }
 

@@ -51,6 +51,7 @@ internal static class ClusterStatusCommand
                 partition.Leader,
                 partition.Replicas,
                 partition.InSync,
+                WaitsFor = partition.WaitsFor ?? [],
             }).ToList();
         var document = new
         {
@@ -74,7 +75,9 @@ internal static class ClusterStatusCommand
                 + $"{document.UnderReplicated} under-replicated, {document.Reassigning} reassigning.");
             if (status.Quorum?.Leader < 0)
                 output.WriteLine("This is the last known state, for lack of a quorum: start the voters.");
-            if (status.Quorum?.Leader < 0 || document.Offline > 0)
+            if (OfflineAdvice.For(status.Offline) is { } advice)
+                output.WriteLine(advice);
+            else if (status.Quorum?.Leader < 0 || document.Offline > 0)
                 output.WriteLine("If disks are lost, 'millrace cluster recover' shows what can be done.");
             if (document.SingleReplica > 0 && status.Brokers.Count > 1)
                 output.WriteLine($"{document.SingleReplica} partitions have one replica, and go offline with its node: "

@@ -26,6 +26,8 @@ public sealed class BrokerHeartbeatRequest : IMessage
 
     public List<string> Problems { get; set; } = [];
 
+    public List<ReplicaLog>? ReplicaLogs { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         BrokerId = reader.Int32();
@@ -55,6 +57,12 @@ public sealed class BrokerHeartbeatRequest : IMessage
                     for (var i = 0; i < countProblems; i++)
                         Problems.Add(reader.String(true));
                     break;
+                case 10100:
+                    var countReplicaLogs = reader.ArrayCount(true, true);
+                    ReplicaLogs = countReplicaLogs < 0 ? null : new(Math.Min(countReplicaLogs, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countReplicaLogs; i++)
+                        ReplicaLogs!.Add(reader.Struct<ReplicaLog>(version));
+                    break;
                 default:
                     reader.Skip(size);
                     break;
@@ -72,7 +80,8 @@ public sealed class BrokerHeartbeatRequest : IMessage
         var hasOfflineLogDirs = version >= 1 && OfflineLogDirs.Count > 0;
         var hasCordonedLogDirs = version == 2 && CordonedLogDirs is not null;
         var hasProblems = Problems.Count > 0;
-        writer.UnsignedVarint((hasOfflineLogDirs ? 1u : 0u) + (hasCordonedLogDirs ? 1u : 0u) + (hasProblems ? 1u : 0u));
+        var hasReplicaLogs = ReplicaLogs is not null;
+        writer.UnsignedVarint((hasOfflineLogDirs ? 1u : 0u) + (hasCordonedLogDirs ? 1u : 0u) + (hasProblems ? 1u : 0u) + (hasReplicaLogs ? 1u : 0u));
         if (hasOfflineLogDirs)
         {
             var start = writer.BeginTag(0);
@@ -99,6 +108,84 @@ public sealed class BrokerHeartbeatRequest : IMessage
             for (var i = 0; i < Problems.Count; i++)
                 writer.String(Problems[i], true);
             writer.EndTag(start);
+        }
+        if (hasReplicaLogs)
+        {
+            var start = writer.BeginTag(10100);
+            writer.ArrayCount(ReplicaLogs is null ? -1 : ReplicaLogs.Count, true);
+            if (ReplicaLogs is not null)
+            {
+                for (var i = 0; i < ReplicaLogs.Count; i++)
+                    ReplicaLogs[i].Write(writer, version);
+            }
+            writer.EndTag(start);
+        }
+    }
+
+    public sealed class ReplicaLog : IMessage
+    {
+        public Uuid TopicId { get; set; }
+
+        public int PartitionIndex { get; set; }
+
+        public int LeaderEpoch { get; set; }
+
+        public long EndOffset { get; set; }
+
+        public long HighWatermark { get; set; }
+
+        public bool IsIncomplete { get; set; }
+
+        public List<EpochEnd> Epochs { get; set; } = [];
+
+        public void Read(ref WireReader reader, short version)
+        {
+            TopicId = reader.Uuid();
+            PartitionIndex = reader.Int32();
+            LeaderEpoch = reader.Int32();
+            EndOffset = reader.Int64();
+            HighWatermark = reader.Int64();
+            IsIncomplete = reader.Boolean();
+            var countEpochs = reader.ArrayCount(true, false);
+            Epochs = new(Math.Min(countEpochs, WireReader.PreallocatedElements));
+            for (var i = 0; i < countEpochs; i++)
+                Epochs.Add(reader.Struct<EpochEnd>(version));
+            reader.SkipTags();
+        }
+
+        public void Write(WireWriter writer, short version)
+        {
+            writer.Uuid(TopicId);
+            writer.Int32(PartitionIndex);
+            writer.Int32(LeaderEpoch);
+            writer.Int64(EndOffset);
+            writer.Int64(HighWatermark);
+            writer.Boolean(IsIncomplete);
+            writer.ArrayCount(Epochs.Count, true);
+            for (var i = 0; i < Epochs.Count; i++)
+                Epochs[i].Write(writer, version);
+            writer.UnsignedVarint(0);
+        }
+    }
+
+    public sealed class EpochEnd : IMessage
+    {
+        public int Epoch { get; set; }
+
+        public long EndOffset { get; set; }
+
+        public void Read(ref WireReader reader, short version)
+        {
+            Epoch = reader.Int32();
+            EndOffset = reader.Int64();
+            reader.SkipTags();
+        }
+
+        public void Write(WireWriter writer, short version)
+        {
+            writer.Int32(Epoch);
+            writer.Int64(EndOffset);
+            writer.UnsignedVarint(0);
         }
     }
 }

@@ -28,6 +28,12 @@ public sealed class BrokerRegistrationRequest : IMessage
 
     public long PreviousBrokerEpoch { get; set; } = -1;
 
+    public List<Uuid>? FormerIncarnations { get; set; }
+
+    public bool WasCleanShutdown { get; set; }
+
+    public long StoredMetadataOffset { get; set; } = -1;
+
     public void Read(ref WireReader reader, short version)
     {
         BrokerId = reader.Int32();
@@ -57,7 +63,27 @@ public sealed class BrokerRegistrationRequest : IMessage
         {
             PreviousBrokerEpoch = reader.Int64();
         }
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10100:
+                    var countFormerIncarnations = reader.ArrayCount(true, true);
+                    FormerIncarnations = countFormerIncarnations < 0 ? null : new(Math.Min(countFormerIncarnations, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countFormerIncarnations; i++)
+                        FormerIncarnations!.Add(reader.Uuid());
+                    break;
+                case 10101:
+                    WasCleanShutdown = reader.Boolean();
+                    break;
+                case 10102:
+                    StoredMetadataOffset = reader.Int64();
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -86,7 +112,33 @@ public sealed class BrokerRegistrationRequest : IMessage
         {
             writer.Int64(PreviousBrokerEpoch);
         }
-        writer.UnsignedVarint(0);
+        var hasFormerIncarnations = FormerIncarnations is not null;
+        var hasWasCleanShutdown = WasCleanShutdown != false;
+        var hasStoredMetadataOffset = StoredMetadataOffset != -1;
+        writer.UnsignedVarint((hasFormerIncarnations ? 1u : 0u) + (hasWasCleanShutdown ? 1u : 0u) + (hasStoredMetadataOffset ? 1u : 0u));
+        if (hasFormerIncarnations)
+        {
+            var start = writer.BeginTag(10100);
+            writer.ArrayCount(FormerIncarnations is null ? -1 : FormerIncarnations.Count, true);
+            if (FormerIncarnations is not null)
+            {
+                for (var i = 0; i < FormerIncarnations.Count; i++)
+                    writer.Uuid(FormerIncarnations[i]);
+            }
+            writer.EndTag(start);
+        }
+        if (hasWasCleanShutdown)
+        {
+            var start = writer.BeginTag(10101);
+            writer.Boolean(WasCleanShutdown);
+            writer.EndTag(start);
+        }
+        if (hasStoredMetadataOffset)
+        {
+            var start = writer.BeginTag(10102);
+            writer.Int64(StoredMetadataOffset);
+            writer.EndTag(start);
+        }
     }
 
     public sealed class Listener : IMessage

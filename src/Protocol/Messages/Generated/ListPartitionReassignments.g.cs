@@ -14,6 +14,8 @@ public sealed class ListPartitionReassignmentsRequest : IMessage
 
     public List<Topic>? Topics { get; set; }
 
+    public bool IncludeLeaderless { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         TimeoutMs = reader.Int32();
@@ -21,7 +23,18 @@ public sealed class ListPartitionReassignmentsRequest : IMessage
         Topics = countTopics < 0 ? null : new(Math.Min(countTopics, WireReader.PreallocatedElements));
         for (var i = 0; i < countTopics; i++)
             Topics!.Add(reader.Struct<Topic>(version));
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10100:
+                    IncludeLeaderless = reader.Boolean();
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -33,7 +46,14 @@ public sealed class ListPartitionReassignmentsRequest : IMessage
             for (var i = 0; i < Topics.Count; i++)
                 Topics[i].Write(writer, version);
         }
-        writer.UnsignedVarint(0);
+        var hasIncludeLeaderless = IncludeLeaderless != false;
+        writer.UnsignedVarint((hasIncludeLeaderless ? 1u : 0u));
+        if (hasIncludeLeaderless)
+        {
+            var start = writer.BeginTag(10100);
+            writer.Boolean(IncludeLeaderless);
+            writer.EndTag(start);
+        }
     }
 
     public sealed class Topic : IMessage
@@ -77,6 +97,8 @@ public sealed class ListPartitionReassignmentsResponse : IMessage, IThrottled
 
     public List<OngoingTopicReassignment> Topics { get; set; } = [];
 
+    public List<LeaderlessPartition> Leaderless { get; set; } = [];
+
     public void Read(ref WireReader reader, short version)
     {
         ThrottleTimeMs = reader.Int32();
@@ -86,7 +108,21 @@ public sealed class ListPartitionReassignmentsResponse : IMessage, IThrottled
         Topics = new(Math.Min(countTopics, WireReader.PreallocatedElements));
         for (var i = 0; i < countTopics; i++)
             Topics.Add(reader.Struct<OngoingTopicReassignment>(version));
-        reader.SkipTags();
+        for (var tags = reader.TagCount(); tags > 0; tags--)
+        {
+            switch (reader.Tag(out var size))
+            {
+                case 10100:
+                    var countLeaderless = reader.ArrayCount(true, false);
+                    Leaderless = new(Math.Min(countLeaderless, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countLeaderless; i++)
+                        Leaderless.Add(reader.Struct<LeaderlessPartition>(version));
+                    break;
+                default:
+                    reader.Skip(size);
+                    break;
+            }
+        }
     }
 
     public void Write(WireWriter writer, short version)
@@ -97,7 +133,16 @@ public sealed class ListPartitionReassignmentsResponse : IMessage, IThrottled
         writer.ArrayCount(Topics.Count, true);
         for (var i = 0; i < Topics.Count; i++)
             Topics[i].Write(writer, version);
-        writer.UnsignedVarint(0);
+        var hasLeaderless = Leaderless.Count > 0;
+        writer.UnsignedVarint((hasLeaderless ? 1u : 0u));
+        if (hasLeaderless)
+        {
+            var start = writer.BeginTag(10100);
+            writer.ArrayCount(Leaderless.Count, true);
+            for (var i = 0; i < Leaderless.Count; i++)
+                Leaderless[i].Write(writer, version);
+            writer.EndTag(start);
+        }
     }
 
     public sealed class OngoingTopicReassignment : IMessage
@@ -166,6 +211,78 @@ public sealed class ListPartitionReassignmentsResponse : IMessage, IThrottled
             writer.ArrayCount(RemovingReplicas.Count, true);
             for (var i = 0; i < RemovingReplicas.Count; i++)
                 writer.Int32(RemovingReplicas[i]);
+            writer.UnsignedVarint(0);
+        }
+    }
+
+    public sealed class LeaderlessPartition : IMessage
+    {
+        public string Topic { get; set; } = "";
+
+        public int PartitionIndex { get; set; }
+
+        public List<int> WaitsFor { get; set; } = [];
+
+        public int BestReplica { get; set; }
+
+        public List<LeaderlessReplica> Replicas { get; set; } = [];
+
+        public void Read(ref WireReader reader, short version)
+        {
+            Topic = reader.String(true);
+            PartitionIndex = reader.Int32();
+            var countWaitsFor = reader.ArrayCount(true, false);
+            WaitsFor = new(Math.Min(countWaitsFor, WireReader.PreallocatedElements));
+            for (var i = 0; i < countWaitsFor; i++)
+                WaitsFor.Add(reader.Int32());
+            BestReplica = reader.Int32();
+            var countReplicas = reader.ArrayCount(true, false);
+            Replicas = new(Math.Min(countReplicas, WireReader.PreallocatedElements));
+            for (var i = 0; i < countReplicas; i++)
+                Replicas.Add(reader.Struct<LeaderlessReplica>(version));
+            reader.SkipTags();
+        }
+
+        public void Write(WireWriter writer, short version)
+        {
+            writer.String(Topic, true);
+            writer.Int32(PartitionIndex);
+            writer.ArrayCount(WaitsFor.Count, true);
+            for (var i = 0; i < WaitsFor.Count; i++)
+                writer.Int32(WaitsFor[i]);
+            writer.Int32(BestReplica);
+            writer.ArrayCount(Replicas.Count, true);
+            for (var i = 0; i < Replicas.Count; i++)
+                Replicas[i].Write(writer, version);
+            writer.UnsignedVarint(0);
+        }
+    }
+
+    public sealed class LeaderlessReplica : IMessage
+    {
+        public int BrokerId { get; set; }
+
+        public bool WasInSync { get; set; }
+
+        public int LastEpoch { get; set; }
+
+        public long EndOffset { get; set; }
+
+        public void Read(ref WireReader reader, short version)
+        {
+            BrokerId = reader.Int32();
+            WasInSync = reader.Boolean();
+            LastEpoch = reader.Int32();
+            EndOffset = reader.Int64();
+            reader.SkipTags();
+        }
+
+        public void Write(WireWriter writer, short version)
+        {
+            writer.Int32(BrokerId);
+            writer.Boolean(WasInSync);
+            writer.Int32(LastEpoch);
+            writer.Int64(EndOffset);
             writer.UnsignedVarint(0);
         }
     }

@@ -32,6 +32,10 @@ public sealed class PartitionChangeRecord : IMessage
 
     public List<int>? LastKnownElr { get; set; }
 
+    public sbyte AwaitsAllLogs { get; set; } = -1;
+
+    public int UncleanLeaderEpoch { get; set; } = -1;
+
     public void Read(ref WireReader reader, short version)
     {
         PartitionId = reader.Int32();
@@ -88,6 +92,12 @@ public sealed class PartitionChangeRecord : IMessage
                     for (var i = 0; i < countLastKnownElr; i++)
                         LastKnownElr!.Add(reader.Int32());
                     break;
+                case 10100:
+                    AwaitsAllLogs = reader.Int8();
+                    break;
+                case 10101:
+                    UncleanLeaderEpoch = reader.Int32();
+                    break;
                 default:
                     reader.Skip(size);
                     break;
@@ -108,7 +118,9 @@ public sealed class PartitionChangeRecord : IMessage
         var hasEligibleLeaderReplicas = version == 2 && EligibleLeaderReplicas is not null;
         var hasLastKnownElr = version == 2 && LastKnownElr is not null;
         var hasDirectories = version >= 1 && Directories is not null;
-        writer.UnsignedVarint((hasIsr ? 1u : 0u) + (hasLeader ? 1u : 0u) + (hasReplicas ? 1u : 0u) + (hasRemovingReplicas ? 1u : 0u) + (hasAddingReplicas ? 1u : 0u) + (hasLeaderRecoveryState ? 1u : 0u) + (hasEligibleLeaderReplicas ? 1u : 0u) + (hasLastKnownElr ? 1u : 0u) + (hasDirectories ? 1u : 0u));
+        var hasAwaitsAllLogs = AwaitsAllLogs != -1;
+        var hasUncleanLeaderEpoch = UncleanLeaderEpoch != -1;
+        writer.UnsignedVarint((hasIsr ? 1u : 0u) + (hasLeader ? 1u : 0u) + (hasReplicas ? 1u : 0u) + (hasRemovingReplicas ? 1u : 0u) + (hasAddingReplicas ? 1u : 0u) + (hasLeaderRecoveryState ? 1u : 0u) + (hasEligibleLeaderReplicas ? 1u : 0u) + (hasLastKnownElr ? 1u : 0u) + (hasDirectories ? 1u : 0u) + (hasAwaitsAllLogs ? 1u : 0u) + (hasUncleanLeaderEpoch ? 1u : 0u));
         if (hasIsr)
         {
             var start = writer.BeginTag(0);
@@ -196,6 +208,18 @@ public sealed class PartitionChangeRecord : IMessage
                 for (var i = 0; i < Directories.Count; i++)
                     writer.Uuid(Directories[i]);
             }
+            writer.EndTag(start);
+        }
+        if (hasAwaitsAllLogs)
+        {
+            var start = writer.BeginTag(10100);
+            writer.Int8(AwaitsAllLogs);
+            writer.EndTag(start);
+        }
+        if (hasUncleanLeaderEpoch)
+        {
+            var start = writer.BeginTag(10101);
+            writer.Int32(UncleanLeaderEpoch);
             writer.EndTag(start);
         }
     }

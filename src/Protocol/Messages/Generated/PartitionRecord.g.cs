@@ -36,6 +36,10 @@ public sealed class PartitionRecord : IMessage
 
     public List<int>? LastKnownElr { get; set; }
 
+    public bool AwaitsAllLogs { get; set; }
+
+    public int UncleanLeaderEpoch { get; set; } = -1;
+
     public void Read(ref WireReader reader, short version)
     {
         PartitionId = reader.Int32();
@@ -85,6 +89,12 @@ public sealed class PartitionRecord : IMessage
                     for (var i = 0; i < countLastKnownElr; i++)
                         LastKnownElr!.Add(reader.Int32());
                     break;
+                case 10100:
+                    AwaitsAllLogs = reader.Boolean();
+                    break;
+                case 10101:
+                    UncleanLeaderEpoch = reader.Int32();
+                    break;
                 default:
                     reader.Skip(size);
                     break;
@@ -120,7 +130,9 @@ public sealed class PartitionRecord : IMessage
         var hasLeaderRecoveryState = LeaderRecoveryState != 0;
         var hasEligibleLeaderReplicas = version == 2 && EligibleLeaderReplicas is not null;
         var hasLastKnownElr = version == 2 && LastKnownElr is not null;
-        writer.UnsignedVarint((hasLeaderRecoveryState ? 1u : 0u) + (hasEligibleLeaderReplicas ? 1u : 0u) + (hasLastKnownElr ? 1u : 0u));
+        var hasAwaitsAllLogs = AwaitsAllLogs != false;
+        var hasUncleanLeaderEpoch = UncleanLeaderEpoch != -1;
+        writer.UnsignedVarint((hasLeaderRecoveryState ? 1u : 0u) + (hasEligibleLeaderReplicas ? 1u : 0u) + (hasLastKnownElr ? 1u : 0u) + (hasAwaitsAllLogs ? 1u : 0u) + (hasUncleanLeaderEpoch ? 1u : 0u));
         if (hasLeaderRecoveryState)
         {
             var start = writer.BeginTag(0);
@@ -147,6 +159,18 @@ public sealed class PartitionRecord : IMessage
                 for (var i = 0; i < LastKnownElr.Count; i++)
                     writer.Int32(LastKnownElr[i]);
             }
+            writer.EndTag(start);
+        }
+        if (hasAwaitsAllLogs)
+        {
+            var start = writer.BeginTag(10100);
+            writer.Boolean(AwaitsAllLogs);
+            writer.EndTag(start);
+        }
+        if (hasUncleanLeaderEpoch)
+        {
+            var start = writer.BeginTag(10101);
+            writer.Int32(UncleanLeaderEpoch);
             writer.EndTag(start);
         }
     }

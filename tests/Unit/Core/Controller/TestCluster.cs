@@ -93,6 +93,11 @@ internal sealed class TestCluster
     {
         var request = Registration(broker);
         edit?.Invoke(request);
+        Running.Remove(broker);
+
+        // The controller defers a restarted broker while others may have died with it.
+        for (var ms = 0; ms < 3000 && Register(request).ErrorCode == ErrorCode.RequestTimedOut; ms += TickMs)
+            Pass(TickMs);
         Assert.Equal(ErrorCode.None, Register(request).ErrorCode);
         Assert.False(Heartbeat(broker).IsFenced);
         Running.Add(broker);

@@ -94,7 +94,7 @@ public sealed class BrokerLifecycleTests
     [Fact]
     public void ANewControllerGivesItsSilentPredecessorOnlyAShortSession()
     {
-        _cluster.Running.Clear();
+        _cluster.Running.Remove(1);
         _cluster.FailOver(former: 1);
 
         _cluster.Pass(1000);

@@ -114,6 +114,7 @@ public sealed class ElectionTests
         _cluster.AlterIsr([3]);
         _cluster.Kill(3);
         _cluster.FailOver();
+        _cluster.Heartbeat(1);
         _cluster.Start(2);
 
         Assert.Equal(ErrorCode.None, _cluster.Elect(isUnclean: true));
