@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster;
@@ -6,6 +7,31 @@ namespace Millrace.Integration.Cluster;
 public sealed class RecoveryTests
 {
     private const StringComparison Ordinal = StringComparison.Ordinal;
+
+    [Fact]
+    public async Task ALostMajorityIsRebuiltFromTheSurvivor()
+    {
+        await using var cluster = await MillraceCluster.Start();
+        await Run(cluster, 0, "topic", "create", "t", "-p", "2");
+        using var load = new NumberedLoad(cluster.Bootstrap, "t", 2);
+        await load.Advance();
+        await load.Stop();
+        await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        await Task.WhenAll(cluster[1].Kill(), cluster[2].Kill());
+        await AwaitStep(cluster, "voters_down");
+        cluster[1].Wipe();
+        cluster[2].Wipe();
+        var started = cluster.StartAll();
+
+        var plan = await AwaitStep(cluster, "majority_lost");
+
+        Assert.Equal([false, false, true], plan["nodes"]!.AsArray().Select(node => (int)node!["topics"]! > 0));
+        Assert.False(started.IsCompleted);
+        await Run(cluster, null, "cluster", "recover", "--execute");
+        await started;
+        await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        load.AssertAllAreIn(cluster[1].Bootstrap);
+    }
 
     [Fact(Explicit = true)]
     public async Task ARestoredEtcdMemberIsReplaced()
@@ -56,6 +82,15 @@ public sealed class RecoveryTests
             "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN",
             "-X", $"{Login} username={user} password={user}-secret;",
         ];
+    }
+
+    private static async Task<JsonNode> AwaitStep(MillraceCluster cluster, string kind)
+    {
+        var output = "";
+        await Poll.Until(
+            async () => (output = await Run(cluster, null, "cluster", "recover", "-o", "json")).Contains(kind, Ordinal),
+            () => output + cluster.Errors);
+        return JsonNode.Parse(output[..(output.LastIndexOf('}') + 1)])!;
     }
 
     /// <summary>Runs a command against node 3, and returns its output and errors.</summary>

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting.Systemd;
 using Millrace.Admin.Connectors;
 using Millrace.Broker;
 using Millrace.Broker.Cluster;
+using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Etcd;
 using Millrace.Broker.Etcd.Tunnels;
 using Millrace.Broker.Hosting;
@@ -51,7 +52,7 @@ internal static class ServerCommand
                 Log.Level = Enum.Parse<NoticeLevel>(settings.Broker.Text("logging.level"), ignoreCase: true);
                 foreach (var notice in settings.Notices)
                     Log.Line(notice);
-                return Serve(settings);
+                return Rejoining.Run(() => Serve(settings));
             }
             catch (Exception wrong)
                 when (wrong is UsageException or DataDirectoryException or ConfigException or InvalidConfigException)
@@ -138,6 +139,8 @@ internal static class ServerCommand
     {
         if (!node.Left.IsCompleted || node.Left.Result is not { } failure)
             return ExitCode.Success;
+        if (failure == Restarts.ToRejoin)
+            return Rejoining.Again;
         Log.Line(Notice.Error($"Cannot run in the cluster: {failure.As("reason")}"));
         return ExitCode.Failure;
     }
