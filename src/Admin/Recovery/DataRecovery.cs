@@ -1,71 +1,70 @@
 using Millrace.Admin.Replication;
 using Millrace.Client;
-using Millrace.Client.Routing;
-using Millrace.Protocol;
-using Millrace.Protocol.Messages;
 
 namespace Millrace.Admin.Recovery;
 
 /// <summary>The steps for a cluster whose quorum works: partitions without a leader, and lost secrets.</summary>
-public static class DataRecovery
+/// <param name="Offline">What the controller knows of the offline partitions.</param>
+public sealed record DataRecovery(ClusterStatus Status, IReadOnlyList<OfflinePartition> Offline)
 {
+    private const string PartitionOffline = "partition_offline";
     private const string UnreadableSecrets = "connector_secrets_unreadable";
-    private const sbyte Unclean = 1;
 
-    public static List<RecoveryStep> Steps(ClusterStatus status) =>
+    public static async Task<DataRecovery> InspectAsync(KafkaCluster cluster, CancellationToken cancellation)
+    {
+        var status = await cluster.Replication.StatusAsync(cancellation);
+        var canAsk = status.Offline.Any() && status.Quorum?.Leader is not < 0;
+        return new DataRecovery(status, canAsk ? await cluster.Elections.OfflineAsync(cancellation) : []);
+    }
+
+    public List<RecoveryStep> Steps() =>
     [
-        .. status.Offline.Select(partition => StepFor(partition, status)),
+        .. Offline.Select(StepFor),
+        .. Status.Offline.ExceptBy(Offline.Select(it => it.Id), partition => partition.Id).Select(StepForUnreported),
 
         // A connector is not deleted for its operator: its other properties are intact, and the key may turn up.
-        .. status.Problems.Select(it => it.Problem).Where(problem => problem.Kind == UnreadableSecrets)
+        .. Status.Problems.Select(it => it.Problem).Where(problem => problem.Kind == UnreadableSecrets)
             .DistinctBy(problem => problem.Subject)
             .Select(problem => new RecoveryStep(UnreadableSecrets, problem.Text, problem.Remedy)),
     ];
 
-    /// <summary>Forces the election of each offline partition that has a replica on a running broker.</summary>
+    /// <summary>Forces the election of each offline partition that has a replica which can lead.</summary>
     /// <exception cref="ClusterException">One of them got no leader. The others may have one.</exception>
-    public static async Task ElectAsync(KafkaCluster cluster, ClusterStatus status, CancellationToken cancellation)
+    public async Task ElectAsync(KafkaCluster cluster, CancellationToken cancellation)
     {
-        var topics = status.Offline.Where(partition => Running(partition, status).Count > 0)
-            .GroupBy(partition => partition.Id.Topic, partition => partition.Id.Partition)
-            .Select(topic => new ElectLeadersRequest.TopicPartition { Topic = topic.Key, Partitions = [.. topic] });
-        var request = new ElectLeadersRequest
-        {
-            ElectionType = Unclean,
-            TopicPartitions = [.. topics],
-            TimeoutMs = RequestRouter.ControllerTimeoutMs,
-        };
-        if (request.TopicPartitions.Count == 0)
-            return;
-        using var router = new RequestRouter(cluster.Settings);
-        var response = await router.ControllerAsync(
-            new Request<ElectLeadersResponse>(ApiKey.ElectLeaders, request, 2, it => it.ErrorCode), cancellation);
-        ClusterException.Check(response.ErrorCode, "Leader election", needs: NeededPermission.OnCluster("Alter"));
-        foreach (var topic in response.ReplicaElectionResults)
-        {
-            foreach (var result in topic.PartitionResult.Where(it => it.ErrorCode != ErrorCode.ElectionNotNeeded))
-                ClusterException.Check(result.ErrorCode, $"{topic.Topic}-{result.PartitionId}", result.ErrorMessage);
-        }
+        var partitions = Offline.Where(partition => partition.Best is not null).Select(it => it.Id).ToList();
+        if (partitions.Count > 0)
+            await cluster.Elections.ForceAsync(partitions, cancellation);
     }
 
-    private static List<int> Running(PartitionStatus partition, ClusterStatus status) =>
-        [.. partition.Replicas.Intersect(status.Brokers.Where(broker => broker.IsUp).Select(broker => broker.Id))];
-
-    private static RecoveryStep StepFor(PartitionStatus partition, ClusterStatus status)
+    private static RecoveryStep StepFor(OfflinePartition partition)
     {
-        const string Kind = "partition_offline";
-        var running = Running(partition, status);
-        var down = string.Join(", ", partition.Replicas.Except(running));
-        var problem = $"{partition.Id} has no leader. " + (down.Length > 0
-            ? $"If you can, start broker {down}, which may have the most records."
-            : "None of its replicas is known to have every committed record.");
-        if (running.Count == 0)
-            return new RecoveryStep(Kind, problem, "Start one of its brokers, on a new disk if its own is lost.");
+        var problem = $"{partition.Id} has no leader. {string.Concat(partition.Replicas.Select(Describe))}"
+            + (partition.WaitsFor.Count > 0
+                ? $"If you can, start broker {string.Join(", ", partition.WaitsFor)}, which may have the most records."
+                : "None of its replicas is known to have every committed record.");
+        if (partition.Best is not { } best)
+            return new(PartitionOffline, problem, "Start one of its brokers, on a new disk if its own is lost.");
         return new RecoveryStep(
-            Kind, problem, $"A replica on broker {string.Join(" or ", running)} becomes its leader.",
+            PartitionOffline, problem, $"The replica on broker {best} becomes its leader.",
             "the acknowledged records that the new leader lacks")
         {
             IsExecutable = true,
         };
     }
+
+    private static string Describe(ReplicaLogStatus replica)
+    {
+        var log = replica.LogEnd is null ? "has not reported its log"
+            : replica.LastEpoch < 0 ? "has no records"
+            : $"ends at offset {replica.LogEnd} in leader epoch {replica.LastEpoch}";
+        return $"Broker {replica.Broker} {(replica.WasInSync ? "was in sync, and " : "")}{log}. ";
+    }
+
+    /// <summary>A controller of release 0.2.0 compares no logs, so the command cannot say what an election loses.
+    /// </summary>
+    private static RecoveryStep StepForUnreported(PartitionStatus partition) => new(
+        PartitionOffline, $"{partition.Id} has no leader, and no controller has described its replicas.",
+        $"Start broker {string.Join(", ", partition.Replicas)} and the voters, upgrade those that run release 0.2.0, "
+            + "and run this command again.");
 }

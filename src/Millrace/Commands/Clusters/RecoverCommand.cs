@@ -152,10 +152,10 @@ internal sealed class RecoverCommand
     {
         if (survey is not null && await WhyNoBrokerAsync(run, survey) is { } reason)
             return new RecoveryReport(survey, [], run.Get(_execute)) { Unchecked = reason };
-        var status = await run.Cluster.Replication.StatusAsync(run.Cancelled);
+        var recovery = await DataRecovery.InspectAsync(run.Cluster, run.Cancelled);
         if (run.Get(_execute))
-            await DataRecovery.ElectAsync(run.Cluster, status, run.Cancelled);
-        return new RecoveryReport(survey, DataRecovery.Steps(status), run.Get(_execute));
+            await recovery.ElectAsync(run.Cluster, run.Cancelled);
+        return new RecoveryReport(survey, recovery.Steps(), run.Get(_execute));
     }
 
     /// <summary>With only --bootstrap-controller, the default broker address may be closed or another cluster's.
