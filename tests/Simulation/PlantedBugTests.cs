@@ -11,10 +11,10 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     private const int MaxSeeds = 100;
 
     [Theory]
-    [InlineData("AckBeforeFlush", "acks=all for offset", 14)]
+    [InlineData("AckBeforeFlush", "acks=all for offset", 17)]
     [InlineData("IndexOffByOne", "was due", 1)]
-    [InlineData("TruncateTooLittle", "committed record", 11)]
-    [InlineData("CompleteBeforeMarkers", "committed copy", 11)]
+    [InlineData("TruncateTooLittle", "committed record", 17)]
+    [InlineData("CompleteBeforeMarkers", "committed copy", 56)]
     [InlineData("AssignBeforeRelease", "owns", 1)]
     [InlineData("CommitGoesBack", "had committed", 1)]
     [InlineData("RedeliverAccepted", "which was done", 3)]
@@ -22,12 +22,13 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         AssertFound(bug, violation, new Seed(seed, IsCluster: false));
 
     [Theory]
-    [InlineData("AckBeforeReplication", "committed record", 1)]
+    [InlineData("AckBeforeReplication", "committed record", 3)]
     [InlineData("FollowerPromotesItself", "two leaders", 1)]
-    [InlineData("NoDivergenceCheck", "the replicas differ", 24)]
-    [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 4)]
+    [InlineData("NoDivergenceCheck", "the replicas differ", 94)]
+    [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 6)]
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
-    [InlineData("RestoredEtcdIsTrusted", "was given twice", 19)]
+    [InlineData("RestoredEtcdIsTrusted", "was given twice", 29)]
+    [InlineData("RestoredDiskIsTrusted", "are lost on leader", 13)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));
 

@@ -68,6 +68,7 @@ internal enum Rare
     DirectoryAbsent,
     DirectoryReplaced,
     ControllersRestored,
+    NodeRestored,
 }
 
 /// <summary>How often each rare path was gone.</summary>

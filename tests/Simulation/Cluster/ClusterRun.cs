@@ -35,6 +35,8 @@ internal sealed class ClusterRun(World world)
         nemesis.Start();
         if (world.Scenario.Cluster!.RestoresControllers)
             new ControllerRestores(world, _members).Start();
+        if (world.Scenario.Cluster.RestoresNode && !world.Scenario.FlipsBits)
+            new NodeRestores(world, _members).Start();
         world.Time.Run(world.Scenario.Lives * 8000);
         nemesis.Stop();
         world.Trace.Line("no more faults begin");

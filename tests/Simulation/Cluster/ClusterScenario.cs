@@ -66,6 +66,9 @@ internal sealed class ClusterScenario
     /// <summary>Whether the controllers' metadata returns from backups. No disk is lost besides.</summary>
     public bool RestoresControllers => Faults.Count % 2 == 1 && !Faults.Contains(ClusterFault.LostDisk);
 
+    /// <summary>Whether a node's disks return from snapshots. No disk is lost besides.</summary>
+    public bool RestoresNode => !RestoresControllers && MinIsr > 1 && !Faults.Contains(ClusterFault.LostDisk);
+
     public int MaxFaultGapMs { get; }
 
     public override string ToString() => $"; {Nodes} nodes, {Voters} voters, min ISR {MinIsr}, "

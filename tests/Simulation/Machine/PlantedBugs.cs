@@ -27,6 +27,7 @@ internal enum PlantedBug
     RemoteMarkersAlwaysCommit,
     FollowerNeverRejoins,
     RestoredEtcdIsTrusted,
+    RestoredDiskIsTrusted,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>
@@ -108,6 +109,20 @@ internal static class PlantedBugs
             where T : IMessage, new() => handlers[key] = new WrongHandler<T>(handlers[key], change);
     }
 
+    /// <summary>A controller that takes a restarted broker's logs for whole.</summary>
+    public static RequestDispatcher Into(PlantedBug bug, RequestDispatcher controller)
+    {
+        if (bug != PlantedBug.RestoredDiskIsTrusted)
+            return controller;
+        ref var handler = ref Handlers(controller)[(int)ApiKey.BrokerRegistration];
+        handler = new WrongHandler<BrokerRegistrationRequest>(handler!, request =>
+        {
+            request.FormerIncarnations = null;
+            request.PreviousBrokerEpoch = 0;
+        });
+        return controller;
+    }
+
     /// <summary>A follower that cannot reach its leader takes over without an election.</summary>
     public static void Promote(World world, SimBroker broker)
     {
@@ -143,6 +158,9 @@ internal static class PlantedBugs
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_entries")]
     private static extern ref IndexEntries<OffsetIndex.Entry> Entries(OffsetIndex index);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_handlers")]
+    private static extern ref RequestHandler?[] Handlers(RequestDispatcher dispatcher);
 
     private static class Fields<T>
         where T : struct

@@ -43,8 +43,10 @@ internal sealed partial class SimBroker
             {
                 Node.ClusterId = clusterId;
                 var address = new IPEndPoint(_listener.Address.Address, ControllerPort);
-                if (cluster.IsVoter)
-                    Listen(new BrokerListener(cluster.ControllerListenerName, address), parts.ControllerApis(), 1);
+                if (!cluster.IsVoter)
+                    return;
+                var apis = PlantedBugs.Into(_world.Bug, parts.ControllerApis());
+                Listen(new BrokerListener(cluster.ControllerListenerName, address), apis, loops: 1);
             },
             OnRecovered = () =>
             {
