@@ -31,8 +31,10 @@ internal sealed class ReplicaLogs(BrokerSessions sessions)
         var missing = new ReplicaReport(broker.Id, isRunning ? ReportState.Pending : ReportState.Unavailable);
         if (_brokers.GetValueOrDefault(broker.Id) is not { } reports || reports.BrokerEpoch != broker.Epoch)
             return missing;
+        if (reports.Logs is null && broker.CanServe(partition))
+            return new(broker.Id, ReportState.Unsupported);
         if (reports.Logs is null)
-            return broker.CanServe(partition) ? new(broker.Id, ReportState.Unsupported) : missing;
+            return partition.IsLost(broker.Id) ? new(broker.Id, ReportState.Unavailable) : missing;
         if (!reports.Logs.TryGetValue((topic, index), out var log) || log.LeaderEpoch != partition.LeaderEpoch.Value)
             return missing;
         return log.EndOffset < 0

@@ -154,7 +154,7 @@ public sealed class RepairTests
         _topic.AwaitIsr(3, 2, 3);
         _topic[2].Kill();
         _topic.AwaitIsr(3, 3);
-        _topic[3].Kill();
+        _topic[3].Stop(); // After a crash it would not lead alone.
         change(_topic[3].Disk);
         _topic.Restart(3);
     }

@@ -40,6 +40,9 @@ internal sealed class TestCluster
     /// <summary>The brokers that send heartbeats while time passes.</summary>
     public SortedSet<int> Running { get; } = [];
 
+    /// <summary>Edits every heartbeat. Without it the brokers report no logs, as those of release 0.2.0.</summary>
+    public Action<BrokerHeartbeatRequest>? OnHeartbeat { get; set; }
+
     /// <summary>A cluster with the active brokers 1 to <paramref name="brokers"/>.</summary>
     public static TestCluster Of(int brokers, params (string Key, string Value)[] settings)
     {
@@ -109,6 +112,7 @@ internal sealed class TestCluster
         {
             BrokerId = broker, BrokerEpoch = Epoch(broker), CurrentMetadataOffset = Log.Count - 1,
         };
+        OnHeartbeat?.Invoke(request);
         edit?.Invoke(request);
         return Decide((core, records) => core.Heartbeat(request, Now, Log.Count, records));
     }

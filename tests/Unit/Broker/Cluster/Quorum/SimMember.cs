@@ -10,6 +10,7 @@ using Millrace.Core.Audit;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
+using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;
 
@@ -20,6 +21,7 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
 {
     private Uuid _directoryId = Randomness.Machine.NewUuid();
     private IQuorumStore? _store;
+    private bool _wereLogsClosed;
 
     public int Id => id;
 
@@ -51,6 +53,9 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
     public IAuditLog Audit { get; set; } = IAuditLog.None;
 
     public List<string> Log { get; } = [];
+
+    /// <summary>The entries of <see cref="Log"/> with their details.</summary>
+    public List<Notice> Notices { get; } = [];
 
     public RequestDispatcher? ControllerApis { get; private set; }
 
@@ -116,6 +121,14 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
             Second = (directory, disk.Crash());
     }
 
+    /// <summary>Closes the logs as a clean shutdown does, without handing over the partitions first.</summary>
+    public void Stop()
+    {
+        Parts.StopCleaner();
+        _wereLogsClosed = Parts.Close();
+        Kill();
+    }
+
     public void Wipe()
     {
         End();
@@ -178,9 +191,14 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
                 MemberIds = new MemberIds(),
                 LogDirectory = new SimLogDirectory(),
                 Audit = Audit,
-                Log = notice => Log.Add(notice.Text),
+                Log = notice =>
+                {
+                    Notices.Add(notice);
+                    Log.Add(notice.Text);
+                },
             },
             new BrokerSettings(Settings),
-            wereLogsClosed: false);
+            _wereLogsClosed);
+        _wereLogsClosed = false;
     }
 }
