@@ -35,6 +35,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
 
     public bool KeepsAbsentFields => true;
 
+    public bool TakesVerbatim => true;
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(config, cancellation);

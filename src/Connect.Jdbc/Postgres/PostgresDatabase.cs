@@ -104,7 +104,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         catch (Exception e) when (e is not OperationCanceledException)
         {
             await RollBackAsync();
-            if (e is PostgresException { ColumnName: null } refusal && KindOf(refusal) == FailureKind.Poison
+            var refusal = e is PostgresException error && KindOf(error) == FailureKind.Poison ? error : null;
+            if (refusal is not null)
+                await ReopenIfClosedAsync(cancellation);
+            if (refusal is { ColumnName: null }
                 && steps is [{ Rows: [var row] }, ..]
                 && steps.All(step => step.Rows is [var only] && ReferenceEquals(only.Record, row.Record)))
                 await FindRefusedFieldAsync(steps[^1].Rows[0], cancellation);
@@ -164,6 +167,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         }
     }
 
+    /// <summary>Npgsql closes the connection at an internal error, with which some types refuse their input.</summary>
+    private Task ReopenIfClosedAsync(CancellationToken cancellation) =>
+        Connection.State == System.Data.ConnectionState.Open ? Task.CompletedTask : Connection.OpenAsync(cancellation);
+
     /// <summary>The error of a cast does not name its column, so each value of the row is cast alone.</summary>
     private async Task FindRefusedFieldAsync(Row row, CancellationToken cancellation)
     {
@@ -175,6 +182,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             }
             catch (PostgresException e) when (KindOf(e) == FailureKind.Poison)
             {
+                await ReopenIfClosedAsync(cancellation);
                 throw row.Refused(index, $"PostgreSQL refuses the value: {e.MessageText} ({e.SqlState})");
             }
         }

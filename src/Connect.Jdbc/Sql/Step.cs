@@ -94,8 +94,8 @@ internal readonly record struct Row(SinkRecord Record, Layout Layout)
         var value = field.Read(Record);
         if (field.IsKey)
             return value.IsNull ? throw Refused(index, "the field is part of the primary key, and is null") : value;
-        return Layout.Columns[index].Kind is SqlKind.Text or SqlKind.Binary || !Record.IsUnavailable(value) ? value
-            : default;
+        var showsPlaceholder = Layout.Columns[index].Kind is SqlKind.Text or SqlKind.Binary && !value.IsUnchanged;
+        return showsPlaceholder || !Record.IsUnavailable(value) ? value : default;
     }
 
     /// <summary>The text for a column; null for NULL.</summary>

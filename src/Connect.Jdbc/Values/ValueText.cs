@@ -17,7 +17,10 @@ internal sealed class ValueText(TimeZoneInfo zone, Func<SqlKind, string, string>
     {
         if (value.IsNull)
             return null;
-        var text = Of(schema, kind, value, column.Kind);
+        if (kind == column.Kind && value.Verbatim is { } verbatim)
+            return verbatim;
+        var text = kind == SqlKind.Array && column.Kind == SqlKind.Array
+            ? adjust(SqlKind.Array, ArrayLiteral(schema, value, column.Type)) : Of(schema, kind, value, column.Kind);
         if (text.Length > column.MaxLength && text.TrimEnd(' ').EnumerateRunes().Count() > column.MaxLength)
             throw new FormatException($"the value is too long for the column's type {column.Declared}");
         if (column.Scale is { } scale && value.Kind != DataKind.Integer && (kind != SqlKind.Float || scale == 0)
@@ -99,14 +102,29 @@ internal sealed class ValueText(TimeZoneInfo zone, Func<SqlKind, string, string>
     private static string Hstore(Value map) => string.Join(',', map.Entries.Select(
         entry => $"{Quoted(entry.Key.Text!)}=>{(entry.Value.Text is { } text ? Quoted(text) : "NULL")}"));
 
-    private string ArrayLiteral(Schema schema, Value array) => "{" + string.Join(',', array.Items.Select(item =>
-        item.IsNull ? "NULL" : item.Kind == DataKind.Array ? ArrayLiteral(schema.Items ?? schema, item)
-        : Member(schema.Items ?? Schema.String, item))) + "}";
+    /// <param name="columnType">PostgreSQL's name of the array's type; empty for a member of another value.</param>
+    private string ArrayLiteral(Schema schema, Value array, string columnType = "")
+    {
+        // Events have these elements as geometries and as JSON, which their types do not parse.
+        SqlKind? element = columnType.Split('.')[^1] switch
+        {
+            "lseg[]" or "box[]" or "path[]" or "polygon[]" => SqlKind.Shape,
+            "hstore[]" => SqlKind.Map,
+            _ => null,
+        };
+        var items = array.Items.Select(item => item.Kind switch
+        {
+            DataKind.Null => "NULL",
+            DataKind.Array => ArrayLiteral(schema.Items ?? schema, item, columnType),
+            _ => Member(schema.Items ?? Schema.String, item, element),
+        });
+        return "{" + string.Join(columnType == "box[]" ? ';' : ',', items) + "}";
+    }
 
-    /// <summary>An element of an array or a composite, whose column type is taken to be the field's own.</summary>
-    private string Member(Schema schema, Value value)
+    /// <summary>An element of an array or a composite. Without a column's kind it is taken to have its own.</summary>
+    private string Member(Schema schema, Value value, SqlKind? column = null)
     {
         var kind = SqlKinds.Of(schema);
-        return Quoted(Of(schema, kind, value, kind));
+        return Quoted(Of(schema, kind, value, column ?? kind));
     }
 }

@@ -43,8 +43,12 @@ internal sealed class TemporalTypes(TypeModes modes)
         void Checked(ReadOnlySpan<byte> text, JsonOutput output)
         {
             if (IsValid(text))
+            {
                 write(text, output);
-            else if (column.NotNull)
+                return;
+            }
+            output.IsInexact = true;
+            if (column.NotNull)
                 output.Raw(epoch);
             else
                 output.Null(ZeroDate);

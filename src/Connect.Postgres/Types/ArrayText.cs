@@ -22,14 +22,19 @@ internal static class ArrayText
         var delimiter = (byte)(elementName == "box" ? ';' : ',');
         return new ColumnType(Schema.ArrayOf(schema),
             (text, output) => new Reader(text, delimiter).Write(element.Write, depth, output),
-            "[]", Placeholder(element, elementName, modes), HasDefaults: false);
+            "[]", Placeholder(element, elementName, depth, modes), HasDefaults: false)
+        {
+            HasPlaceholder = depth == 1 && (element.HasPlaceholder || IsInteger(elementName)),
+        };
     }
 
-    private static byte[] Placeholder(ColumnType element, string elementName, PostgresValueModes modes)
+    private static bool IsInteger(string typeName) => typeName is "int2" or "int4" or "int8";
+
+    private static byte[] Placeholder(ColumnType element, string elementName, int depth, PostgresValueModes modes)
     {
-        if (elementName is "int2" or "int4" or "int8")
-            return Encoding.UTF8.GetBytes($"[{string.Join(',', modes.Placeholder.Select(b => (sbyte)b))}]");
-        return [(byte)'[', .. element.Placeholder, (byte)']'];
+        var items = IsInteger(elementName)
+            ? string.Join(',', modes.Placeholder.Select(b => (sbyte)b)) : Encoding.UTF8.GetString(element.Placeholder);
+        return Encoding.UTF8.GetBytes(new string('[', depth) + items + new string(']', depth));
     }
 
     private ref struct Reader(ReadOnlySpan<byte> text, byte delimiter)
@@ -49,6 +54,8 @@ internal static class ArrayText
                 output.Raw("[]"u8);
                 return;
             }
+            var hasOtherBounds = _at > 0;
+            output.IsInexact |= hasOtherBounds || levels != depth;
             for (var i = levels; i < depth; i++)
                 output.Raw((byte)'[');
             Level(writer, Math.Min(depth, levels), output);

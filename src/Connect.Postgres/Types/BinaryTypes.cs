@@ -18,6 +18,10 @@ internal sealed class BinaryTypes(PostgresValueModes modes)
         "bit" when typMod is 1 or -1 =>
             new ColumnType(Schema.Boolean, (text, output) => output.Bool(text is [(byte)'1', ..]), "false", Null),
         "bit" => Bits(typMod),
+
+        // The bytes of Bits do not say how many zeros a value begins with.
+        "varbit" when modes.IsExact =>
+            new ColumnType(Schema.String, (text, output) => output.String(text), "\"\"", Null, HasDefaults: false),
         "varbit" => Bits(typMod > 0 ? typMod : Unlimited),
         _ => null,
     };
@@ -30,10 +34,14 @@ internal sealed class BinaryTypes(PostgresValueModes modes)
     {
         BinaryMode.Hex => new ColumnType(Schema.String, (text, output) => output.String(text[2..]), "\"\"",
             Written(output => output.String(modes.Placeholder)), false),
-        BinaryMode.Base64UrlSafe => new ColumnType(Schema.String, WriteUrlSafe, "\"\"", Base64Of(modes), false),
-        BinaryMode.Base64 => new ColumnType(Schema.String, WriteBase64, "\"\"", Base64Of(modes), false),
+        BinaryMode.Base64UrlSafe => EncodedText(WriteUrlSafe),
+        BinaryMode.Base64 => EncodedText(WriteBase64),
         _ => new ColumnType(Schema.Bytes, WriteBase64, "\"\"", Base64Of(modes), false),
     };
+
+    /// <summary>The placeholder is encoded too, and nothing in the schema says so.</summary>
+    private ColumnType EncodedText(ValueWriter write) =>
+        new(Schema.String, write, "\"\"", Base64Of(modes), HasDefaults: false) { HasPlaceholder = false };
 
     private static ColumnType Bits(int length) => new(
         Schema.Bytes.Named("io.debezium.data.Bits", 1, ("length", length.ToString(CultureInfo.InvariantCulture))),

@@ -27,7 +27,10 @@ internal sealed class TemporalTypes(PostgresValueModes modes)
         {
             "date" => Date(),
             "time" => Time(precision),
-            "timetz" => Text("ZonedTime", WriteZonedTime, "\"00:00:00Z\"") with { HasDefaults = false },
+            "timetz" => Text("ZonedTime", modes.IsExact ? WriteOffsetTime : WriteZonedTime, "\"00:00:00Z\"") with
+            {
+                HasDefaults = false,
+            },
             "timestamp" => Timestamp(precision),
             "timestamptz" => Text("ZonedTimestamp", (text, output) => WriteZonedTimestamp(text, precision, output),
                 Zoned(precision)),
@@ -89,9 +92,18 @@ internal sealed class TemporalTypes(PostgresValueModes modes)
     private static void WriteIsoTime(ReadOnlySpan<byte> text, JsonOutput output)
     {
         Span<byte> buffer = stackalloc byte[32];
+        output.IsInexact |= Micros(text) == TemporalText.MicrosPerDay;
         var length = TemporalText.FormatTime(Micros(text) % TemporalText.MicrosPerDay, -1, buffer);
         buffer[length++] = (byte)'Z';
         output.String(buffer[..length]);
+    }
+
+    /// <summary>Keeps the offset, which PostgreSQL writes without its minutes if they are zero.</summary>
+    private static void WriteOffsetTime(ReadOnlySpan<byte> text, JsonOutput output)
+    {
+        output.Raw((byte)'"');
+        output.Raw(text);
+        output.Raw(text[^3] is (byte)'+' or (byte)'-' ? ":00\""u8 : "\""u8);
     }
 
     private static void WriteZonedTime(ReadOnlySpan<byte> text, JsonOutput output)
@@ -107,10 +119,19 @@ internal sealed class TemporalTypes(PostgresValueModes modes)
         output.String(buffer[..length]);
     }
 
-    private static void WriteMicros(ReadOnlySpan<byte> text, JsonOutput output) => output.Long(
-        TemporalText.IsInfinity(text, out var negative)
-            ? negative ? long.MinValue : long.MaxValue
-            : TemporalText.Epoch(TemporalText.Timestamp(text)));
+    private static void WriteMicros(ReadOnlySpan<byte> text, JsonOutput output)
+    {
+        if (TemporalText.IsInfinity(text, out var negative))
+        {
+            output.Long(negative ? long.MinValue : long.MaxValue);
+            return;
+        }
+
+        // PostgreSQL's last 30 years are beyond 64 bits, and readers take the largest numbers for infinity.
+        var micros = TemporalText.Epoch(TemporalText.Timestamp(text));
+        output.IsInexact |= micros >= MillisInfinity;
+        output.Long(micros);
+    }
 
     private static void WriteMillis(ReadOnlySpan<byte> text, JsonOutput output) => output.Long(
         TemporalText.IsInfinity(text, out var negative)

@@ -15,6 +15,8 @@ namespace Millrace.Connect.Cdc;
 internal class ChangePublisher
 {
     private readonly IRecordWriter _writer;
+    private readonly IRecordWriter _keyedTruncates;
+    private readonly FieldNotes _notes;
     private readonly ICaptureProgress _progress;
     private readonly Envelope _envelope;
     private readonly ISourceBlock _source;
@@ -42,6 +44,8 @@ internal class ChangePublisher
         ICaptureProgress progress, Action<Notice> log)
     {
         _writer = writer;
+        _keyedTruncates = TableCompaction.Of(config)?.ForTruncates(writer) ?? writer;
+        _notes = new FieldNotes(config);
         _progress = progress;
         _server = config.String("topic.prefix");
         var settings = config.ConverterSettings();
@@ -102,7 +106,12 @@ internal class ChangePublisher
                 _ => KeyOf(table, change.After, BeforeKind.None, change.Before),
             };
             var value = EventOf(table, change, change.Operation, position);
-            var written = SendAsync(table.Topic, key, value, _envelope.AddHeaders(_context), cancellation);
+            if (change.Operation == Operation.Truncate && table.Keys.Count > 0)
+                return _pipeline.WriteAsync(_keyedTruncates, table.Topic, key, value, _context, cancellation);
+            var headers = _envelope.AddHeaders(_context);
+            if (change.Operation is not (Operation.Delete or Operation.Truncate))
+                headers = _notes.AddTo(headers, table, change, _output.IsInexact);
+            var written = SendAsync(table.Topic, key, value, headers, cancellation);
             return change.Operation == Operation.Delete && _tombstones && isKeyKnown
                 ? TombstoneAsync(written, table.Topic, key, cancellation) : written;
         }
@@ -176,6 +185,7 @@ internal class ChangePublisher
             position.CollectionOrder++;
         }
         var create = Skips(Operation.Create) ? default : EventOf(table, change, Operation.Create, position);
+        toOld = _notes.AddTo(toOld, table, change, _output.IsInexact);
         return SendBothAsync();
 
         async ValueTask SendBothAsync()

@@ -19,6 +19,10 @@ internal sealed record ColumnType(
     /// </summary>
     public bool IsUtf8 { get; init; } = true;
 
+    /// <summary>Whether readers can tell <see cref="Placeholder"/> from a value or from NULL.</summary>
+    public bool HasPlaceholder { get; init; } =
+        Schema.Type is "string" or "bytes" or "map" && !Placeholder.AsSpan().SequenceEqual("null"u8);
+
     /// <summary>The labels of an enum that its schema names.</summary>
     public IReadOnlyList<byte[]> Labels { get; init; } = [];
 

@@ -36,4 +36,8 @@ internal sealed class RowChange
     public Row Before { get; set; } = new();
 
     public Row After { get; } = new();
+
+    /// <summary>The row that has a column's new value: the old one if only that has an unchanged value.</summary>
+    public Row RowWithNewValue(int column) =>
+        After.Kind(column) == ValueKind.Unchanged && Before.Kind(column) == ValueKind.Text ? Before : After;
 }

@@ -44,6 +44,7 @@ internal sealed class TableSchema
         _constrained = [.. columns.Concat(keys)
             .Where(c => c is { Constant: null } and ({ NotNull: true } or { Default: not null, DefaultSince: > 0 }))
             .DistinctBy(c => c.Index)];
+        WithoutPlaceholder = [.. columns.Where(c => c is { Constant: null, Type.HasPlaceholder: false })];
         var row = new Schema("struct") { Name = $"{names.Record}.Value", Fields = [.. columns.Select(FieldOf)] };
         KeySchema = new Schema("struct") { Name = $"{names.Record}.Key", Fields = [.. _keyFields.Select(FieldOf)] };
         ValueSchema = valueSchema ?? Envelope.SchemaOf(names.Record, row.AsOptional(), source);
@@ -67,6 +68,9 @@ internal sealed class TableSchema
     public bool HasOwnEnvelope => _ownEnvelope is not null;
 
     public IReadOnlyList<TableColumn> Columns => _columns;
+
+    /// <summary>The columns whose unchanged values an event cannot mark.</summary>
+    public TableColumn[] WithoutPlaceholder { get; }
 
     /// <summary>Columns of the record key; none means a null key.</summary>
     public IReadOnlyList<TableColumn> Keys => _keys;

@@ -1,5 +1,6 @@
 using System.Text;
 using Millrace.Connect.Config;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Cdc;
 
@@ -11,6 +12,9 @@ internal record ValueModes
     public TimeMode Time { get; init; } = TimeMode.Adaptive;
 
     public BinaryMode Binary { get; init; } = BinaryMode.Bytes;
+
+    /// <summary>Whether event.profile=exact replaces the forms that lose part of a value.</summary>
+    public bool IsExact { get; init; }
 
     /// <summary>The placeholder for unchanged large values that the database does not send.</summary>
     public byte[] Placeholder { get; init; } = "__debezium_unavailable_value"u8.ToArray();
@@ -41,6 +45,7 @@ internal record ValueModes
             "hex" => BinaryMode.Hex,
             _ => BinaryMode.Bytes,
         },
+        IsExact = ExactProfile.IsOn(config.All),
         Placeholder = PlaceholderOf(config.String("unavailable.value.placeholder")),
     };
 

@@ -15,6 +15,12 @@ internal static class ConverterConfig
         || !(config.KeyConverter() is JsonConverter { IsNumeric: false }
             && config.ValueConverter() is JsonConverter { IsNumeric: false });
 
+    /// <summary>Whether each transform, if there is any, has one of these class names, without their packages.
+    /// </summary>
+    public static bool HasOnlyTransforms(this ConnectorConfig config, params string[] classes) =>
+        config.List("transforms").All(name =>
+            classes.Contains(config.All.GetValueOrDefault($"transforms.{name}.type", "").Trim().Split('.')[^1]));
+
     public static CompressionType Compression(this ConnectorConfig config) =>
         Enum.Parse<CompressionType>(config.String("compression.type"), ignoreCase: true);
 

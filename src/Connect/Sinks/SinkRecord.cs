@@ -1,6 +1,6 @@
-using System.Text;
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -43,18 +43,20 @@ public sealed record SinkRecord
         (Partition, Raw, Topic, Version) = (partition, raw, partition.Topic, raw.Offset);
         Timestamp = raw.Timestamp.ToUnixTimeMilliseconds();
         ((KeySchema, Key), (ValueSchema, Value)) = (key, value);
-        if (Value.Struct is not { } content)
+        var change = ChangeReader.Read(Value);
+        Kind = change.Operation switch
         {
-            Kind = Value.IsNull ? ChangeKind.Delete : ChangeKind.Upsert;
-            return;
-        }
-        var layout = ChangeLayout.Of(content.Schema);
-        (Operation, Kind) = layout.ChangeOf(content);
-        Source = ChangeLayout.Child(content, layout.Source);
-        Before = ChangeLayout.Child(content, layout.Before);
-        Row = layout.IsEnvelope ? ChangeLayout.Child(content, layout.After) : content;
-        if (Kind == ChangeKind.Upsert && Row is null && !takesDocuments)
-            throw new FieldException("after", content.Schema.IndexOf("updateDescription") < 0
+            ChangeOperation.Delete => ChangeKind.Delete,
+            ChangeOperation.Truncate => ChangeKind.Truncate,
+            ChangeOperation.Control => ChangeKind.Skip,
+            _ => ChangeKind.Upsert,
+        };
+        Operation = change.Code;
+        Source = change.Source;
+        Before = change.Before;
+        Row = change.Row;
+        if (Kind == ChangeKind.Upsert && change is { IsEnvelope: true, Row: null } && !takesDocuments)
+            throw new FieldException("after", Value.Struct!.Schema.IndexOf("updateDescription") < 0
                 ? "the change event has no row" : "a MongoDB event has its document as text. Add the transform "
                     + "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState to the sink, or set "
                     + "change.data.capture.handler to a handler for MongoDB in the MongoDB sink");
@@ -106,11 +108,11 @@ public sealed record SinkRecord
 
     public bool IsTombstone => Value.IsNull;
 
-    /// <summary>The connector's unavailable.value.placeholder.</summary>
-    public Placeholder Placeholder { get; init; } = Placeholder.Default;
+    /// <summary>Knows the connector's unavailable.value.placeholder.</summary>
+    public ChangeReader Reader { get; init; } = ChangeReader.Default;
 
     /// <summary>Whether a field stands for an unchanged TOAST value, so that the target must keep its own.</summary>
-    public bool IsUnavailable(Value field) => Placeholder.Matches(field);
+    public bool IsUnavailable(Value field) => field.IsUnchanged || Reader.IsPlaceholder(field);
 
     /// <summary>Returns the record with its unavailable fields taken from the previous record of its key.</summary>
     public SinkRecord After(SinkRecord previous)
@@ -129,39 +131,4 @@ public sealed record SinkRecord
 
     /// <summary>Names the record without its content, which may be secret.</summary>
     public override string ToString() => Id;
-}
-
-/// <summary>Recognises Debezium's stand-in for an unchanged TOAST value, in the form of each column type.</summary>
-public sealed class Placeholder
-{
-    public const string DefaultText = "__debezium_unavailable_value";
-    private readonly byte[] _bytes;
-    private readonly byte[] _base64;
-    private readonly Value _uuid;
-
-    /// <param name="text">The value of unavailable.value.placeholder; hex: introduces bytes.</param>
-    /// <exception cref="FormatException">The digits after hex: are wrong.</exception>
-    public Placeholder(string text)
-    {
-        _bytes = text.StartsWith("hex:", StringComparison.Ordinal) ? Convert.FromHexString(text[4..])
-            : Encoding.UTF8.GetBytes(text);
-        _base64 = Encoding.ASCII.GetBytes(Convert.ToBase64String(_bytes));
-        _uuid = Value.Of(text == DefaultText ? "b68a35a7-17ad-35b3-af2a-ae46edb4545a" : null);
-    }
-
-    public static Placeholder Default { get; } = new(DefaultText);
-
-    public bool Matches(Value value) => _bytes.Length > 0 && (value.Kind >= DataKind.Array ? MatchesComposite(value)
-        : value.Is(_bytes) || (value.Kind == DataKind.String && value.Is(_base64)));
-
-    private bool MatchesComposite(Value value) => value.Kind switch
-    {
-        DataKind.Array => value.Items is [var only] ? Matches(only) || (!only.IsNull && only == _uuid)
-            : value.Items.Count == _bytes.Length
-                && value.Items.SequenceEqual(_bytes.Select(b => Value.Of((sbyte)b))),
-        DataKind.Map => value.Entries is [var entry] && Matches(entry.Key),
-        DataKind.Struct => value.Struct!.Schema.Fields is [var field] && Matches(value.Struct.Values[0])
-            && Matches(Value.Of(field.Name)),
-        _ => false,
-    };
 }

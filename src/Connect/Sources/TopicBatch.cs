@@ -15,12 +15,16 @@ internal sealed class TopicBatch(CompressionType compression) : IDisposable
     /// <summary>The topic of every record in the batch.</summary>
     public string Topic { get; private set; } = "";
 
+    /// <summary>Whether the last record has a key.</summary>
+    public bool HasKeys { get; private set; }
+
     public RecordBatchBuilder Records { get; private set; } = new(Capacity) { Compression = compression };
 
     /// <param name="record">The record, which is copied. Its key determines the partition.</param>
     public void Add(in SourceRecord record)
     {
         Topic = record.Topic;
+        HasKeys = record.Key.Array is not null;
         Records.Append(record.Encoded(_headers, Records.Count, _timestamp));
     }
 

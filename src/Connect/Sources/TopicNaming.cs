@@ -49,6 +49,9 @@ internal sealed class TopicNaming
 
     public string Delimiter => _delimiter;
 
+    /// <summary>How the topics of tables begin, before topic.regex is applied.</summary>
+    public string TablePrefix => _isUnicode ? Escaped(_prefix + _delimiter) : Sanitised(_prefix + _delimiter);
+
     public string Message { get; }
 
     public string Transaction { get; }

@@ -16,7 +16,9 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
 
     private readonly BlockingCollection<TransactionPart> _parts = [];
     private readonly SemaphoreSlim _spaceFreed = new(0);
-    private readonly HashSet<string> _newTopics = new(StringComparer.Ordinal);
+
+    /// <summary>The topics that may not exist yet, and whether their first record has a key.</summary>
+    private readonly Dictionary<string, bool> _newTopics = new(StringComparer.Ordinal);
     private TransactionPart _part = new();
     private long _queued;
 
@@ -26,8 +28,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     public ValueTask WriteAsync(in SourceRecord record, CancellationToken cancellation)
     {
         _part.Add(record);
-        if (!topics.IsKnown(record.Topic))
-            _newTopics.Add(record.Topic);
+        NoteTopic(record.Topic, record.Key.Array is not null);
         return _part.IsFull ? EnqueueAsync(cancellation) : default;
     }
 
@@ -52,10 +53,14 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         _part.Dispose();
         _part = records;
         _part.End = end;
-        foreach (var (topic, _, _) in records.Runs)
+        if (records.Batch is { } batch)
         {
-            if (!topics.IsKnown(topic))
-                _newTopics.Add(topic);
+            NoteTopic(batch.Topic, batch.HasKeys);
+        }
+        else
+        {
+            foreach (var record in records)
+                NoteTopic(record.Topic, record.Key.Array is not null);
         }
         await EnqueueAsync(cancellation);
     }
@@ -89,6 +94,12 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
         _spaceFreed.Dispose();
     }
 
+    private void NoteTopic(string topic, bool hasKey)
+    {
+        if (!topics.IsKnown(topic))
+            _newTopics.TryAdd(topic, hasKey);
+    }
+
     private TransactionPart Taken(TransactionPart part)
     {
         Interlocked.Add(ref _queued, -part.Size);
@@ -101,7 +112,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     {
         if (_newTopics.Count > 0)
         {
-            await topics.EnsureAsync(_newTopics, cancellation);
+            await topics.EnsureAsync(_newTopics.Keys, cancellation, topic => _newTopics[topic]);
             _newTopics.Clear();
         }
         Interlocked.Add(ref _queued, _part.Size);

@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Protocol;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Transforms;
@@ -143,7 +144,12 @@ internal sealed class RecordPipeline
             return _last.Written;
         var written = new KeyValuePair<string, byte[]?>[headers.Count];
         for (var i = 0; i < written.Length; i++)
-            written[i] = new(headers[i].Name, _headers.Write(headers[i].Schema, headers[i].Value));
+        {
+            // Our own headers have one form, whichever converter the user has chosen for the others.
+            var (name, schema, value) = headers[i];
+            var isOwn = name is ChangeReader.UnchangedHeader or ChangeReader.VerbatimHeader;
+            written[i] = new(name, isOwn ? value.Utf8.ToArray() : _headers.Write(schema, value));
+        }
         _last = (headers, written);
         return written;
     }

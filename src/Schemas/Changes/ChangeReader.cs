@@ -14,6 +14,10 @@ public sealed class ChangeReader
 
     /// <summary>The header with a JSON array of the unchanged fields, for types that have no placeholder.</summary>
     public const string UnchangedHeader = "__millrace.unchanged";
+
+    /// <summary>The header with a JSON object of the fields whose type does not hold their value, and its text.
+    /// </summary>
+    public const string VerbatimHeader = "__millrace.verbatim";
     private readonly byte[] _bytes;
     private readonly byte[] _base64;
     private readonly Value _uuid;
@@ -55,6 +59,37 @@ public sealed class ChangeReader
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
         {
             throw new FormatException($"the header {UnchangedHeader} is not a JSON array of names", e);
+        }
+    }
+
+    /// <summary>Returns an envelope or a flat row in which the fields of <see cref="VerbatimHeader"/> have its texts.
+    /// </summary>
+    /// <exception cref="FormatException">The header is no object of texts.</exception>
+    public static Value MarkVerbatim(Value value, ReadOnlySpan<byte> header)
+    {
+        if (header.IsEmpty || value.Struct is not { } content)
+            return value;
+        var layout = ChangeLayout.Of(content.Schema);
+        var isEnvelope = layout.IsEnvelope(content);
+        if ((isEnvelope ? Read(value).Row : content) is not { } row)
+            return value;
+        foreach (var (name, text) in VerbatimFields(header).Where(field => row.Schema.IndexOf(field.Key) >= 0))
+            row = row.With(row.Schema, name, Value.OfVerbatim(Encoding.UTF8.GetBytes(text)));
+        return Value.Of(isEnvelope ? content.With(content.Schema, "after", Value.Of(row)) : row);
+    }
+
+    /// <summary>Reads <see cref="VerbatimHeader"/>.</summary>
+    /// <exception cref="FormatException">The header is no object of texts.</exception>
+    public static Dictionary<string, string> VerbatimFields(ReadOnlySpan<byte> header)
+    {
+        try
+        {
+            return Value.OfJson(header.ToArray()).Entries
+                .ToDictionary(entry => entry.Key.Text!, entry => Encoding.UTF8.GetString(entry.Value.Utf8.Span));
+        }
+        catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
+        {
+            throw new FormatException($"the header {VerbatimHeader} is not a JSON object of texts", e);
         }
     }
 

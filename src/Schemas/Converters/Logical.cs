@@ -56,7 +56,9 @@ public static class Logical
             : throw new FormatException("the value is not a decimal number");
 
     /// <summary>Returns the microseconds of a date, time or duration. Nanoseconds are rounded down.</summary>
-    public static long Micros(Schema schema, Value value) => schema.Logical.ReadTemporal(value).ToUtc().Micros;
+    /// <remarks>A count of microseconds passes as it is, so that the numbers for infinity reach the target.</remarks>
+    public static long Micros(Schema schema, Value value) =>
+        schema.Logical.NanosPerUnit == 1000 ? value.AsInt64 : schema.Logical.ReadTemporal(value).ToUtc().Micros;
 
     /// <summary>Returns a scalar as by <see cref="DataType.Text"/>, and a container as by <see cref="WriteJson"/>.
     /// </summary>

@@ -84,6 +84,10 @@ public sealed class RegistryConverter : IRecordConverter
         byte[]? header = null;
         for (var i = 0; i < headers.Count; i++)
             header = headers[i].Key == _header ? headers[i].Value : header;
+
+        // A truncate event has an empty key where its topic is compacted.
+        if (bytes.Length == 0 && header is null && _header == WireFrame.KeyHeader)
+            return default;
         var frame = WireFrame.Read(header ?? bytes);
         if (!_read.TryGetValue((frame, topic), out var known))
             _read[(frame, topic)] = known = Load(frame, topic);

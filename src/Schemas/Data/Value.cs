@@ -14,6 +14,9 @@ public enum DataKind : byte
 
     /// <summary>An update has left the field as it was, and the source has not sent its value.</summary>
     Unchanged,
+
+    /// <summary>The field's type does not hold the value, so only the source database's text of it is known.</summary>
+    Verbatim,
     Boolean,
 
     /// <summary>A whole number of at most 64 bits.</summary>
@@ -34,6 +37,10 @@ public enum DataKind : byte
 /// </summary>
 public readonly struct Value : IEquatable<Value>
 {
+    /// <summary>Why a target refuses a <see cref="DataKind.Verbatim"/>.</summary>
+    public const string VerbatimProblem = "only a column of the source's own type holds this value, which is NaN, a "
+        + "date that no calendar has, a time beyond 64 bits, or an array with other bounds or dimensions";
+
     private readonly object? _object;
 
     /// <summary>The integer, the boolean, or the start and length of a slice.</summary>
@@ -48,6 +55,10 @@ public readonly struct Value : IEquatable<Value>
     public DataKind Kind { get; }
 
     public bool IsUnchanged => Kind == DataKind.Unchanged;
+
+    /// <summary>The text of a <see cref="DataKind.Verbatim"/>, for a target of the source's own type; else null.
+    /// </summary>
+    public string? Verbatim => Kind == DataKind.Verbatim ? Encoding.UTF8.GetString(Span) : null;
 
     public bool IsNull => Kind == DataKind.Null;
 
@@ -109,6 +120,8 @@ public readonly struct Value : IEquatable<Value>
         OfShortest(number.ToString("R", CultureInfo.InvariantCulture), float.IsFinite(number));
 
     public static Value OfUtf8(ReadOnlyMemory<byte> text) => OfSlice(DataKind.String, text);
+
+    public static Value OfVerbatim(ReadOnlyMemory<byte> text) => OfSlice(DataKind.Verbatim, text);
 
     public static Value OfBytes(ReadOnlyMemory<byte> bytes) => OfSlice(DataKind.Bytes, bytes);
 
@@ -173,7 +186,7 @@ public readonly struct Value : IEquatable<Value>
         switch (Kind)
         {
             case DataKind.Null: output.Null(); break;
-            case DataKind.Unchanged: throw IsNot("data");
+            case DataKind.Unchanged or DataKind.Verbatim: throw IsNot("data");
             case DataKind.Boolean: output.Bool(_bits != 0); break;
             case DataKind.Integer: output.Long(_bits); break;
             case DataKind.Number: output.Raw(Span); break;
@@ -191,7 +204,7 @@ public readonly struct Value : IEquatable<Value>
 
     public bool Equals(Value other) => Kind == other.Kind && Kind switch
     {
-        DataKind.Number or DataKind.String or DataKind.Bytes => Span.SequenceEqual(other.Span),
+        DataKind.Number or DataKind.String or DataKind.Bytes or DataKind.Verbatim => Span.SequenceEqual(other.Span),
         DataKind.Array => Items.SequenceEqual(other.Items),
         DataKind.Map =>
             Entries.Select(e => (e.Key, e.Value)).SequenceEqual(other.Entries.Select(e => (e.Key, e.Value))),
@@ -214,7 +227,7 @@ public readonly struct Value : IEquatable<Value>
         return hash.ToHashCode();
     }
 
-    public override string ToString() => IsUnchanged ? "unchanged" : Text ?? "null";
+    public override string ToString() => IsUnchanged ? "unchanged" : Verbatim ?? Text ?? "null";
 
     private static Value OfShortest(string text, bool isFinite) => !isFinite ? Of(text)
         : OfSlice(DataKind.Number, Encoding.ASCII.GetBytes(text.AsSpan().ContainsAny('.', 'E') ? text : text + ".0"));
@@ -256,7 +269,12 @@ public readonly struct Value : IEquatable<Value>
         output.Raw((byte)'}');
     }
 
-    private FormatException IsNot(string expected) => new(IsUnchanged
-        ? "the update has left this value unchanged and does not have it. Set REPLICA IDENTITY FULL on the source table"
-        : $"the value is {(IsNull ? "null" : $"of type {Kind.ToString().ToLowerInvariant()}")}, not {expected}");
+    private FormatException IsNot(string expected) => new(Kind switch
+    {
+        DataKind.Unchanged => "the update has left this value unchanged and does not have it. "
+            + "Set REPLICA IDENTITY FULL on the source table",
+        DataKind.Verbatim => VerbatimProblem,
+        DataKind.Null => $"the value is null, not {expected}",
+        _ => $"the value is of type {Kind.ToString().ToLowerInvariant()}, not {expected}",
+    });
 }

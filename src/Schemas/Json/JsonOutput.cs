@@ -25,13 +25,24 @@ public sealed class JsonOutput
     /// <summary>Describes the last non-null value that was written as null; null if there was none.</summary>
     public string? Loss { get; private set; }
 
+    /// <summary>Whether a value since <see cref="Clear"/> was written in a form from which it cannot be restored.
+    /// </summary>
+    public bool IsInexact { get; set; }
+
     /// <summary>The first byte since <see cref="Clear"/> that was not UTF-8, and was written as U+FFFD.</summary>
     public byte? UnmappedByte { get; set; }
 
     /// <summary>Whether such a byte's two hexadecimal digits follow the U+FFFD, which keeps keys apart.</summary>
     public bool ShowsUnmappedBytes { get; set; }
 
-    public void Clear() => (_length, Loss, UnmappedByte, ShowsUnmappedBytes) = (0, null, null, false);
+    public void Clear()
+    {
+        _length = 0;
+        Loss = null;
+        IsInexact = false;
+        UnmappedByte = null;
+        ShowsUnmappedBytes = false;
+    }
 
     public void Truncate(int length) => _length = length;
 
@@ -69,6 +80,7 @@ public sealed class JsonOutput
     public void Null(string loss)
     {
         Loss = loss;
+        IsInexact = true;
         Null();
     }
 

@@ -28,6 +28,8 @@ public static class Fit
     {
         if (value.IsNull || value.IsUnchanged)
             return Loss.None;
+        if (value.Kind == DataKind.Verbatim)
+            return Loss.Mismatch;
         try
         {
             return to.Kind switch

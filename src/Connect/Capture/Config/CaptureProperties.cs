@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Protocol.Config;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using static Millrace.Protocol.Config.ConfigRule;
 
@@ -71,6 +72,9 @@ internal static class CaptureProperties
 
     private static IEnumerable<ConfigDefinition> Events() =>
     [
+        new(ExactProfile.Property, ConfigType.String, "debezium",
+            "exact: other defaults, under which a copy of the topics equals the tables",
+            Among("debezium", ExactProfile.Name)),
         new("skipped.operations", ConfigType.List, "t", "Operations to leave out: c, u, d, t or none"),
         new("guardrail.collections.max", ConfigType.Int, "0", "Maximum captured tables; 0 for no limit", AtLeast(0)),
         new("guardrail.collections.limit.action", ConfigType.String, "warn", "Action at the limit",

@@ -5,6 +5,7 @@ using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
 using Millrace.Connect.Transforms;
 using Millrace.Protocol.Config;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Capture.Config;
 
@@ -73,7 +74,7 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
         {
             if (property.Required && values.GetValueOrDefault(property.Name, "").Length == 0)
                 report.Add(property.Name, null, $"is required: {property.Documentation}");
-            values.TryAdd(property.Name, property.Default ?? "");
+            values.TryAdd(property.Name, ExactProfile.Effective(values, property.Name) ?? property.Default ?? "");
         }
 
         if (!HasSchemalessTopics)

@@ -4,7 +4,9 @@ using Millrace.Client.Consuming;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms;
 using Millrace.Protocol;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -55,7 +57,9 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
     private readonly IRecordConverter _values = config.ValueConverter();
     private readonly IRecordConverter _headers = config.HeaderConverter();
     private readonly TransformChain? _transforms = TransformChain.Of(config.All, log);
-    private readonly Placeholder _placeholder = new(config.String("unavailable.value.placeholder"));
+    private readonly ChangeReader _reader = new(config.String("unavailable.value.placeholder"));
+    private readonly bool _refusesVerbatim = sink?.TakesVerbatim == false;
+    private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
     private readonly long _epoch = config.Long("version.epoch") << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
 
@@ -68,6 +72,7 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
             var key = _keys?.Read(topic, raw.Key, raw.Headers) ?? default;
             stage = "VALUE_CONVERTER";
             var value = _values.Read(topic, raw.Value, raw.Headers);
+            value.Value = WithNotes(value.Value, raw.Headers);
             stage = "HEADER_CONVERTER";
             IReadOnlyList<RecordHeader> headers = HeadersOf(topic, raw.Headers);
             if (_transforms is not null)
@@ -96,8 +101,10 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
                 Timestamp = timestamp,
                 Headers = headers,
                 Version = _epoch | raw.Offset,
-                Placeholder = _placeholder,
+                Reader = _reader,
             };
+            if (_refusesVerbatim && record.Row is { } row)
+                RefuseVerbatim(row);
             return new(partition, raw.Offset + 1, _partialRows?.Complete(record) ?? record);
         }
         catch (SubjectException refused)
@@ -109,6 +116,31 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
             var culprit = stage == "TRANSFORMATION" ? "transforms" : config.String(
                 stage == RecordFailure.Put ? "connector.class" : stage.Replace('_', '.').ToLowerInvariant());
             return new(partition, raw.Offset + 1, Failure: new RecordFailure(partition, raw, stage, culprit, e));
+        }
+    }
+
+    /// <summary>
+    /// Marks the fields that the source's headers name, before a transform can rename them. A target that appends
+    /// events has no earlier value to keep, so it gets an unchanged field as the event has it.
+    /// </summary>
+    private Value WithNotes(Value value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        for (var i = 0; i < headers.Count; i++)
+        {
+            if (headers[i].Key == ChangeReader.UnchangedHeader && _keepsRows)
+                value = _reader.MarkUnchanged(value, headers[i].Value);
+            else if (headers[i].Key == ChangeReader.VerbatimHeader)
+                value = ChangeReader.MarkVerbatim(value, headers[i].Value);
+        }
+        return value;
+    }
+
+    private static void RefuseVerbatim(Struct row)
+    {
+        for (var i = 0; i < row.Values.Count; i++)
+        {
+            if (row.Values[i].Kind == DataKind.Verbatim)
+                throw new FieldException(row.Schema.Fields![i].Name, Value.VerbatimProblem);
         }
     }
 

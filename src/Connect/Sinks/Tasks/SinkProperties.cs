@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Protocol.Config;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using static Millrace.Protocol.Config.ConfigRule;
 
@@ -52,7 +53,7 @@ internal static class SinkProperties
         {
             Aliases = [Consumer + "max.poll.records"],
         },
-        new("unavailable.value.placeholder", ConfigType.String, Placeholder.DefaultText,
+        new("unavailable.value.placeholder", ConfigType.String, ChangeReader.DefaultPlaceholder,
             "The source's placeholder for unchanged TOASTed values; hex: introduces bytes"),
         new("version.epoch", ConfigType.Int, "0", "For targets that compare versions: raise it after a topic was "
             + "created again or given more partitions", Between(0, short.MaxValue)),

@@ -18,6 +18,7 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
     private const sbyte TopicResource = 2;
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
     private readonly TopicGroups _groups = new(config);
+    private readonly TableCompaction? _compaction = TableCompaction.Of(config);
     private readonly bool _create = config.Bool("topic.creation.enable");
     private bool _hasLoggedLimit;
 
@@ -27,12 +28,22 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
     public bool IsKnown(string topic) => _known.Contains(topic);
 
     /// <summary>Creates topics in bulk, because each request waits for a flush of the cluster's metadata.</summary>
-    public async Task EnsureAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
+    /// <param name="hasKeys">Whether a topic's records have keys, which allows its compaction.</param>
+    public async Task EnsureAsync(
+        IReadOnlyCollection<string> topics, CancellationToken cancellation, Func<string, bool>? hasKeys = null)
     {
         foreach (var some in topics.Where(_ => _create).Chunk(TopicsPerRequest))
             await Backoff.RetryAsync(
-                router.Settings, () => CreateMissingAsync(some, _groups.For, cancellation), cancellation);
+                router.Settings, () => CreateMissingAsync(some, GroupOf, cancellation), cancellation);
         _known.UnionWith(topics);
+
+        (int, short, Dictionary<string, string>) GroupOf(string topic)
+        {
+            var group = _groups.For(topic);
+            if (hasKeys?.Invoke(topic) == true)
+                _compaction?.AddSettings(topic, group.Settings);
+            return group;
+        }
     }
 
     /// <summary>Creates the offsets topic if it is missing, regardless of topic.creation.enable.</summary>

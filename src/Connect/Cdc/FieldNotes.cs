@@ -1,0 +1,85 @@
+using System.Text;
+using Millrace.Connect.Config;
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Json;
+
+namespace Millrace.Connect.Cdc;
+
+/// <summary>
+/// Adds the headers that say what Debezium's format cannot say about a new row: which fields are unchanged although
+/// their type has no placeholder, and, with event.profile=exact, the database's text of each value that its event type
+/// does not hold. Owned by one task.
+/// </summary>
+internal sealed class FieldNotes(ConnectorConfig config)
+{
+    private readonly bool _isExact = ExactProfile.IsOn(config.All);
+    private readonly bool _keepsFields = config.HasOnlyTransforms(
+        "ExtractNewRecordState", "RegexRouter", "TimestampRouter", "ByLogicalTableRouter");
+
+    private readonly JsonOutput _header = new();
+    private readonly JsonOutput _value = new();
+
+    /// <param name="headers">The event's other headers, which are returned if there is nothing to add.</param>
+    /// <param name="table">The change's table.</param>
+    /// <param name="change">A change that has a new row.</param>
+    /// <param name="isInexact">Whether a writer has marked a value of the event as inexact.</param>
+    public RecordHeader[] AddTo(RecordHeader[] headers, TableSchema table, RowChange change, bool isInexact)
+    {
+        if (change.Operation == Operation.Update && ListUnchanged(table, change))
+            headers = [.. headers, Header(ChangeReader.UnchangedHeader)];
+        if (_isExact && isInexact && ListVerbatim(table, change))
+            headers = [.. headers, Header(ChangeReader.VerbatimHeader)];
+        return headers;
+    }
+
+    private RecordHeader Header(string name) => RecordHeader.Text(name, Encoding.UTF8.GetString(_header.Written));
+
+    /// <summary>Writes a JSON array of field names. Returns false if there are none.</summary>
+    private bool ListUnchanged(TableSchema table, RowChange change)
+    {
+        _header.Clear();
+        foreach (var column in table.WithoutPlaceholder)
+        {
+            if (change.RowWithNewValue(column.Index).Kind(column.Index) != ValueKind.Unchanged)
+                continue;
+            _header.Raw(_header.Length == 0 ? "["u8 : ","u8);
+            _header.String(column.FieldName);
+        }
+        return Close("]"u8);
+    }
+
+    /// <summary>Writes a JSON object of field names and texts. Returns false if there are none.</summary>
+    private bool ListVerbatim(TableSchema table, RowChange change)
+    {
+        _header.Clear();
+        foreach (var column in table.Columns.Where(column => column.Constant is null))
+        {
+            var row = change.RowWithNewValue(column.Index);
+            if (row.Kind(column.Index) != ValueKind.Text)
+                continue;
+            _value.Clear();
+            column.Type.Write(row.Text(column.Index), _value);
+            if (!_value.IsInexact)
+                continue;
+
+            // A header would bypass a transform that masks, removes or renames the field.
+            if (!_keepsFields)
+                throw new ConnectorException($"{table.Schema}.{table.Table}.{column.Name} has a value that its event "
+                    + "type does not hold, and the transforms could change that field",
+                    "move the transforms to the sinks, or remove event.profile=exact");
+            _header.Raw(_header.Length == 0 ? "{"u8 : ","u8);
+            _header.Raw(column.JsonName);
+            _header.String(row.Text(column.Index));
+        }
+        return Close("}"u8);
+    }
+
+    private bool Close(ReadOnlySpan<byte> bracket)
+    {
+        if (_header.Length == 0)
+            return false;
+        _header.Raw(bracket);
+        return true;
+    }
+}
