@@ -1,0 +1,38 @@
+namespace Millrace.Integration.Exactness;
+
+/// <summary>What makes two forms of a value equal.</summary>
+internal enum Family
+{
+    Text,
+    Boolean,
+    Integer,
+    Decimal,
+    Single,
+    Double,
+    Bytes,
+    Bits,
+    Time,
+    Interval,
+    Json,
+
+    /// <summary>A geometric value or a vector: its numbers in their order.</summary>
+    Numbers,
+
+    /// <summary>A composite value or an hstore, which the source's driver reads as a JSON object.</summary>
+    Members,
+}
+
+/// <summary>A column type with its extreme values, as SQL expressions. It gets a table (id, n, v) of its own.</summary>
+internal sealed record ColumnCase(string Type, Family Family, params string[] Values)
+{
+    /// <summary>A value that PostgreSQL stores out of line, so that updates of other columns omit it.</summary>
+    public string? Large { get; init; }
+
+    public bool IsArray => Type.EndsWith("[]", StringComparison.Ordinal);
+
+    public string Table => "t_" + string.Concat(Type.Replace("[]", "s", StringComparison.Ordinal)
+        .Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
+
+    /// <summary>The values of the rows, from the id 0 on.</summary>
+    public IEnumerable<string> Rows => ["NULL", .. Values, .. Large is null ? [] : (string[])[Large]];
+}
