@@ -7,6 +7,7 @@ request 0-2 flexible 0
     Partitions               []PartitionData
       PartitionIndex         int32
   IncludeProblems            bool tag 10000
+  IncludeSettings            bool tag 10001
 
 response 0-2 flexible 0
   struct ReplicaState
@@ -35,3 +36,4 @@ response 0-2 flexible 0
       Host                   string
       Port                   uint16
   Problems                   []string tag 10000
+  Settings                   []string? tag 10001 = null

@@ -25,19 +25,17 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
 
     public string Topic { get; init; } = IConnectors.Topic;
 
-    /// <summary>Whether a connector that cannot be decrypted is logged and left out, or fails the read.</summary>
-    public bool SkipsUnreadable { get; init; }
-
     /// <summary>If set, a read returns only this connector, and stores nothing.</summary>
     public string? Only { get; init; }
 
     /// <summary>Reads the connectors, and first stores again those whose secrets lack the current key.</summary>
-    /// <exception cref="IOException">The secrets of a connector cannot be decrypted.</exception>
+    /// <exception cref="IOException">The secrets of the <see cref="Only"/> connector cannot be decrypted.
+    /// </exception>
     public async Task<Dictionary<string, StoredConnector>> ReadAsync(CancellationToken cancellation)
     {
         var values = new Dictionary<string, byte[]>(StringComparer.Ordinal);
         var targets = new Dictionary<string, TargetState>(StringComparer.Ordinal);
-        var hasOutdated = false;
+        var outdated = new HashSet<string>(StringComparer.Ordinal);
         await foreach (var record in cluster.Records.ReadAsync(new RecordQuery(Topic), cancellation))
         {
             var key = System.Text.Encoding.UTF8.GetString(record.Key ?? []);
@@ -46,7 +44,8 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
                 values.Remove(connector);
                 if (record.Value is not null)
                     values[connector] = record.Value;
-                hasOutdated |= Only is null && secrets?.IsOutdated(record.Value) == true;
+                if (Only is null && secrets?.IsOutdated(record.Value) == true)
+                    outdated.Add(connector);
             }
             else if (Name(key, Target) is { } target)
             {
@@ -55,18 +54,21 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
             }
         }
 
-        var plain = Decrypt(values);
-        var isCurrent = !hasOutdated || await TryMigrateAsync(plain.Where(it => _secrets.IsOutdated(values[it.Key])));
+        var (plain, unreadable) = Decrypt(values);
+        outdated.ExceptWith(unreadable.Keys);
+        var isCurrent = outdated.Count == 0
+            || await TryMigrateAsync(plain.Where(it => _secrets.IsOutdated(values[it.Key])));
         if (isCurrent && plain.Count == values.Count)
             _secrets.OnCurrent?.Invoke();
         var connectors = new Dictionary<string, StoredConnector>(StringComparer.Ordinal);
-        foreach (var (name, json) in plain)
+        foreach (var (name, json) in values)
         {
-            using var value = JsonDocument.Parse(json);
+            using var value = JsonDocument.Parse(plain.GetValueOrDefault(name, json));
             if (value.RootElement.GetProperty("properties").Deserialize<Dictionary<string, string>>() is { } given)
                 connectors[name] = new StoredConnector(given, targets.GetValueOrDefault(name))
                 {
                     IsFromOlderVersion = !value.RootElement.TryGetProperty(StoredConnector.ResolvesReferences, out _),
+                    Unreadable = unreadable.GetValueOrDefault(name),
                 };
         }
 
@@ -94,9 +96,11 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
         await AppendAsync(Target + name, null);
     }
 
-    private Dictionary<string, byte[]> Decrypt(Dictionary<string, byte[]> values)
+    private (Dictionary<string, byte[]> Plain, Dictionary<string, MissingKey> Unreadable) Decrypt(
+        Dictionary<string, byte[]> values)
     {
         var plain = new Dictionary<string, byte[]>(StringComparer.Ordinal);
+        var unreadable = new Dictionary<string, MissingKey>(StringComparer.Ordinal);
         foreach (var (name, value) in values)
         {
             try
@@ -105,13 +109,13 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
             }
             catch (CryptographicException locked)
             {
-                if (!SkipsUnreadable)
+                if (Only is not null)
                     throw new IOException(locked.Message, locked);
-                _secrets.Log.Error($"Cannot start connector {name.As("name")}. {locked.Message.As("reason")}");
+                unreadable[name] = new MissingKey(StoredSecrets.KeyIdOf(value)!, locked.Message);
             }
         }
 
-        return plain;
+        return (plain, unreadable);
     }
 
     /// <summary>

@@ -83,7 +83,8 @@ public sealed class StoredSecrets(MasterKeys? keys, Action<Notice> log)
         var plain = _keys?.Decrypt(Purpose(connector, record), encrypted) ?? throw new CryptographicException(
             $"The secrets of connector {connector} need the key {MasterKeys.IdOf(encrypted)}, which this node does not "
             + "have, or its record was altered. Add the key to encryption.master.key.file, or restore "
-            + "connector-secrets.key in the data directory.");
+            + "connector-secrets.key in the data directory. If it is lost, give the connector its secrets again, or "
+            + "delete it.");
         var secrets = JsonSerializer.Deserialize<Dictionary<string, string[]>>(plain)!;
         record.Remove(Encrypted);
         record[Properties] = Object(TextsOf(record[Properties])!.Select(
@@ -91,13 +92,19 @@ public sealed class StoredSecrets(MasterKeys? keys, Action<Notice> log)
         return Bytes(record);
     }
 
+    /// <summary>The id of the key that encrypted a connector's record; null if none did.</summary>
+    internal static string? KeyIdOf(byte[] value) =>
+        Parse(value) is { } record && CiphertextOf(record) is { } encrypted ? MasterKeys.IdOf(encrypted) : null;
+
     /// <summary>Whether a connector's record holds secrets in another form than a write would give them now.</summary>
     internal bool IsOutdated(byte[]? value)
     {
         if (Parse(value) is not { } record)
             return false;
-        if (CiphertextOf(record) is { } encrypted)
-            return MasterKeys.IdOf(encrypted) != _keys?.CurrentId;
+        if (CiphertextOf(record) is { } encrypted && MasterKeys.IdOf(encrypted) != _keys?.CurrentId)
+            return true;
+
+        // Beside its encrypted secrets, a record may have one that an earlier version did not recognize.
         if (Hide(record) is not { Count: > 0 })
             return false;
         if (EncryptsCommands || CreateKey is not null)

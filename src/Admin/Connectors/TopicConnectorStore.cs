@@ -53,13 +53,7 @@ public sealed class TopicConnectorStore(string bootstrapServers, IReadOnlyDictio
         {
             if (Secrets is not null)
                 await Secrets.LoadAsync();
-
-            // In a cluster another node may have a missing key, so the read fails and the connectors move there.
-            await operation(new ConnectorConfigs(_cluster.Value, Secrets)
-            {
-                Topic = Topic,
-                SkipsUnreadable = !CreatesOnRead,
-            });
+            await operation(new ConnectorConfigs(_cluster.Value, Secrets) { Topic = Topic });
         }
         catch (ClusterException refused)
         {

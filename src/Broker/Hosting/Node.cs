@@ -101,6 +101,8 @@ public sealed class Node : IDisposable
         {
             ClusterId = directory.ClusterId;
             _parts.StartTasks();
+            new SettingsWatch(_background, settings, _parts.Metadata, _parts.Channel, log).Start();
+            tls.WatchExpiry(_disks[0].Maintenance);
             _disks.ForEach(disk => new IdleFilesTask(disk.Files.CloseIdle, disk.Maintenance).Start());
             var apis = _parts.Apis(new NodeIdentity(directory.ClusterId!, settings.NodeId) { Listeners = Listeners });
             _metrics = new NodeMetrics(

@@ -85,10 +85,16 @@ public sealed class GroupOffsets(RequestRouter router, string group)
                 })],
             })],
         };
-        if (request.Topics.Count > 0)
-            ClusterException.Check(ErrorOf(await router.CoordinatorAsync(CoordinatorKey.Group, group,
-                new Request<OffsetCommitResponse>(ApiKey.OffsetCommit, request, 8, ErrorOf), cancellation)),
-                $"group {group}");
+        if (request.Topics.Count == 0)
+            return;
+        var committed = await router.CoordinatorAsync(CoordinatorKey.Group, group,
+            new Request<OffsetCommitResponse>(ApiKey.OffsetCommit, request, 8, ErrorOf), cancellation);
+        var denied = committed.Topics.Find(
+            topic => topic.Partitions.Exists(partition => partition.ErrorCode == ErrorCode.TopicAuthorizationFailed));
+        if (denied is not null)
+            throw ClusterException.Of(ErrorCode.TopicAuthorizationFailed, $"topic {denied.Name}",
+                needs: NeededPermission.OnTopic("Read", denied.Name));
+        ClusterException.Check(ErrorOf(committed), $"group {group}");
 
         static ErrorCode ErrorOf(OffsetCommitResponse response) => response.Topics
             .SelectMany(topic => topic.Partitions, (_, partition) => partition.ErrorCode)

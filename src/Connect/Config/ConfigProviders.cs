@@ -8,9 +8,10 @@ namespace Millrace.Connect.Config;
 /// </summary>
 public sealed partial class ConfigProviders
 {
-    public const string Setting = "config.providers";
+    public const string Setting = ConfigReferences.Setting;
     private const int MaxLinks = 40;
-    private readonly Dictionary<string, string> _settings;
+    private readonly ConfigReferences _declared;
+    private readonly Func<string, bool> _isListed;
     private readonly Dictionary<string, UserPattern> _variables;
     private readonly Func<IReadOnlyDictionary<string, string>, ConnectorConfig> _validate;
 
@@ -21,9 +22,11 @@ public sealed partial class ConfigProviders
         Func<IReadOnlyDictionary<string, string>, ConnectorConfig> validate)
     {
         _validate = validate;
-        _settings = settings.Where(s => s.Key.StartsWith(Setting, StringComparison.Ordinal))
+        var own = settings.Where(s => s.Key.StartsWith(Setting, StringComparison.Ordinal))
             .GroupBy(s => s.Key).ToDictionary(same => same.Key, same => same.Last().Value.Trim());
-        _variables = _settings.Where(s => s.Key.EndsWith(".param.allowlist.pattern", StringComparison.Ordinal))
+        _declared = new ConfigReferences(own.Select(s => (s.Key, s.Value)));
+        _isListed = provider => !own.ContainsKey(Setting) || _declared.List(Setting).Contains(provider);
+        _variables = own.Where(s => s.Key.EndsWith(".param.allowlist.pattern", StringComparison.Ordinal))
             .ToDictionary(s => s.Key, s => new UserPattern(s.Key, s.Value), StringComparer.Ordinal);
     }
 
@@ -98,35 +101,35 @@ public sealed partial class ConfigProviders
     private string ValueOf(string key, Match reference)
     {
         var (provider, name) = (reference.Groups["provider"].Value, reference.Groups["name"].Value);
-        var type = _settings.GetValueOrDefault($"{Setting}.{provider}.class", "");
-        var isVariable = type.Length == 0 ? provider == "env" : type.Contains("EnvVar", StringComparison.Ordinal);
-        if (!isVariable && provider != "file" && !type.EndsWith(".FileConfigProvider", StringComparison.Ordinal))
+        var kind = _declared.KindOf(provider);
+        if (kind == ProviderKind.Undeclared)
             return reference.Value;
+        if (kind == ProviderKind.Unsupported)
+            throw new ConfigException(key, null, ConfigReferences.WhyUnsupported(provider));
+        var (isVariable, isInDirectory) = (kind == ProviderKind.Variable, kind == ProviderKind.Directory);
+        var line = reference.Groups["key"] is { Success: true } given ? given.Value : null;
         var allowList = $"{Setting}.{provider}.param.{(isVariable ? "allowlist.pattern" : "allowed.paths")}";
-        var path = isVariable ? null : RealPath(name);
+        var path = isVariable ? null : RealPath(isInDirectory ? Path.Join(name, line) : name);
         var isAllowed = isVariable ? _variables.GetValueOrDefault(allowList)?.IsMatch(name) == true
-            : path is not null && List(allowList).Select(RealPath).Any(allowed => allowed is not null
+            : path is not null && _declared.List(allowList).Select(RealPath).Any(allowed => allowed is not null
                 && (path == allowed || path.StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal)));
         // Inside a password, text that only looks like a reference is part of the secret.
         var shown = Secrets.IsSecret(key) && reference.Length != reference.Result("$_").Length ? "its reference"
             : reference.Value;
-        if (!isAllowed || (_settings.ContainsKey(Setting) && !List(Setting).Contains(provider)))
+        if (!isAllowed || !_isListed(provider))
             throw new ConfigException(key, null, $"{shown} is not allowed over HTTP. To allow it, set "
                 + $"{Setting}={provider} and {allowList} in the server's settings");
-        return (isVariable ? Environment.GetEnvironmentVariable(name) : Read(path!, reference.Groups["key"]))
+        return (isVariable ? Environment.GetEnvironmentVariable(name) : Read(path!, isInDirectory ? null : line))
             ?? throw new ConfigException(key, null, $"{shown} names "
                 + (isVariable ? "a variable that the server does not have" : "a file or key that cannot be read"));
     }
 
-    private string[] List(string setting) => _settings.GetValueOrDefault(setting, "")
-        .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-
-    private static string? Read(string path, Group key)
+    private static string? Read(string path, string? key)
     {
         try
         {
             var text = PropertiesFile.Read(path);
-            return key.Success ? PropertiesFile.Parse(text).GetValueOrDefault(key.Value) : text.TrimEnd('\r', '\n');
+            return key is not null ? PropertiesFile.Parse(text).GetValueOrDefault(key) : text.TrimEnd('\r', '\n');
         }
         catch (ConfigException)
         {

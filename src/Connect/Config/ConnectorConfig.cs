@@ -27,6 +27,9 @@ public sealed class ConnectorConfig
     /// <summary>The login to the server's own cluster; null if that needs none.</summary>
     internal (string BootstrapServers, IReadOnlyDictionary<string, string> Properties)? Login { get; init; }
 
+    /// <summary>The source of <see cref="Login"/>.</summary>
+    private ConnectorLogin? Logins { get; init; }
+
     /// <summary>The connector's own bootstrap.servers; null if it is not set.</summary>
     public string? BootstrapServers => String("bootstrap.servers") is { Length: > 0 } own ? own : null;
 
@@ -93,9 +96,13 @@ public sealed class ConnectorConfig
             : new Dictionary<string, string>(Given) { [ConnectorLogin.Property] = $"User:{user}" })
         {
             Login = hasLogin ? (login!.BootstrapServers, properties!) : null,
+            Logins = login,
             Ignored = warning is null ? Ignored : [.. Ignored, warning],
         };
     }
+
+    /// <summary>Returns this configuration with the server's own login.</summary>
+    internal ConnectorConfig AsServer() => As(Logins, null);
 
     /// <summary>All values, for components that parse their own properties.</summary>
     public IReadOnlyDictionary<string, string> All => _values;

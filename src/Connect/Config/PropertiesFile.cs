@@ -11,7 +11,8 @@ public static class PropertiesFile
     /// <summary>The properties of the file, with their <see cref="ConfigReferences"/> resolved.</summary>
     /// <exception cref="ConfigException">The file cannot be read, or has a wrong escape or reference.</exception>
     public static Dictionary<string, string> Load(string path) => Parse(Read(path), path)
-        .ToDictionary(property => property.Key, property => ConfigReferences.Resolve(property.Key, property.Value));
+        .ToDictionary(
+            property => property.Key, property => ConfigReferences.BuiltIn.Resolve(property.Key, property.Value));
 
     /// <summary>The text of the file, in whichever encoding it was saved.</summary>
     /// <exception cref="ConfigException">The file cannot be read.</exception>

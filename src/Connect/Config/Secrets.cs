@@ -3,12 +3,17 @@ using System.Text.RegularExpressions;
 namespace Millrace.Connect.Config;
 
 /// <summary>
-/// Hides the secrets in a connector's properties: passwords, also of properties that have no effect here, credentials
-/// in URLs, and the salts in the names of hash rules.
+/// Hides the secrets in a connector's properties: passwords, also of properties that have no effect here, private keys,
+/// credentials in URLs, and the salts in the names of hash rules.
 /// </summary>
+/// <remarks>
+/// A plugin declares a secret by the type Password. Stored records are masked without loading their plugins, so the
+/// names are matched here, and a test requires that every declared one is.
+/// </remarks>
 public static partial class Secrets
 {
     public const string Hidden = "********";
+    private const int MinKeyLength = 32;
     private const string Salt = "salt.";
 
     /// <summary>The name of a property as it may be shown.</summary>
@@ -18,7 +23,9 @@ public static partial class Secrets
 
     /// <summary>The value of a property as it may be shown. A reference to a secret is not a secret.</summary>
     public static string Shown(string key, string value) =>
-        value.Length == 0 || OnlyReference().IsMatch(value) ? value : IsSecret(key) ? Hidden : ShownUrl(value);
+        value.Length == 0 || OnlyReference().IsMatch(value) || IsPathOfKey(key, value) ? value
+        : IsSecret(key) || PrivateKey().IsMatch(value) ? Hidden
+        : ShownUrl(value);
 
     /// <summary>The properties as they may be shown.</summary>
     public static Dictionary<string, string> Hide(IReadOnlyDictionary<string, string> properties) =>
@@ -46,7 +53,20 @@ public static partial class Secrets
         return restored;
     }
 
-    internal static bool IsSecret(string key) => SecretName().IsMatch(key);
+    /// <summary>
+    /// Hides the keys that a library's message quotes, such as one that was taken for a path. A short password stays,
+    /// because hiding a word of the message would reveal that it equals the password.
+    /// </summary>
+    internal static string Redact(string message, IReadOnlyDictionary<string, string> properties) => properties
+        .Where(p => p.Value.Length >= MinKeyLength && message.Contains(p.Value, StringComparison.Ordinal))
+        .Aggregate(message, (text, p) => text.Replace(p.Value, Shown(p.Key, p.Value), StringComparison.Ordinal));
+
+    internal static bool IsSecret(string key) => SecretName().IsMatch(key) || SecretFamily().IsMatch(key);
+
+    /// <summary>BigQuery's keyfile has a key or the path of one. Using a path needs a permission that names it.
+    /// </summary>
+    private static bool IsPathOfKey(string key, string value) =>
+        key == "keyfile" && value.StartsWith('/') && value.AsSpan().IndexOfAny('{', '\n') < 0;
 
     /// <summary>The real names by the shown ones. Rules that differ only in their salt are numbered.</summary>
     private static Dictionary<string, string> ShownKeys(IReadOnlyDictionary<string, string> properties)
@@ -67,17 +87,34 @@ public static partial class Secrets
             return value;
         // The last '@', because a password may contain one that is not escaped.
         if (value.LastIndexOf('@') is var at && at > authority)
-            value = value[..Math.Max(authority, value.IndexOf(':', authority, at - authority) + 1)] + Hidden
-                + value[at..];
-        return SecretParameter().Replace(value, "$1=" + Hidden);
+        {
+            var start = Math.Max(authority, value.IndexOf(':', authority, at - authority) + 1);
+            var end = SecretParameter().Matches(value).Where(parameter => parameter.Index < at)
+                .Select(parameter => parameter.Index + parameter.Length).Append(at).Max();
+            value = value[..start] + Hidden + value[end..];
+        }
+
+        return SecretParameter().Replace(value, "$1" + Hidden);
     }
 
     [GeneratedRegex(@"(password|passwd|pwd|passphrase|secret|token|credentials?|credentials\.json|jaas\.config"
         + @"|user\.?info|connection\.?string|license|factoryarg|(access|api|secret|private|keystore|account)[._-]?key"
+        + @"|keyfile|key\.pem|sse\.(customer\.)?key|oauthbearer\.config|endpoint\.query"
         + @"|authorization|\Aheaders)\s?\z", RegexOptions.IgnoreCase | RegexOptions.RightToLeft)]
     private static partial Regex SecretName();
 
-    [GeneratedRegex("(password|pwd|secret|token|sig|signature|key)=[^&;]+", RegexOptions.IgnoreCase)]
+    /// <summary>Secrets whose names end in an account or in the name of an HTTP header.</summary>
+    [GeneratedRegex(@"(account\.key|sas-token|connection-string|catalog\.header|request\.header)\.",
+        RegexOptions.IgnoreCase)]
+    private static partial Regex SecretFamily();
+
+    /// <summary>A key in PEM, or in a service account's JSON, which may be pasted where its path belongs.</summary>
+    [GeneratedRegex("PRIVATE KEY-----|\"private_key\"")]
+    private static partial Regex PrivateKey();
+
+    /// <summary>SQL Server's driver takes a value in braces, in which a semicolon is text.</summary>
+    [GeneratedRegex(@"((?:password|passphrase|pwd|secret|token|credentials?|sig|signature|key)=|session_token:)"
+        + @"(?:\{(?:\}\}|[^}])*\}[^&;]*|[^&;]+)", RegexOptions.IgnoreCase)]
     private static partial Regex SecretParameter();
 
     [GeneratedRegex(@"\A\$\{(env|file|dir):[^}]+\}\z")]

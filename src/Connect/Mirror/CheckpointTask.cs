@@ -21,6 +21,7 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
         new(MirrorClusters.Settings(context.Config, MirrorClusters.Source, context.WorkerBootstrapServers));
 
     private readonly Dictionary<string, Position> _positions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Claim> _claims = new(StringComparer.Ordinal);
     private PositionLog? _log;
     private long? _syncedAt;
 
@@ -69,13 +70,14 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
     /// <summary>Returns the positions of the selected topics, without those of topics that were deleted.</summary>
     private async Task<ILookup<TopicPartition, Position>> CopiesAsync(CancellationToken cancellation)
     {
-        await (_log ??= new PositionLog(_target, context.Config)).FollowAsync(_positions, cancellation);
+        await (_log ??= new PositionLog(_target, context.Config)).FollowAsync(_positions, _claims, cancellation);
+        List<Position> positions = [.. _positions.Values, .. _claims.Values.SelectMany(claim => claim.Starts())];
         var selected = CheckpointSink.Selection(context.Config, "topics");
-        var names = _positions.Values.Select(position => position.Topic).Distinct().Where(selected.IsMatch).ToList();
+        var names = positions.Select(position => position.Topic).Distinct().Where(selected.IsMatch).ToList();
         var (_, originals) = await TargetTopics.DescribeAsync(_source, names, cancellation);
         var (_, copies) = await TargetTopics.DescribeAsync(
-            _target, _positions.Values.Select(position => position.Copy.Name), cancellation);
-        return _positions.Values.Where(position => originals.TryGetValue(position.Topic, out var original)
+            _target, positions.Select(position => position.Copy.Name), cancellation);
+        return positions.Where(position => originals.TryGetValue(position.Topic, out var original)
                 && copies.TryGetValue(position.Copy.Name, out var copy)
                 && !MirrorTask.IsNew(position.Copy.SourceId, $"{original.TopicId}")
                 && !MirrorTask.IsNew(position.Copy.TargetId, $"{copy.TopicId}"))
@@ -85,8 +87,14 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
     private async Task SyncAsync(string group, ILookup<TopicPartition, Position> copies, CancellationToken cancellation)
     {
         var translated = new Dictionary<TopicPartition, GroupOffset>();
-        foreach (var (id, offset) in await new GroupOffsets(_source, group).FetchAsync(cancellation))
+        var offsets = await new GroupOffsets(_source, group).FetchAsync(cancellation);
+        var uncopied = offsets.Keys.Where(id => copies.Contains(id) && copies[id].All(it => it.Next == 0)).ToList();
+        var starts = uncopied.Count == 0 ? [] : await _source.OffsetsAsync(uncopied, OffsetSpec.Earliest, cancellation);
+        foreach (var (id, offset) in offsets)
         {
+            // The source still has records that the group has read, and their copies will give the exact offset.
+            if (uncopied.Contains(id) && offset.Offset > starts.GetValueOrDefault(id))
+                continue;
             foreach (var copy in copies[id].GroupBy(position => id with { Topic = position.Copy.Name }))
                 translated[copy.Key] = offset with { Offset = Position.Translate(copy, offset.Offset) ?? 0 };
         }

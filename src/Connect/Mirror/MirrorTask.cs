@@ -116,7 +116,7 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
     private async Task<MirrorWriter> OpenAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {
         await Topics.EnsureLogAsync(validatesOnly: false, cancellation);
-        _writer = new MirrorWriter(_target, context, partitions);
+        _writer = new MirrorWriter(_target, context, partitions, _copies);
         try
         {
             await _writer.OpenAsync(cancellation);

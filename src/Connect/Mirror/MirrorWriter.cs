@@ -29,13 +29,17 @@ internal sealed class MirrorWriter : IDisposable
     private readonly List<(TopicPartition Partition, long Offset, int Count)> _appended = [];
     private readonly Dictionary<TopicPartition, Position> _latest = [];
 
-    public MirrorWriter(RequestRouter target, SinkContext context, IEnumerable<TopicPartition> partitions)
+    public MirrorWriter(RequestRouter target, SinkContext context, IEnumerable<TopicPartition> partitions,
+        Dictionary<string, CopiedTopic> copies)
     {
         (_target, _context, _log) = (target, context, new PositionLog(target, context.Config));
         TopicPartition[] sorted = [.. partitions.Order()];
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(
             $"{context.Config.String(MirrorClusters.Source + "alias")} {string.Join(' ', sorted)}"));
-        _claim = new(context.Name, $"millrace-connect-{context.Name}-{Convert.ToHexStringLower(hash, 0, 8)}", sorted);
+        _claim = new(context.Name, $"millrace-connect-{context.Name}-{Convert.ToHexStringLower(hash, 0, 8)}", sorted)
+        {
+            Copies = new(copies),
+        };
         _producer = new(target, new ProducerOptions(_claim.TransactionalId, TransactionTimeout)
         {
             Compression = context.Config.Compression(),

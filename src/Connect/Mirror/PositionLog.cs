@@ -11,7 +11,15 @@ using Millrace.Protocol.Records;
 namespace Millrace.Connect.Mirror;
 
 /// <summary>A writer's announcement that it copies some partitions under a transactional ID.</summary>
-internal sealed record Claim(string Connector, string TransactionalId, TopicPartition[] Partitions);
+internal sealed record Claim(string Connector, string TransactionalId, TopicPartition[] Partitions)
+{
+    /// <summary>The copy of each topic, which a partition without records has no position to name.</summary>
+    public Dictionary<string, CopiedTopic> Copies { get; init; } = [];
+
+    /// <summary>For each partition, a position from before its first record.</summary>
+    public IEnumerable<Position> Starts() => Partitions.Where(id => Copies.ContainsKey(id.Topic))
+        .Select(id => new Position(Connector, id.Topic, id.Partition, 0, 0, Copies[id.Topic], []));
+}
 
 /// <summary>
 /// The compacted topic in the target that holds the <see cref="Position"/>s and <see cref="Claim"/>s of all mirrors of
@@ -66,10 +74,15 @@ internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
         return positions;
     }
 
-    /// <summary>Applies the positions that were committed since the last call.</summary>
-    public async Task FollowAsync(Dictionary<string, Position> positions, CancellationToken cancellation) =>
-        _next = await ReadAsync(
+    /// <summary>Applies the positions and claims that were committed since the last call.</summary>
+    public async Task FollowAsync(
+        Dictionary<string, Position> positions, Dictionary<string, Claim> claims, CancellationToken cancellation)
+    {
+        var next = await ReadAsync(
             positions, PositionKey, _next, OffsetSpec.LastStable, IsolationLevel.ReadCommitted, cancellation);
+        await ReadAsync(claims, ClaimKey, _next, OffsetSpec.LastStable, IsolationLevel.ReadCommitted, cancellation);
+        _next = next;
+    }
 
     private async Task<long> ReadAsync<T>(Dictionary<string, T> entries, string kind, long from, OffsetSpec until,
         IsolationLevel isolation, CancellationToken cancellation)

@@ -129,6 +129,7 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
             ClusterException.Check(result.ErrorCode, $"the settings of the source's topic {result.ResourceName}");
         return results.ToDictionary(result => result.ResourceName, result => result.Configs
             .Where(setting => setting.Value is not null && !excluded.IsMatch(setting.Name)
+                && setting.Name != CopySources.Setting // It names topics of the source's cluster.
                 && (setting.ConfigSource == (sbyte)ConfigSource.DynamicTopic
                     || (setting.ConfigSource != (sbyte)ConfigSource.Default && Vital.Contains(setting.Name))))
             .ToDictionary(setting => setting.Name, setting => setting.Value!));

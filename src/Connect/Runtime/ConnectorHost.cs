@@ -14,5 +14,8 @@ public sealed record ConnectorHost(ConnectorPlugins Plugins, string BootstrapSer
     /// <summary>Whether all workers run the connectors' tasks, so that this one only says which should run.</summary>
     internal bool SharesTasks { get; init; }
 
+    /// <summary>Receives the problems that the node reports for its connectors.</summary>
+    public Action<Notice> NodeLog { get; init; } = _ => { };
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }

@@ -14,6 +14,7 @@ namespace Millrace.Connect.Runtime;
 public sealed class Connectors : IConnectors, IAsyncDisposable
 {
     private const int MaxNameLength = 255;
+    private const string UnreadableProblem = "connector_secrets_unreadable";
     private static readonly TimeSpan DropTimeout = TimeSpan.FromSeconds(20);
     private readonly ConnectorHost _host;
     private readonly ConfigProviders _providers;
@@ -42,6 +43,9 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     /// <summary>Whether a name belongs to a file's connector that runs elsewhere in the cluster.</summary>
     internal Func<string, bool>? IsInAnotherFile { get; init; }
+
+    /// <summary>Whether to start nothing now that a key is missing, because another node may have it.</summary>
+    internal Func<bool>? YieldsForMissingKey { get; init; }
 
     /// <summary>Ends with the start of the stored connectors; false if the store was unavailable.</summary>
     internal Task<bool> HasReadStore => _reading;
@@ -107,6 +111,8 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
                 $"name: the limit is {MaxNameLength} characters, and none may be a control character");
         if (before is { IsStored: false })
             return IsInFile(connector);
+        if (before?.Unreadable is not null)
+            _ = Secrets.Restore(null, given); // The masks that it has stand for nothing.
         if (given.TryGetValue("name", out var name) && name != connector)
             return new(RefusalKind.Invalid,
                 $"name: is {name}, but the connector is called {connector}; leave it out or make it the same");
@@ -124,6 +130,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         if (before is not null)
             await before.StopAsync();
         _all = _all.SetItem(connector, after);
+        _host.NodeLog.Resolve(UnreadableProblem, connector);
         after.Start();
         _log(Notice.Audit($"connector {connector.As("connector")} was {(before is null ? "created" : "changed")}"));
         foreach (var warning in warnings)
@@ -156,6 +163,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
         await _store.DeleteAsync(connector);
         _all = _all.Remove(connector);
+        _host.NodeLog.Resolve(UnreadableProblem, connector);
         _log(Notice.Audit($"connector {connector.As("connector")} was deleted"));
         return null;
     });
@@ -253,6 +261,8 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         await _reading;
         await _changeLock.WaitAsync();
         await Task.WhenAll(_all.Values.Select(connector => connector.StopAsync()));
+        foreach (var name in _all.Keys)
+            _host.NodeLog.Resolve(UnreadableProblem, name);
         _changeLock.Dispose();
         _stop.Dispose();
     }
@@ -262,6 +272,13 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     private static ConnectorRefusal IsInFile(string connector) => new(RefusalKind.Conflict, $"Connector {connector} is "
         + "defined in a file on the server's command line; change the file and restart the server");
+
+    private static Problem ProblemOf(string connector, MissingKey key) => new(
+        UnreadableProblem, ProblemSeverity.Warning, $"The secrets of connector {connector} need the key {key.Id}.",
+        "Restore that key. If it is lost, give the connector its secrets again, or delete it.")
+    {
+        Subject = connector,
+    };
 
     /// <summary>Runs a change under the lock, and converts its failure into a refusal.</summary>
     private async Task<ConnectorRefusal?> ChangeAsync(Func<Task<ConnectorRefusal?>> change)
@@ -310,7 +327,11 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     private async Task<ConnectorRefusal?> StartStoredLockedAsync()
     {
-        foreach (var (name, stored) in await _store.ReadAsync(_stop.Token))
+        var all = await _store.ReadAsync(_stop.Token);
+        if (all.Values.FirstOrDefault(it => it.Unreadable is not null) is { Unreadable: { } missing }
+            && YieldsForMissingKey?.Invoke() == true)
+            return new(RefusalKind.Failed, missing.Message);
+        foreach (var (name, stored) in all)
         {
             if (_all.ContainsKey(name) || IsInAnotherFile?.Invoke(name) == true)
             {
@@ -319,12 +340,9 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
                 continue;
             }
 
-            var connector = new HostedConnector(name, stored.Properties, _host)
-            {
-                Providers = _providers,
-                IsFromOlderVersion = stored.IsFromOlderVersion,
-                Target = stored.Target,
-            };
+            var connector = HostedConnector.Of(name, stored, _host, _providers);
+            if (stored.Unreadable is { } key)
+                _host.NodeLog.Report(ProblemOf(name, key));
             _all = _all.Add(name, connector);
             connector.Start();
         }

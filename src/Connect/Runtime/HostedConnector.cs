@@ -33,7 +33,10 @@ internal sealed class HostedConnector(
     public ConfigProviders? Providers { get; init; }
 
     /// <inheritdoc cref="StoredConnector.IsFromOlderVersion"/>
-    public bool IsFromOlderVersion { get; init; }
+    public bool IsFromOlderVersion { get; private init; }
+
+    /// <inheritdoc cref="StoredConnector.Unreadable"/>
+    public MissingKey? Unreadable { get; private init; }
 
     public TargetState Target { get; set; }
 
@@ -59,6 +62,16 @@ internal sealed class HostedConnector(
         _configError is null ? ConnectorState.Stopped : ConnectorState.Failed,
         _configError ?? "", 0, 0, "", null);
 
+    public static HostedConnector Of(
+        string name, StoredConnector stored, ConnectorHost host, ConfigProviders providers) =>
+        new(name, stored.Properties, host)
+        {
+            Providers = providers,
+            IsFromOlderVersion = stored.IsFromOlderVersion,
+            Unreadable = stored.Unreadable,
+            Target = stored.Target,
+        };
+
     /// <summary>
     /// Starts the connector if its target state is Started. A failure is logged and shown in its status.
     /// </summary>
@@ -81,7 +94,7 @@ internal sealed class HostedConnector(
         catch (ConfigException wrong)
         {
             // An older version accepted this configuration, or a file that it references is gone.
-            _configError = Target == TargetState.Started ? wrong.Message : null;
+            _configError = Target == TargetState.Started || Unreadable is not null ? wrong.Message : null;
             if (_configError is not null)
                 host.Log(Notice.Error($"connector {Name.As("connector")} cannot start: {_configError.As("reason")}"));
         }
@@ -140,12 +153,13 @@ internal sealed class HostedConnector(
 
     /// <summary>The configuration with the present values of its references.</summary>
     /// <exception cref="ConfigException">It is wrong, or a reference cannot be resolved.</exception>
-    public ConnectorConfig Config() => _config =
-        (_resolved = Providers?.Resolve(Properties, IsFromOlderVersion))?.Config
-        ?? host.Plugins.Validate(Properties);
+    public ConnectorConfig Config() => _config = Unreadable is not null
+        ? throw new ConfigException("secrets", null, Unreadable.Message)
+        : (_resolved = Providers?.Resolve(Properties, IsFromOlderVersion))?.Config ?? host.Plugins.Validate(Properties);
 
-    /// <summary>The message with references in place of their values.</summary>
-    public string Redact(string message) => _resolved?.Redact(message) ?? message;
+    /// <summary>The message with references in place of their values, and without the connector's keys.</summary>
+    public string Redact(string message) =>
+        Secrets.Redact(_resolved?.Redact(message) ?? message, _config?.Given ?? Properties);
 
     private Slot StartTask(int id)
     {

@@ -29,7 +29,14 @@ public sealed record StoredConnector(IReadOnlyDictionary<string, string> Propert
     /// <summary>It was stored by a version that took references to secrets as plain text.</summary>
     public bool IsFromOlderVersion { get; init; }
 
+    /// <summary>Set if its secrets cannot be decrypted, so that the properties have them masked.</summary>
+    public MissingKey? Unreadable { get; init; }
+
     /// <summary>The value of the connector's record, in Kafka Connect's format.</summary>
     public byte[] ToJson() => JsonSerializer.SerializeToUtf8Bytes(
         new Dictionary<string, object> { ["properties"] = Properties, [ResolvesReferences] = true });
 }
+
+/// <param name="Id">The id of the key that encrypted a connector's secrets.</param>
+/// <param name="Message">Names the connector, the key and the remedies.</param>
+public sealed record MissingKey(string Id, string Message);

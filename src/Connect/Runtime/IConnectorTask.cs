@@ -20,6 +20,9 @@ public interface IConnectorTask
 /// <param name="Trace">The reason for a failure or retry; otherwise null.</param>
 public sealed record TaskReport(int Id, string State, string? Trace = null)
 {
+    /// <summary>Whether the trace is known to have no part of a record, so that anyone may see it.</summary>
+    public bool QuotesNoRecord { get; init; }
+
     /// <summary>The node of a cluster that runs the task; null on a single node and while none runs it.</summary>
     public int? NodeId { get; init; }
 

@@ -25,11 +25,32 @@ internal sealed record AclIndex
     /// <summary>The lengths that prefixes have or had; only these prefixes of a name are looked up.</summary>
     private ImmutableArray<int> PrefixLengths { get; init; } = [];
 
+    /// <summary>For each topic with copies of records, the topics that they come from.</summary>
+    private ImmutableDictionary<string, string[]> Sources { get; init; } = ImmutableDictionary<string, string[]>.Empty;
+
+    public AclIndex WithSources(string topic, string[] sources) =>
+        this with { Sources = sources.Length == 0 ? Sources.Remove(topic) : Sources.SetItem(topic, sources) };
+
+    /// <summary>The topics whose records were copied into a topic, also by way of other copies.</summary>
+    public IReadOnlyList<string> SourcesOf(string topic)
+    {
+        if (!Sources.TryGetValue(topic, out var direct))
+            return [];
+        var all = direct.ToList();
+        for (var i = 0; i < all.Count; i++)
+        {
+            if (Sources.TryGetValue(all[i], out var further))
+                all = [.. all.Union(further)];
+        }
+
+        return all;
+    }
+
     public AclIndex With(AccessControlEntryRecord acl)
     {
         var (pattern, grants) = (AclPattern.Of(acl), GrantsOf(acl.Principal));
         var isKnownLength = pattern.Kind != PatternType.Prefixed || PrefixLengths.Contains(pattern.Name.Length);
-        return new AclIndex
+        return this with
         {
             ByPrincipal = ByPrincipal.SetItem(
                 acl.Principal, grants.SetItem(pattern, grants.GetValueOrDefault(pattern, []).Add(new AclEntry(acl)))),

@@ -10,7 +10,9 @@ namespace Millrace.Core.Authorization;
 /// 2. Until the ACLs are loaded, nothing else is.
 /// 3. A DENY entry overrides every ALLOW entry.
 /// 4. A resource without any ACL follows <c>allow.everyone.if.no.acl.found</c>.
-/// 5. The topics of connector configurations hold secrets, so using them also needs Alter on the cluster.
+/// 5. The server's topics for connectors and SQL hold secrets: using them also needs an ACL for Alter on the cluster.
+/// 6. Reading a topic with copies of records, or changing its configs, also needs Read on the records' sources.
+/// 7. The topics for SQL have records of every view's inputs, so only super users read them.
 /// </summary>
 public sealed class Authorizer
 {
@@ -75,14 +77,32 @@ public sealed class Authorizer
             return Operations.Every;
         if (acls is null)
             return Operations.None;
-        var operations = acls.OperationsOf(principal, Unmapped(client), type, name) ?? _withoutAcl;
-        return type == ResourceType.Topic && IsReserved(name)
-            && !Allows(principal, client, AclOperation.Alter, ResourceType.Cluster, ClusterName)
-            ? operations & (AclOperation.Describe.Bit() | AclOperation.DescribeConfigs.Bit())
-            : operations;
+        if (type != ResourceType.Topic)
+            return acls.OperationsOf(principal, Unmapped(client), type, name) ?? _withoutAcl;
+        var operations = OperationsOnTopic(acls, principal, client, name);
+        foreach (var source in acls.SourcesOf(name))
+        {
+            if ((OperationsOnTopic(acls, principal, client, source) & AclOperation.Read.Bit()) == 0)
+                return operations & ~(AclOperation.Read.Bit() | AclOperation.AlterConfigs.Bit());
+        }
+
+        return operations;
     }
 
-    internal static bool IsReserved(string topic) => topic is "millrace-connectors" or "millrace-connector-workers";
+    internal static bool IsReserved(string topic) =>
+        topic is "millrace-connectors" or "millrace-connector-workers" || IsOfSql(topic);
+
+    private static bool IsOfSql(string topic) => topic.StartsWith("millrace-sql-", StringComparison.Ordinal);
+
+    private int OperationsOnTopic(AclIndex acls, string principal, IPAddress client, string topic)
+    {
+        var operations = acls.OperationsOf(principal, Unmapped(client), ResourceType.Topic, topic) ?? _withoutAcl;
+        if (!IsReserved(topic))
+            return operations;
+        if (!Grants(principal, client, AclOperation.Alter, ResourceType.Cluster, ClusterName))
+            return operations & (AclOperation.Describe.Bit() | AclOperation.DescribeConfigs.Bit());
+        return IsOfSql(topic) ? operations & ~AclOperation.Read.Bit() : operations;
+    }
 
     private static IPAddress Unmapped(IPAddress client) => client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client;
 }

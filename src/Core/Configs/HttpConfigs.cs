@@ -35,6 +35,9 @@ internal static class HttpConfigs
             "The scopes that the console requests, separated by spaces."),
         new("http.oidc.principal.claim", ConfigType.String, "sub",
             "The claim of the ID token that holds the user's name. Choose one that users cannot change themselves."),
+        new("http.oidc.email.verification.required", ConfigType.Boolean, "true",
+            "Whether the claim email is accepted only with email_verified or xms_edov. Turn it off only if the "
+            + "provider sends neither, and its users cannot choose their addresses."),
         new("connector.allowed.hosts", ConfigType.List, "",
             "The hosts that connectors and predict() may reach: names, *.domain, addresses and networks. "
             + "Empty allows all."),

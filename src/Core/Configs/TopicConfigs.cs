@@ -36,6 +36,7 @@ internal static class TopicConfigs
             BrokerSynonym = "compression.zstd.level",
         },
         .. ValidationConfigs.OfTopic,
+        CopySources.Definition,
         new("delete.retention.ms", ConfigType.Long, "86400000",
             "How long a tombstone is retained after the first compaction that includes it.", AtLeast(0))
         {

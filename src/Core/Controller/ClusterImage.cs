@@ -1,3 +1,4 @@
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 
@@ -41,8 +42,15 @@ internal sealed record ClusterImage
     /// <summary>Returns the image with the record applied. Records without cluster state change nothing.</summary>
     public ClusterImage Replay(IMessage record) => record switch
     {
-        TopicRecord or PartitionRecord or PartitionChangeRecord or RemoveTopicRecord or ClearElrRecord =>
+        TopicRecord or PartitionRecord or PartitionChangeRecord or ClearElrRecord =>
             this with { Topics = Topics.Replay(record) },
+        RemoveTopicRecord removed =>
+            this with { Topics = Topics.Replay(record), Acls = Acls.WithSources(Find(removed.TopicId), null) },
+        ConfigRecord { ResourceType: (sbyte)ConfigResource.Topic, Name: CopySources.Setting } config => this with
+        {
+            Topics = Topics.Replay(config),
+            Acls = Acls.WithSources(Find(config.ResourceName), config.Value),
+        },
         ConfigRecord { ResourceType: (sbyte)ConfigResource.Topic } config =>
             this with { Topics = Topics.Replay(config) },
         ConfigRecord config => this with { Configs = Configs.Replay(config) },

@@ -137,6 +137,10 @@ internal sealed class ConfigChanges(BrokerSettings settings, bool isCluster, IRa
     private ApiError Replace(Target target, List<AlterConfigsRequest.AlterableConfig> configs, List<IMessage> records)
     {
         var after = ImmutableSortedDictionary<string, string>.Empty;
+
+        // A tool that replaces all of a topic's configs must not open the records that were copied into it.
+        if (_kinds[target.Type].Present(target.Name, target.Image).TryGetValue(CopySources.Setting, out var sources))
+            after = after.Add(CopySources.Setting, sources);
         foreach (var config in configs)
         {
             if (config.Value is not { } value)

@@ -32,6 +32,9 @@ internal sealed class Controller(BrokerSettings settings, IRandomness randomness
     /// <summary>True between the first and the last batch of a metadata transaction.</summary>
     public bool IsTransactionOpen => _replay.IsTransactionOpen;
 
+    /// <summary>The given settings that count for the whole cluster while this controller is active.</summary>
+    public List<string> DecisiveSettings => SettingsInForce.ForController(settings);
+
     private ClusterControl Cluster =>
         _cluster ?? throw new InvariantBrokenException("a cluster's controller is active");
 

@@ -13,12 +13,12 @@ internal readonly record struct EffectiveConfig(ConfigDefinition Definition, str
 /// </summary>
 internal static class EffectiveConfigs
 {
-    /// <summary>Encryption and validation are listed only where set, so that other topics look as in Kafka.</summary>
+    /// <summary>Configs that Kafka lacks are listed only where set, so that other topics look as in Kafka.</summary>
     public static List<EffectiveConfig> Describe(
         BrokerSettings settings, ConfigsImage cluster, ImmutableSortedDictionary<string, string> own) =>
         [.. TopicConfigs.All.Select(config => Of(config, settings, cluster, own))
             .Where(it => it.Source != ConfigSource.Default
-                || (it.Definition.Name != EncryptionConfigs.Enable
+                || (it.Definition.Name is not (EncryptionConfigs.Enable or CopySources.Setting)
                     && !ValidationConfigs.OfTopic.Contains(it.Definition)))];
 
     public static EffectiveConfig Of(

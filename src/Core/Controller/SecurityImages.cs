@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Millrace.Core.Authorization;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 
@@ -19,6 +20,12 @@ internal sealed record AclsImage(ImmutableDictionary<Uuid, AccessControlEntryRec
         RemoveAccessControlEntryRecord removed => new(Entries.Remove(removed.Id)) { Index = IndexWithout(removed.Id) },
         _ => this,
     };
+
+    /// <summary>Follows a topic's <see cref="CopySources"/>; null stands for none.</summary>
+    public AclsImage WithSources(TopicImage? topic, string? sources) =>
+        topic is null || (sources is null && !topic.Configs.ContainsKey(CopySources.Setting))
+            ? this
+            : this with { Index = Index.WithSources(topic.Name, ConfigText.Items(sources ?? "")) };
 
     public IEnumerable<IMessage> Records() => Entries.Values;
 

@@ -26,12 +26,24 @@ internal static class EnvironmentSettings
     /// The variables that are settings, lowest precedence first. Near misses are included, so that they are rejected as
     /// misspelt.
     /// </summary>
-    public static IEnumerable<GivenValue> Read(IDictionary environment) => LoginSettings.FileIn(environment).Concat(
-        from variable in ForBrokers(environment)
-        let key = Key(variable)
-        where IsSetting(key)
-        orderby Array.IndexOf(Prefixes, PrefixOf(variable))
-        select new GivenValue(key, (string)environment[variable]!, variable));
+    public static IEnumerable<GivenValue> Read(IDictionary environment) =>
+    [
+        .. LoginSettings.FileIn(environment),
+        .. Variables(environment).Select(it => ImageSecurityVariables.Applied(it.Name, it.Value)).OfType<GivenValue>(),
+        .. from variable in ForBrokers(environment)
+           let key = Key(variable)
+           where IsSetting(key)
+           orderby Array.IndexOf(Prefixes, PrefixOf(variable))
+           select new GivenValue(key, (string)environment[variable]!, variable),
+    ];
+
+    /// <summary>The problems with security variables that are not applied. No value is shown.</summary>
+    public static IEnumerable<string> Refused(IDictionary environment) =>
+        from variable in Variables(environment)
+        let replacement = ImageSecurityVariables.Replacement(variable.Name, variable.Value)
+        where replacement is not null
+        select $"{variable.Name}: this variable of Bitnami's image is not supported, and would be unsafe to ignore. "
+            + $"Remove it, and {replacement}";
 
     /// <summary>Warnings that name the other variables that are meant for a broker, one for each reason.</summary>
     public static IEnumerable<string> Unknown(IDictionary environment) =>
@@ -41,11 +53,18 @@ internal static class EnvironmentSettings
         group variable by WhyIgnored(variable) into variables
         select $"{string.Join(", ", variables)}: no effect, {variables.Key}";
 
+    private static IEnumerable<(string Name, string Value)> Variables(IDictionary environment) =>
+        environment.Keys.Cast<string>().Order(StringComparer.Ordinal)
+            .Select(name => (name, (string)environment[name]!));
+
     private static IEnumerable<string> ForBrokers(IDictionary environment) =>
-        from variable in environment.Keys.Cast<string>().Order(StringComparer.Ordinal)
+        from given in Variables(environment)
+        let variable = given.Name
         where variable is "CLUSTER_ID" or "JMX_PORT" || Starts(variable, "KAFKA_") || Starts(variable, Own)
             || Starts(variable, "CONFLUENT_SUPPORT_") || Starts(variable, "CONFLUENT_METRICS_")
-        where !OfClients.Contains(variable) && !IsServiceLink(variable, (string)environment[variable]!)
+        where !OfClients.Contains(variable) && !IsServiceLink(variable, given.Value)
+        where ImageSecurityVariables.Applied(variable, given.Value) is null
+            && ImageSecurityVariables.Replacement(variable, given.Value) is null
         select variable;
 
     /// <summary>Kubernetes and Docker set these for a service that is named kafka or millrace.</summary>

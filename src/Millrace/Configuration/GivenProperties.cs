@@ -18,6 +18,9 @@ internal sealed class GivenProperties : Dictionary<string, string>
     /// <summary>What precedes each key in the file, such as <c>connectors.shop.</c>.</summary>
     public string KeyPrefix { get; init; } = "";
 
+    /// <summary>The settings of the server or worker, which may declare config providers.</summary>
+    public IEnumerable<GivenValue> Host { get; init; } = [];
+
     /// <exception cref="UsageException">The file cannot be read or parsed, or is a server's.</exception>
     public GivenProperties WithConnectorFile(string path) => With(SettingsFile.OfConnector(path, _report), path);
 
@@ -29,7 +32,7 @@ internal sealed class GivenProperties : Dictionary<string, string>
     public GivenProperties With(IEnumerable<GivenValue> values, string place)
     {
         _place = $"{place}: ";
-        foreach (var value in values.Reverse().DistinctBy(value => value.Key).Reverse())
+        foreach (var value in values.Reverse().DistinctBy(value => value.Key).Reverse().ToList().WithProviders(Host))
         {
             var key = value.Key[KeyPrefix.Length..];
             var resolved = value.Resolve(_report);

@@ -5,12 +5,20 @@ namespace Millrace.Configuration;
 /// <summary>Resolves the <see cref="ConfigReferences"/> of a given value, and reports what goes wrong.</summary>
 internal static class GivenReferences
 {
+    /// <summary>The values, whose references may name the providers that they or the host's settings declare.</summary>
+    public static List<GivenValue> WithProviders(
+        this IReadOnlyCollection<GivenValue> values, IEnumerable<GivenValue>? host = null)
+    {
+        var references = new ConfigReferences((host ?? []).Concat(values).Select(value => (value.Key, value.Text)));
+        return [.. values.Select(value => value with { References = references })];
+    }
+
     /// <summary>The text with its references resolved; null, and a problem, if one cannot be resolved.</summary>
     public static string? Resolve(this GivenValue value, SettingsReport report)
     {
         try
         {
-            var text = ConfigReferences.Resolve(value.Key, value.Text);
+            var text = value.References.Resolve(value.Key, value.Text);
             ReportReferencedLines(value.Text, report);
             return text;
         }

@@ -15,6 +15,9 @@ internal sealed record GivenValue(string Key, string Text, string Origin)
     /// <summary>The white space that followed the value in a .properties file.</summary>
     public string Trimmed { get; init; } = "";
 
+    /// <summary>The providers that its references may name.</summary>
+    public ConfigReferences References { get; init; } = ConfigReferences.BuiltIn;
+
     /// <summary>The value for display: a reference is shown as written, a secret is masked.</summary>
     public string Shown => IsSecret && !IsReference ? Secrets.Hidden : Secrets.Shown(Key, Text);
 

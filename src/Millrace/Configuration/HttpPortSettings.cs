@@ -97,7 +97,10 @@ internal sealed class HttpPortSettings(
     {
         var settings = new OidcSettings(broker.Text(Issuer), broker.Text("http.oidc.client.id"),
             broker.Text("http.oidc.client.secret"), broker.Text("http.oidc.scope"),
-            broker.Text("http.oidc.principal.claim"));
+            broker.Text("http.oidc.principal.claim"))
+        {
+            RequiresVerifiedEmail = broker.Boolean("http.oidc.email.verification.required"),
+        };
         if (settings.Issuer.Length == 0)
         {
             // The operator expects a login, so the port must not stay open.

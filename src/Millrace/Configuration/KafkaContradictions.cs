@@ -84,7 +84,8 @@ internal sealed class KafkaContradictions(IReadOnlyDictionary<string, GivenValue
         var (all, controllers) = (Names(listeners), Names(given.GetValueOrDefault(Controllers)));
         if (IsController)
             MustBeAmong(Controllers, all, "listeners");
-        MustBeAmong(InterBroker, all.Except(controllers), $"listeners and not in {Controllers}");
+        if (!IsOnlyController)
+            MustBeAmong(InterBroker, all.Except(controllers), $"listeners and not in {Controllers}");
         MustBeAmong("early.start.listeners", all.Union(controllers), $"listeners or {Controllers}");
 
         void MustBeAmong(string key, IEnumerable<string> known, string where)
@@ -96,6 +97,10 @@ internal sealed class KafkaContradictions(IReadOnlyDictionary<string, GivenValue
 
     private bool IsController =>
         ConfigText.Items(given.GetValueOrDefault("process.roles")?.Text ?? "").Contains("controller");
+
+    /// <summary>Such a node has no listener for brokers, but may name the one on which it reaches them.</summary>
+    private bool IsOnlyController =>
+        ConfigText.Items(given.GetValueOrDefault("process.roles")?.Text ?? "") is ["controller"];
 
     /// <summary>Null unless both are given. Also null if Millrace's own options override one of a Kafka set-up.
     /// </summary>

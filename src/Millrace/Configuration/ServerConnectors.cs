@@ -16,13 +16,13 @@ internal static class ServerConnectors
     ];
 
     public static List<ConnectorConfig> Read(
-        IEnumerable<GivenValue> settings, IEnumerable<string> files, SettingsReport report)
+        IReadOnlyCollection<GivenValue> settings, IEnumerable<string> files, SettingsReport report)
     {
         var values = settings.Where(value => value.Key.StartsWith(Prefix, StringComparison.Ordinal)).ToList();
         var names = DottedNames(values);
         var given = values.GroupBy(value => NameOf(value.Key[Prefix.Length..], names))
-            .Select(connector => OfSettings(connector.Key, [.. connector], report))
-            .Concat(files.Select(path => OfFile(path, report)));
+            .Select(connector => OfSettings(connector.Key, [.. connector], settings, report))
+            .Concat(files.Select(path => OfFile(path, settings, report)));
         var connectors = given.Select(properties => properties?.TryBuild(Plugins.All.Validate))
             .OfType<ConnectorConfig>().ToList();
         foreach (var twice in connectors.GroupBy(connector => connector.Name).Where(same => same.Count() > 1))
@@ -30,7 +30,8 @@ internal static class ServerConnectors
         return connectors;
     }
 
-    private static GivenProperties? OfSettings(string name, List<GivenValue> values, SettingsReport report)
+    private static GivenProperties? OfSettings(
+        string name, List<GivenValue> values, IEnumerable<GivenValue> server, SettingsReport report)
     {
         var prefix = $"{Prefix}{name}.";
         if (values.Find(value => value.Key.Length <= prefix.Length) is { } bare)
@@ -41,14 +42,15 @@ internal static class ServerConnectors
 
         foreach (var value in values.Where(value => value.IsQuoted))
             report.WarnOfQuotes(value);
-        return new GivenProperties([new("name", name)], report) { KeyPrefix = prefix }.With(values, values[0].Origin);
+        return new GivenProperties([new("name", name)], report) { KeyPrefix = prefix, Host = server }
+            .With(values, values[0].Origin);
     }
 
-    private static GivenProperties? OfFile(string path, SettingsReport report)
+    private static GivenProperties? OfFile(string path, IEnumerable<GivenValue> server, SettingsReport report)
     {
         try
         {
-            return new GivenProperties(report: report).WithConnectorFile(path);
+            return new GivenProperties(report: report) { Host = server }.WithConnectorFile(path);
         }
         catch (UsageException unreadable)
         {

@@ -21,7 +21,7 @@ internal sealed class ServerSettings
     private ServerSettings(IEnumerable<GivenValue> given, IEnumerable<string> connectorFiles, SettingsReport report)
     {
         _report = report;
-        _settings = new GivenSettings([.. given], report);
+        _settings = new GivenSettings(given.ToList().WithProviders(), report);
         _given = _settings.Chosen;
         Broker = OfBroker();
         Http = Address("http.listeners");

@@ -92,9 +92,10 @@ public sealed class IdentityProvider(Uri url, string? truststore = null, string?
             using var http = new HttpClient(handler);
             (http.Timeout, http.MaxResponseContentBufferSize) = (Timeout, MaxBytes);
             using var response = await http.SendAsync(request).ConfigureAwait(false);
+            var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false));
             return response.IsSuccessStatusCode
-                ? Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false))
-                : throw new IOException($"{this} responded with HTTP status {(int)response.StatusCode}");
+                ? body
+                : throw new IOException($"{this} responded with {OAuthError.Describe((int)response.StatusCode, body)}");
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException
             or CryptographicException or UnauthorizedAccessException)

@@ -18,6 +18,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     private readonly SemaphoreSlim _reconciling = new(1);
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
+    private Task? _covering;
     private Catalog? _cleanedFor;
 
     /// <summary>Completes when a status may have changed.</summary>
@@ -89,6 +90,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
     {
         await _stop.CancelAsync();
         await _loop;
+        await (_covering ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await ReconcileAsync();
         if (_nodes is not null && HasViews)
         {
@@ -113,6 +115,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
             {
                 if (_nodes is not null || !catalog.IsLoaded || failures > 0)
                     await catalog.RefreshAsync(_stop.Token);
+                _covering ??= DroppedTopics.CoverExistingAsync(server, catalog.Current, _stop.Token);
                 if (_nodes is not null && HasViews)
                     await _nodes.BeatAsync([.. _runners.Values.Select(it => it.Status with { Node = host.NodeId })],
                         _stop.Token);

@@ -30,15 +30,18 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     private readonly JsonOutput _json = new();
     private readonly (RecordEncoder Encoder, Datum[] Row)? _inserts;
     private readonly string _changelog, _dropped;
+    private readonly CopyMarker _marker;
     private readonly bool _isEncrypted;
     private long _now;
     private bool _hasDroppedTopic;
+    private bool _hasMarkedEpoch;
 
     public ViewWriter(SqlHost host, RequestRouter router, CatalogEntry entry, Relation view, ViewState state,
         CancellationToken cancellation)
     {
         (_of, _cancellation) = ((host, router, view, state), cancellation);
         (_changelog, _dropped, _isEncrypted) = (entry.Changelog, view.OutputTopic + DroppedSuffix, entry.IsEncrypted);
+        _marker = new CopyMarker(router, _dropped);
         var key = view.Insertion is null ? view.Key ?? view.Plan!.Key ?? [] : [];
         (_keys, _values) = (new RowEncoder(view.Columns, key), new RowEncoder(view.Columns));
         HasKeys = view.Key is not null || key.Count > 0;
@@ -133,6 +136,7 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     {
         _producer.Commit(_cancellation);
         IsOpen = false;
+        _hasMarkedEpoch = false;
     }
 
     public void Dispose()
@@ -188,6 +192,9 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
                 .GetAwaiter().GetResult();
             Warn($"records are dropped; topic {_dropped} has them with their reasons");
         }
+        if (!_hasMarkedEpoch)
+            _marker.MarkAsync(DroppedTopics.SourcesOf(_of.View), _cancellation).GetAwaiter().GetResult();
+        _hasMarkedEpoch = true;
         (_hasDroppedTopic, Dropped) = (true, Dropped + 1);
         _json.Raw((byte)'}');
         Write(_dropped, default, _json.Written);

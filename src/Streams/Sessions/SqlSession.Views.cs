@@ -138,7 +138,7 @@ public sealed partial class SqlSession
                 return Failed(failure.State, failure.Message);
             if (now is not { IsPaused: false, Engine: null } || now.Id != view.Id)
                 return null;
-            var status = engine.Supervisor.StatusOf(now);
+            var status = await StatusOfAsync(now, relation, cancellation);
             if (status is { State: QueryState.Failed } or { ErrorState: SqlState.InsufficientPrivilege })
                 return Failed(status.ErrorState!, status.Message!);
             var isDone = status.State == QueryState.Running && ends.TrueForAll(

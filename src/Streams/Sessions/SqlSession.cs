@@ -101,13 +101,6 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
             return visible;
         }, cancellation);
 
-    /// <summary>The status of the materialized views and continuous INSERTs that the user may describe.</summary>
-    public async Task<IReadOnlyList<QueryStatus>> QueriesAsync(CancellationToken cancellation) =>
-    [
-        .. (await ObjectsAsync(cancellation)).Where(it => it.Entry.IsContinuous)
-            .Select(it => engine.Supervisor.StatusOf(it.Entry)),
-    ];
-
     public void Dispose() => _router.Dispose();
 
     private static BindContext Continuous(BindContext context) => context with { IsBatch = false, Function = null };
@@ -221,7 +214,8 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
     {
         foreach (var input in plan.Inputs)
         {
-            var status = input.Plan is null ? null : engine.Supervisor.StatusOf(catalog.Entries[input.Name]);
+            var status = input.Plan is null ? null
+                : await StatusOfAsync(catalog.Entries[input.Name], input, cancellation);
             if (status is { State: QueryState.Failed or QueryState.Retrying or QueryState.Paused })
                 Notice($"view \"{input.Name}\" is not running, so its rows may be out of date: "
                     + (status.Message ?? "it is paused"));

@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
+using Millrace.Protocol.Config;
 using static Millrace.Core.Authorization.AclOperation;
 
 namespace Millrace.Web.Access;
@@ -19,7 +20,10 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     public ConnectorPlugins Plugins => all.Plugins;
 
     public IReadOnlyList<ConnectorReport> States =>
-        [.. all.States.Where(connector => Caller.May(Permission.OnConnector(Describe, connector.Name)))];
+    [
+        .. all.States.Where(connector => Caller.May(Permission.OnConnector(Describe, connector.Name)))
+            .Select(WithoutRecords),
+    ];
 
     private Caller Caller => callerOf();
 
@@ -70,7 +74,7 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         ChangeAsync("SignalConnector", connector, Steering(Alter, connector), () => all.SendAsync(connector, signal));
 
     public Task<long> VerifyAsync(string connector, Action<string> report, CancellationToken cancellation) =>
-        Refusal("VerifyConnector", Steering(Read, connector)) is { } refusal
+        Refusal("VerifyConnector", [.. Steering(Read, connector), .. Reading(TopicsOfSink(connector))]) is { } refusal
             ? Task.FromException<long>(new UnauthorizedAccessException(refusal.Message))
             : all.VerifyAsync(connector, report, cancellation);
 
@@ -85,8 +89,14 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         ChangeAsync("AlterConnectorOffsets", connector, Steering(Alter, connector),
             () => all.AlterOffsetsAsync(connector, offsets), offsets is null ? "reset" : "");
 
-    public Task<Outcome<IReadOnlyList<DeadLetter>>> DeadLettersAsync(string connector, int max) =>
-        ReadAsync("ReadDeadLetters", Steering(Read, connector), () => all.DeadLettersAsync(connector, max));
+    public async Task<Outcome<IReadOnlyList<DeadLetter>>> DeadLettersAsync(string connector, int max)
+    {
+        const string Action = "ReadDeadLetters";
+        var read = await ReadAsync(Action, Steering(Read, connector), () => all.DeadLettersAsync(connector, max));
+        return Refusal(Action, Reading(read.Value?.Select(letter => letter.Topic) ?? [])) is { } denied
+            ? new(null, denied)
+            : read;
+    }
 
     public async Task<Outcome<ReplayResult>> ReplayAsync(string connector, string? topic)
     {
@@ -98,6 +108,9 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
 
     private static (string Key, Permission Needed)[] Needs(AclOperation operation, string connector) =>
         [("", Permission.OnConnector(operation, connector))];
+
+    private static (string Key, Permission Needed)[] Reading(IEnumerable<string> topics) =>
+        [.. topics.Distinct().Select(topic => ("", new Permission(Read, ResourceType.Topic, topic)))];
 
     /// <summary>The response shows the new connector, and Create does not imply Describe.</summary>
     private static (string Key, Permission Needed)[] Creating(string connector) =>
@@ -121,6 +134,33 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
         {
             return new ConnectorRefusal(RefusalKind.Invalid, hidden.Message);
         }
+    }
+
+    /// <summary>Until a sink has found its topics, they are those that it names.</summary>
+    private IEnumerable<string> TopicsOfSink(string connector) =>
+        all.States.FirstOrDefault(it => it.Name == connector && it.Type == ConnectorType.Sink) switch
+        {
+            null => [],
+            { Topics.Count: > 0 } sink => sink.ActiveTopics,
+            _ => ConfigText.Items(all.Properties(connector)?.GetValueOrDefault("topics") ?? ""),
+        };
+
+    /// <summary>Hides the traces of a sink that may quote a record which the caller may not read.</summary>
+    private ConnectorReport WithoutRecords(ConnectorReport connector)
+    {
+        if (connector.Type != ConnectorType.Sink || !connector.Tasks.Any(MayQuoteRecord))
+            return connector;
+        var needs = Reading(TopicsOfSink(connector.Name)).DefaultIfEmpty(("", Permission.Administer));
+        if (Denial([.. needs], Caller.Explain) is not var (_, denial))
+            return connector;
+        var hidden = $"The cause may quote a record, and {denial}";
+        return connector with
+        {
+            Trace = connector.Trace is null ? null : hidden,
+            Tasks = [.. connector.Tasks.Select(task => MayQuoteRecord(task) ? task with { Trace = hidden } : task)],
+        };
+
+        static bool MayQuoteRecord(TaskReport task) => task is { Trace: not null, QuotesNoRecord: false };
     }
 
     private (string Key, Permission Needed)[] Steering(AclOperation operation, string connector) =>

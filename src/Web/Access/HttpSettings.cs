@@ -36,6 +36,9 @@ public sealed record HttpSettings(IPEndPoint Address)
 /// <summary>The console's registration at an OpenID Connect provider. An empty secret means a public client.</summary>
 public sealed record OidcSettings(string Issuer, string ClientId, string ClientSecret, string Scope, string Claim)
 {
+    /// <summary>Whether the claim email needs a claim that says that the address is verified.</summary>
+    public bool RequiresVerifiedEmail { get; init; } = true;
+
     /// <summary>Whether secrets may be sent to a URL: it has TLS, or is on this machine.</summary>
     public static bool IsSafe(string url) => Uri.TryCreate(url, UriKind.Absolute, out var parsed)
         && (parsed.Scheme == Uri.UriSchemeHttps || (parsed.Scheme == Uri.UriSchemeHttp && parsed.IsLoopback));

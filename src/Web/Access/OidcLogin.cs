@@ -8,6 +8,7 @@ using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Millrace.Broker.Sasl;
 using Millrace.Core.Model;
+using Millrace.Protocol.Io;
 
 namespace Millrace.Web.Access;
 
@@ -84,12 +85,19 @@ internal sealed class OidcLogin(OidcSettings settings) : IDisposable
         return Claim("nonce") != nonce ? new Login(null, "the ID token belongs to another login")
             : (Claim("azp") ?? settings.ClientId) != settings.ClientId
                 ? new Login(null, "the ID token was issued to another client")
-            : settings.Claim == "email" && result.Claims.TryGetValue("email_verified", out var isVerified)
-                && isVerified is false or "false" ? new Login(null, "the provider has not verified the email address")
+            : settings.Claim == "email" && !IsEmailVerified()
+                ? new Login(null, "the provider has not verified the email address: the ID token needs email_verified "
+                    + "or xms_edov. Use another http.oidc.principal.claim, such as oid for Entra ID, or see "
+                    + "http.oidc.email.verification.required")
             : Claim(settings.Claim) is { Length: > 0 } name ? new Login(KafkaPrincipal.User(name), "")
             : new Login(null, $"the ID token has no claim {settings.Claim}; check http.oidc.scope");
 
         string? Claim(string name) => result.Claims.TryGetValue(name, out var value) ? value as string : null;
+
+        // Entra ID has no email_verified. Its optional xms_edov says that the domain's owner has verified the address.
+        bool IsEmailVerified() => Flag("email_verified") ?? Flag("xms_edov") ?? !settings.RequiresVerifiedEmail;
+
+        bool? Flag(string name) => result.Claims.TryGetValue(name, out var value) ? value is true or "true" : null;
     }
 
     private static string Hash(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
@@ -119,18 +127,22 @@ internal sealed class OidcLogin(OidcSettings settings) : IDisposable
     private async Task<JsonElement> ExchangeAsync(Provider provider, string verifier, string code, string redirectUrl)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, provider.Token);
-        request.Content = new FormUrlEncodedContent(new Dictionary<string, string>
+        var form = new Dictionary<string, string>
         {
             ["grant_type"] = "authorization_code",
-            ["client_id"] = settings.ClientId,
             ["code"] = code,
             ["code_verifier"] = verifier,
             ["redirect_uri"] = redirectUrl,
-        });
-        if (settings.ClientSecret.Length > 0)
+        };
+
+        // Okta refuses a client that is named both in the form and in the header.
+        if (settings.ClientSecret.Length == 0)
+            form["client_id"] = settings.ClientId;
+        else
             request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(
                 Encoding.UTF8.GetBytes(
                     $"{Uri.EscapeDataString(settings.ClientId)}:{Uri.EscapeDataString(settings.ClientSecret)}")));
+        request.Content = new FormUrlEncodedContent(form);
         return await SendAsync(request);
     }
 
@@ -139,7 +151,9 @@ internal sealed class OidcLogin(OidcSettings settings) : IDisposable
         try
         {
             using var response = await _http.SendAsync(request);
-            return JsonElement.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
+            var body = await response.Content.ReadAsStringAsync();
+            return response.IsSuccessStatusCode ? JsonElement.Parse(body) : throw new IOException(
+                $"{request.RequestUri} responded with {OAuthError.Describe((int)response.StatusCode, body)}");
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException or JsonException)
         {

@@ -20,6 +20,14 @@ const provider = new Provider(issuer, {
     },
   },
 });
+// Like Okta, it refuses a client that is named both in the header and in the form.
+provider.use(async (context, next) => {
+  await next();
+  if (context.path === '/token' && context.get('authorization') && context.oidc?.body?.client_id) {
+    context.status = 400;
+    context.body = { error: 'invalid_request', error_description: 'Cannot supply multiple client credentials.' };
+  }
+});
 server.on('request', provider.callback());
 console.log(`issuer ${issuer}`);
 process.stdin.on('end', () => process.exit(0)).resume();

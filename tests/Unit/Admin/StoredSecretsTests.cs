@@ -44,6 +44,14 @@ public sealed class StoredSecretsTests
     }
 
     [Fact]
+    public void ASecretThatWasLeftBesideTheEncryptedOnesIsOutdated()
+    {
+        var stored = Text(With(Old).Encrypt("shop", Given));
+        var withKey = stored.Replace("database.hostname", "keyfile", StringComparison.Ordinal);
+        Assert.True(With(Old).IsOutdated(Encoding.UTF8.GetBytes(withKey)));
+    }
+
+    [Fact]
     public void SecretsOpenOnlyWithTheirKeyConnectorAndHost()
     {
         var stored = With(Old).Encrypt("shop", Given);

@@ -35,6 +35,7 @@ internal sealed class SettingsFolder : IDisposable
         var environment = variables.Select(each => each.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]);
         var report = new SettingsReport();
         report.Warnings.AddRange(EnvironmentSettings.Unknown(environment));
+        report.Problems.AddRange(EnvironmentSettings.Refused(environment));
         var file = SettingsFile.OfServer(Write(name, text), report);
         return ServerSettings.Of([.. file, .. EnvironmentSettings.Read(environment)], [], report);
     }

@@ -18,6 +18,10 @@ public sealed class IdTokenTests
     [InlineData("exp", 1_000_000, null)]
     [InlineData("email", "", null)]
     [InlineData("email_verified", false, null)]
+    [InlineData("email_verified", "false", null)]
+    [InlineData("xms_edov", true, "User:ada@example.com")]
+    [InlineData("xms_edov", false, null)]
+    [InlineData("tid", "a tenant of Entra ID", null)]
     [InlineData("signature", "none", null)]
     [InlineData("signature", "foreign", null)]
     public async Task OnlyThisLoginsTokenIsAccepted(string claim, object value, string? principal)
@@ -36,6 +40,7 @@ public sealed class IdTokenTests
             ["aud"] = "console",
             ["nonce"] = "once",
             ["email"] = "ada@example.com",
+            [claim is "xms_edov" or "tid" ? "ver" : "email_verified"] = true,
             ["exp"] = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds(),
             [claim] = value,
         });

@@ -93,6 +93,8 @@ internal sealed class ControllerRequests(
         var response = quorum.Describe(request, metadataLog, core.Image.Brokers, clock.Now);
         if (request.IncludeProblems)
             response.Problems = _problems.At(clock.Steady);
+        if (request.IncludeSettings)
+            response.Settings = core.DecisiveSettings;
         return response;
     }
 

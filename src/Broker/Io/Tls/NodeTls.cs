@@ -15,6 +15,7 @@ namespace Millrace.Broker.Io.Tls;
 internal sealed class NodeTls(BrokerSettings settings, Action<Notice> log) : IDisposable
 {
     private const int MaxClientWorkers = 8;
+    private const int ExpiryCheckMs = 5000;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, TlsIdentity> _identities = [];
@@ -43,9 +44,24 @@ internal sealed class NodeTls(BrokerSettings settings, Action<Notice> log) : IDi
 
     /// <summary>The certificates for an external etcd; null if it has none. The general ssl.* do not apply.</summary>
     /// <exception cref="InvalidConfigException">A file or a setting cannot be used.</exception>
-    public TlsIdentity? OfEtcd() => settings.Given.Keys.Any(IsOfEtcd)
-        ? new TlsIdentity(() => EtcdConfig(settings), protocol: null, log)
-        : null;
+    public TlsIdentity? OfEtcd()
+    {
+        if (!settings.Given.Keys.Any(IsOfEtcd))
+            return null;
+        lock (_lock)
+            return _identities[TlsConfigs.EtcdName] = new TlsIdentity(() => EtcdConfig(settings), protocol: null, log);
+    }
+
+    /// <summary>Checks the certificates also while no handshake does. The loop must be one that may read files.
+    /// </summary>
+    public void WatchExpiry(ILoop loop) => loop.Schedule(loop.Steady + ExpiryCheckMs, () =>
+    {
+        List<TlsIdentity> identities;
+        lock (_lock)
+            identities = [.. _identities.Values];
+        identities.ForEach(identity => _ = identity.Current);
+        WatchExpiry(loop);
+    });
 
     public static ListenerConfig EtcdConfig(BrokerSettings settings) =>
         new(TlsConfigs.EtcdName, settings.Given.Where(it => IsOfEtcd(it.Key)).ToDictionary());

@@ -16,6 +16,7 @@ public sealed class TlsIdentity
 {
     private const int CheckIntervalMs = 1000;
     private const int WarningDays = 14;
+    private const string ExpiryProblem = "certificate_expires";
 
     private readonly Lock _lock = new();
     private readonly Func<ListenerConfig> _config;
@@ -24,7 +25,7 @@ public sealed class TlsIdentity
     private TlsSettings _settings;
     private string _fingerprint;
     private long _nextCheck;
-    private DateTime _nextWarning;
+    private Problem? _expiry;
 
     /// <exception cref="InvalidConfigException">A file or a setting cannot be used.</exception>
     internal TlsIdentity(Func<ListenerConfig> config, SecurityProtocol? protocol, Action<Notice> log)
@@ -33,7 +34,7 @@ public sealed class TlsIdentity
         var first = config();
         _fingerprint = new KeyStores(first).Fingerprint();
         _settings = new TlsSettings(first, protocol);
-        WarnOfExpiry(first.Listener);
+        ReportExpiry(first.Listener);
     }
 
     /// <summary>The certificate that a new connection gets.</summary>
@@ -80,7 +81,7 @@ public sealed class TlsIdentity
                 var loaded = new TlsSettings(config, _protocol);
                 if (loaded.Certificate?.NotAfter < DateTime.Now && _settings.Certificate?.NotAfter >= DateTime.Now)
                     throw stores.Wrong(TlsConfigs.KeystoreLocation, "the new certificate has expired");
-                (_settings, _nextWarning) = (loaded, default);
+                _settings = loaded;
                 _log.Info($"Reloaded the TLS certificates of listener {config.Listener.As("listener")}.");
             }
             catch (InvalidConfigException wrong)
@@ -90,17 +91,31 @@ public sealed class TlsIdentity
             }
         }
 
-        WarnOfExpiry(config.Listener);
+        ReportExpiry(config.Listener);
     }
 
-    private void WarnOfExpiry(string listener)
+    private void ReportExpiry(string listener)
     {
-        var now = DateTime.UtcNow;
-        if (now < _nextWarning || _settings.Certificate?.NotAfter.ToUniversalTime() is not { } end
-            || end > now.AddDays(WarningDays))
+        var expiry = _settings.FirstToExpire is { } first ? ExpiryOf(first, listener) : null;
+        if (expiry == _expiry)
             return;
-        _nextWarning = now.AddDays(1);
-        _log($"The TLS certificate of listener {listener.As("listener")} is valid only until {end.As("not_after"):u}. "
-            + $"Replace the file; no restart is needed.");
+        _expiry = expiry;
+        if (expiry is null)
+            _log.Resolve(ExpiryProblem, listener);
+        else
+            _log.Report(expiry);
+    }
+
+    private Problem? ExpiryOf(X509Certificate2 certificate, string listener)
+    {
+        var (end, now) = (certificate.NotAfter.ToUniversalTime(), DateTime.UtcNow);
+        var which = ReferenceEquals(certificate, _settings.Certificate) ? "" : $" {certificate.Subject} in the chain";
+        return end > now.AddDays(WarningDays) ? null : new Problem(
+            ExpiryProblem, end < now ? ProblemSeverity.Error : ProblemSeverity.Warning,
+            $"The TLS certificate{which} of listener {listener} {(end < now ? "was" : "is")} valid only until {end:u}.",
+            "Replace the file; no restart is needed.")
+        {
+            Subject = listener,
+        };
     }
 }

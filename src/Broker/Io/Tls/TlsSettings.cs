@@ -55,6 +55,10 @@ internal sealed class TlsSettings
     /// <summary>The own certificate; null only for outbound connections without one.</summary>
     public X509Certificate2? Certificate { get; }
 
+    /// <summary>The own certificate, or an issuer that is sent with it and expires sooner.</summary>
+    public X509Certificate2? FirstToExpire =>
+        _own?.IntermediateCertificates.Prepend(Certificate!).MinBy(certificate => certificate.NotAfter);
+
     public bool HasTruststore => _trusted.Count > 0;
 
     public bool AsksForCertificate => _clientAuth != "none";

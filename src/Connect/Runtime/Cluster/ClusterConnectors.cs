@@ -33,6 +33,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     private readonly CancellationTokenSource _stopFollowing = new();
     private readonly TaskCompletionSource _caughtUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isWanted;
+    private long? _yieldingSince;
     private Task _running = Task.CompletedTask;
     private Task _following = Task.CompletedTask;
 
@@ -74,8 +75,11 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         _running = Task.Run(RunAsync);
     }
 
+    /// <summary>An owner of an earlier version masks fewer secrets, so they are masked again.</summary>
     public IReadOnlyDictionary<string, string>? Properties(string connector) =>
-        _channel.Placements.GetValueOrDefault(UnitOf(connector))?.Properties.GetValueOrDefault(connector);
+        _channel.Placements.GetValueOrDefault(UnitOf(connector))?.Properties.GetValueOrDefault(connector) is { } shown
+            ? Secrets.Hide(shown)
+            : null;
 
     public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties) => _providers.Resolve(properties);
 
@@ -140,11 +144,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         _files.TryGetValue(connector, out var file) ? new HostedConnector(connector, file.Given, _host)
         : Properties(connector) is not null && !IsInFile(connector)
             && (await _store.ReadAsync(cancellation)).GetValueOrDefault(connector) is { } stored
-            ? new HostedConnector(connector, stored.Properties, _host)
-            {
-                Providers = _providers,
-                IsFromOlderVersion = stored.IsFromOlderVersion,
-            }
+            ? HostedConnector.Of(connector, stored, _host, _providers)
             : null;
 
     private async Task<Outcome<T>> ReadAsync<T>(
@@ -234,12 +234,21 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         var connectors = new Connectors(unit == Stored ? [] : [_files[unit]], host, _providers, _store)
         {
             IsInAnotherFile = IsInFile,
+            YieldsForMissingKey = YieldsForMissingKey,
         };
         connectors.Start(hasStored: unit == Stored);
         if (await connectors.HasReadStore)
             return connectors;
         await connectors.DisposeAsync();
         return null;
+    }
+
+    /// <summary>Gives the other nodes time to claim the stored connectors, and then runs those that it can.</summary>
+    private bool YieldsForMissingKey()
+    {
+        if (_yieldingSince is not { } since || _host.Time.GetElapsedTime(since) > Forgotten)
+            _yieldingSince = _host.Time.GetTimestamp();
+        return _host.Time.GetElapsedTime(_yieldingSince.Value) < 2 * UnitRunner.Silence;
     }
 
     private async Task<ConnectorRefusal?> AskOwnerAsync(ConnectorCommand command) =>

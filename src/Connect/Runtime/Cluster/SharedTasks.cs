@@ -107,11 +107,7 @@ internal sealed class SharedTasks(WorkerChannel channel, ConnectorHost host, Con
             var stored = tasks.Count == 0 ? [] : await store.ReadAsync(cancellation);
             foreach (var task in tasks.Where(task => stored.ContainsKey(task.Connector)))
             {
-                var connector = new HostedConnector(task.Connector, stored[task.Connector].Properties, host)
-                {
-                    Providers = providers,
-                    IsFromOlderVersion = stored[task.Connector].IsFromOlderVersion,
-                };
+                var connector = HostedConnector.Of(task.Connector, stored[task.Connector], host, providers);
                 var running = new HostedTask(New(connector, task.Id), task.Run, async token =>
                 {
                     await channel.CatchUpAsync(token);
@@ -136,7 +132,7 @@ internal sealed class SharedTasks(WorkerChannel channel, ConnectorHost host, Con
         catch (Exception e) when (e is ConfigException or NotSupportedException)
         {
             // A file or variable that the properties refer to may be missing on this node alone.
-            return new FailedTask(new TaskReport(id, "FAILED", e.Message));
+            return new FailedTask(new TaskReport(id, "FAILED", e.Message) { QuotesNoRecord = true });
         }
     }
 

@@ -69,6 +69,7 @@ internal sealed class UnitRunner(
                     name => name, name => connectors.Properties(name) ?? new Dictionary<string, string>());
                 await channel.WriteAsync(
                     Message(WorkerMessageKind.Properties) with { Properties = properties }, cancellation);
+                await channel.EraseExposedAsync(unit, cancellation);
                 _reported = version;
             }
 

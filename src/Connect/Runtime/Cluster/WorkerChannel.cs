@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Runtime.Cluster;
 
@@ -20,6 +22,9 @@ internal sealed class WorkerChannel(IWorkerTopic topic, Worker self, TimeProvide
     private volatile TaskCompletionSource _progress = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _next;
 
+    /// <summary>The units of the keys whose last message has a secret that an earlier version did not mask.</summary>
+    private readonly ConcurrentDictionary<string, string> _exposed = [];
+
     public Worker Self => self;
 
     /// <inheritdoc cref="WorkerMessage.Address"/>
@@ -37,6 +42,17 @@ internal sealed class WorkerChannel(IWorkerTopic topic, Worker self, TimeProvide
         var value = JsonSerializer.SerializeToUtf8Bytes(message, Json);
         var offset = await topic.AppendAsync(message.Key(), value, cancellation);
         await UntilAsync(() => Volatile.Read(ref _next) > offset, cancellation);
+    }
+
+    /// <summary>Overwrites the former owners' properties that show secrets, so that compaction removes them.</summary>
+    /// <exception cref="IOException">The topic is unavailable.</exception>
+    public async Task EraseExposedAsync(string unit, CancellationToken cancellation)
+    {
+        foreach (var (key, _) in _exposed.Where(exposed => exposed.Value == unit))
+        {
+            await topic.AppendAsync(key, "{}"u8.ToArray(), cancellation);
+            _exposed.TryRemove(key, out _);
+        }
     }
 
     /// <summary>Returns once the placements are at least as new as this call. Retries until then.</summary>
@@ -88,12 +104,19 @@ internal sealed class WorkerChannel(IWorkerTopic topic, Worker self, TimeProvide
         {
             if (Placement.After(_placements.GetValueOrDefault(unit), message, offset, time.GetTimestamp()) is { } next)
                 _placements = _placements.SetItem(unit, next);
+            if (message.Properties?.Values.SelectMany(all => all).Any(IsExposed) == true)
+                _exposed[message.Key()] = unit;
+            else if (message.Properties is not null)
+                _exposed.TryRemove(message.Key(), out _);
             received(message);
         }
 
         Volatile.Write(ref _next, offset + 1);
         Interlocked.Exchange(ref _progress, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
+
+    private static bool IsExposed(KeyValuePair<string, string> property) =>
+        Secrets.Shown(property.Key, property.Value) != property.Value;
 
     /// <summary>Returns null for a record that is no message of this version, which every such node skips.</summary>
     private static WorkerMessage? Parse(byte[] value)

@@ -75,6 +75,21 @@ internal sealed class DeadLetterLog(RequestRouter router, ConnectorConfig config
         }
     }
 
+    /// <summary>The topics that this connector's newest letters come from, replayed or not.</summary>
+    public async Task<IReadOnlyCollection<string>> OriginsAsync(long tail, CancellationToken cancellation)
+    {
+        var origins = new HashSet<string>();
+        var ranges = (await router.RangesAsync(topic, cancellation) ?? []).Select(pair => (
+            new TopicPartition(topic, pair.Key), Math.Max(pair.Value.Next, pair.Value.End!.Value - tail),
+            pair.Value.End!.Value));
+        await foreach (var (_, record) in router.ScanAsync(ranges, cancellation))
+        {
+            if (Decode(record) is { } stored)
+                origins.Add(stored.Letter.Topic);
+        }
+        return origins;
+    }
+
     /// <summary>Marks letters as replayed, with all before them that the selection has.</summary>
     /// <param name="letters">The letters, in each partition's order.</param>
     /// <param name="selected">The only topic that was replayed; null for all.</param>

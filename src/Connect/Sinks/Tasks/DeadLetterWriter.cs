@@ -24,6 +24,7 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
     private readonly SemaphoreSlim _lock = new(1);
     private readonly HashSet<(TopicPartition, long, int)> _known = [];
     private TransactionalProducer? _producer;
+    private DeadLetterGuard? _guard;
 
     /// <summary>Whether the records are pending dead letters, which then need new ones.</summary>
     public bool IsReplay { get; init; }
@@ -68,6 +69,7 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
     {
         _producer?.Abort();
         _producer?.Dispose();
+        _guard?.Dispose();
         _lock.Dispose();
     }
 
@@ -80,6 +82,8 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
     {
         var letters = new DeadLetterLog(router, config, topic);
         var producer = _producer ?? await OpenAsync(topic, letters, cancellation);
+        _guard ??= new DeadLetterGuard(router, config, topic);
+        await _guard.BeforeWriteAsync(failures.Select(failure => failure.Partition.Topic), cancellation);
         var fresh = failures.Where(failure => _known.Add(IdOf(failure.Partition, failure.Raw))).ToList();
         await Task.Factory.StartNew(() =>
         {
@@ -105,8 +109,17 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
         var producer = _producer = new TransactionalProducer(router, options, log);
         await Task.Factory.StartNew(
             () => producer.Open(cancellation), cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        await foreach (var stored in letters.PendingAsync(IsReplay ? 0 : Remembered, cancellation))
-            _known.Add(IdOf(stored.Origin, stored.Original));
+        try
+        {
+            await foreach (var stored in letters.PendingAsync(IsReplay ? 0 : Remembered, cancellation))
+                _known.Add(IdOf(stored.Origin, stored.Original));
+        }
+        catch (ClusterException denied) when (denied.Code == ErrorCode.TopicAuthorizationFailed)
+        {
+            // The topic may be shared with a connector whose records this one may not read.
+            log($"may not read {topic.As("topic")} or a topic in its copy.source.topics, so a dead letter may be "
+                + $"written twice after a restart; give the connector a topic of its own");
+        }
         return producer;
     }
 }

@@ -40,7 +40,7 @@ internal sealed class SinkConnector(
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        _watching = WatchAsync(_stop.Token);
+        _watching = Task.WhenAll(WatchAsync(_stop.Token), GuardDeadLettersAsync(_stop.Token));
         foreach (var ignored in config.Ignored)
             log(ignored);
         while (true)
@@ -56,7 +56,7 @@ internal sealed class SinkConnector(
     public void Rest()
     {
         _isResting = true;
-        _watching = WatchAsync(_stop.Token);
+        _watching = Task.WhenAll(WatchAsync(_stop.Token), GuardDeadLettersAsync(_stop.Token));
     }
 
     public Task<SignalRefusal?> AskAsync(Signal signal) => throw new NotSupportedException("A sink takes no signals.");
@@ -69,6 +69,15 @@ internal sealed class SinkConnector(
         await _stop.CancelAsync();
         await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stop.Dispose();
+    }
+
+    private async Task GuardDeadLettersAsync(CancellationToken cancellation)
+    {
+        if (config.DeadLetterTopic is not { } topic)
+            return;
+        using var router = new RequestRouter(_cluster);
+        using var guard = new DeadLetterGuard(router, config, topic);
+        await guard.CoverExistingAsync(cancellation);
     }
 
     /// <summary>A measurement that fails leaves the last one; the tasks report the same failure.</summary>

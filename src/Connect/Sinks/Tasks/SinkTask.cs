@@ -63,7 +63,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             var trace = e is ClusterException { Code: ErrorCode.InvalidSessionTimeout }
                 ? $"{SinkProperties.Consumer}session.timeout.ms must be between the brokers' "
                     + "group.min.session.timeout.ms and group.max.session.timeout.ms" : e.Message;
-            Update(report => report with { State = "FAILED", Trace = trace, Partitions = [] });
+            Update(report => report with { State = "FAILED", Partitions = [] }, trace, e);
             context.Log.Error($"task {context.Task.As("task")} has failed: {trace.As("reason")}");
         }
         using var timeout = new CancellationTokenSource(LeaveTimeout);
@@ -162,7 +162,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             _config.Long("errors.retry.delay.initial.ms") << Math.Min(_failures - 1, 30));
         var asked = Math.Min((error as SinkUnavailableException)?.RetryAfter?.TotalMilliseconds ?? 0, 3_600_000);
         var pause = (long)Math.Max(asked, full - RandomNumberGenerator.GetInt32((int)(full / 2) + 1));
-        Update(report => report with { State = "RESTARTING", Trace = error.Message, Retries = report.Retries + 1 });
+        Update(report => report with { State = "RESTARTING", Retries = report.Retries + 1 }, error.Message, error);
         context.Log($"task {context.Task.As("task")} retries in {pause.As("delay_ms")} ms: "
             + $"{error.Message.As("reason")}");
         return TimeSpan.FromMilliseconds(pause);
@@ -176,6 +176,15 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
         Update(report => report with { State = "RUNNING", Trace = null });
         context.Log.Info($"task {context.Task.As("task")} runs again");
     }
+
+    /// <summary>Any other error may come from the target or a converter, which can quote the record.</summary>
+    private void Update(Func<TaskReport, TaskReport> change, string trace, Exception error) =>
+        Update(report => change(report) with
+        {
+            Trace = trace,
+            QuotesNoRecord = error is ClusterException or ConfigException
+                || error.GetBaseException() is SocketException,
+        });
 
     private void Update(Func<TaskReport, TaskReport> change)
     {

@@ -41,7 +41,8 @@ internal sealed class Subscription(RequestRouter router, ConnectorConfig config)
     public async Task<List<TopicPartition>> PartitionsAsync(CancellationToken cancellation) =>
         [.. (await ReadAsync(cancellation)).SelectMany(topic => topic.Partitions)];
 
-    /// <summary>A pattern selects neither the sink's dead letters and history nor topics with passwords.</summary>
+    /// <summary>A pattern selects neither the sink's dead letters and history nor the server's topics.</summary>
     private bool IsPrivate(string topic) =>
-        topic == config.DeadLetterTopic || topic == TopicHistory.Topic || IConnectors.HasSecrets(topic);
+        topic == config.DeadLetterTopic || topic == TopicHistory.Topic || IConnectors.HasSecrets(topic)
+        || topic.StartsWith("millrace-sql-", StringComparison.Ordinal);
 }

@@ -155,7 +155,7 @@ internal static class ServerCommand
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
         SchemaRegistries.Own = registry.Open;
         var (plugins, login) = (Plugins.Of(node), node.ClientPropertiesOf(null));
-        var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine);
+        var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine) { NodeLog = node.Log };
         var (files, providers) = (settings.Connectors, Plugins.Providers(settings.Given, plugins));
         var secrets = new ServerSecrets(
             DataDirectories.MetadataPath(settings.Broker), settings.Broker.MasterKeys, node.Quorum);

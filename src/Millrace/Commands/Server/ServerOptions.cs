@@ -62,6 +62,7 @@ internal sealed class ServerOptions
     public ServerSettings Read(ParseResult result)
     {
         var report = new SettingsReport();
+        report.Problems.AddRange(EnvironmentSettings.Refused(Environment.GetEnvironmentVariables()));
         var settings = ServerSettings.Of(Given(result, report), result.GetValue(_connectors) ?? [], report);
         report.Warnings.AddRange(EnvironmentSettings.Unknown(Environment.GetEnvironmentVariables()));
         return settings;

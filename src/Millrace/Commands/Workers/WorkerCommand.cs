@@ -53,8 +53,9 @@ internal static class WorkerCommand
         AllowedHosts.Current = new AllowedHosts(settings[AllowedHosts.Setting]);
         AllowedDirectories.Current = new AllowedDirectories(settings[AllowedDirectories.Setting]);
         var plugins = new ConnectorPlugins(Plugins.All.Installed) { Defaults = settings.Defaults };
-        var files = paths.Select(path => new GivenProperties().WithConnectorFile(path).Check(plugins.Validate))
-            .ToList();
+        var files = paths
+            .Select(path => new GivenProperties { Host = settings.Given }.WithConnectorFile(path))
+            .Select(properties => properties.Check(plugins.Validate)).ToList();
         if (files.CountBy(file => file.Name).FirstOrDefault(count => count.Value > 1).Key is { } twice)
             throw new UsageException($"Two connectors are named {twice}: give each a name of its own.");
         var (servers, client, secrets) = (settings.BootstrapServers, settings.Defaults.Client, SecretsOf(settings));

@@ -14,6 +14,8 @@ public sealed class DescribeQuorumRequest : IMessage
 
     public bool IncludeProblems { get; set; }
 
+    public bool IncludeSettings { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         var countTopics = reader.ArrayCount(true, false);
@@ -26,6 +28,9 @@ public sealed class DescribeQuorumRequest : IMessage
             {
                 case 10000:
                     IncludeProblems = reader.Boolean();
+                    break;
+                case 10001:
+                    IncludeSettings = reader.Boolean();
                     break;
                 default:
                     reader.Skip(size);
@@ -40,11 +45,18 @@ public sealed class DescribeQuorumRequest : IMessage
         for (var i = 0; i < Topics.Count; i++)
             Topics[i].Write(writer, version);
         var hasIncludeProblems = IncludeProblems != false;
-        writer.UnsignedVarint((hasIncludeProblems ? 1u : 0u));
+        var hasIncludeSettings = IncludeSettings != false;
+        writer.UnsignedVarint((hasIncludeProblems ? 1u : 0u) + (hasIncludeSettings ? 1u : 0u));
         if (hasIncludeProblems)
         {
             var start = writer.BeginTag(10000);
             writer.Boolean(IncludeProblems);
+            writer.EndTag(start);
+        }
+        if (hasIncludeSettings)
+        {
+            var start = writer.BeginTag(10001);
+            writer.Boolean(IncludeSettings);
             writer.EndTag(start);
         }
     }
@@ -109,6 +121,8 @@ public sealed class DescribeQuorumResponse : IMessage
 
     public List<string> Problems { get; set; } = [];
 
+    public List<string>? Settings { get; set; }
+
     public void Read(ref WireReader reader, short version)
     {
         ErrorCode = (ErrorCode)reader.Int16();
@@ -137,6 +151,12 @@ public sealed class DescribeQuorumResponse : IMessage
                     for (var i = 0; i < countProblems; i++)
                         Problems.Add(reader.String(true));
                     break;
+                case 10001:
+                    var countSettings = reader.ArrayCount(true, true);
+                    Settings = countSettings < 0 ? null : new(Math.Min(countSettings, WireReader.PreallocatedElements));
+                    for (var i = 0; i < countSettings; i++)
+                        Settings!.Add(reader.String(true));
+                    break;
                 default:
                     reader.Skip(size);
                     break;
@@ -161,13 +181,25 @@ public sealed class DescribeQuorumResponse : IMessage
                 Nodes[i].Write(writer, version);
         }
         var hasProblems = Problems.Count > 0;
-        writer.UnsignedVarint((hasProblems ? 1u : 0u));
+        var hasSettings = Settings is not null;
+        writer.UnsignedVarint((hasProblems ? 1u : 0u) + (hasSettings ? 1u : 0u));
         if (hasProblems)
         {
             var start = writer.BeginTag(10000);
             writer.ArrayCount(Problems.Count, true);
             for (var i = 0; i < Problems.Count; i++)
                 writer.String(Problems[i], true);
+            writer.EndTag(start);
+        }
+        if (hasSettings)
+        {
+            var start = writer.BeginTag(10001);
+            writer.ArrayCount(Settings is null ? -1 : Settings.Count, true);
+            if (Settings is not null)
+            {
+                for (var i = 0; i < Settings.Count; i++)
+                    writer.String(Settings[i], true);
+            }
             writer.EndTag(start);
         }
     }

@@ -45,6 +45,7 @@ public sealed class MigrationTests(Servers servers)
         Fill(source);
         var originals = Read(source);
         await from.AlterConsumerGroupOffsetsAsync([new($"{_name}-middle", [new(_name, 1, originals[13].Offset)])]);
+        await from.AlterConsumerGroupOffsetsAsync([new($"{_name}-idle", [new($"{_name}-empty", 1, 0)])]);
         await using var server = await MillraceServer.Start();
         await CreateAsync(server, source, "MirrorSourceConnector");
         await CreateAsync(server, source, "MirrorCheckpointConnector", ("groups", $"{_name}.*"),
@@ -62,6 +63,7 @@ public sealed class MigrationTests(Servers servers)
 
         await Poll.Until(() => to.GetMetadata(Timeout).Topics.Exists(
             topic => topic.Topic == $"{_name}-empty" && topic.Partitions.Count == 3), () => server.Errors);
+        await Poll.Until(async () => await OffsetAsync(to, "idle", "-empty") == 0, () => server.Errors);
         ConfigResource resource = new() { Type = ResourceType.Topic, Name = _name };
         Assert.Equal("-1", (await to.DescribeConfigsAsync([resource]))[0].Entries["retention.ms"].Value);
         await from.IncrementalAlterConfigsAsync(new()
@@ -121,8 +123,9 @@ public sealed class MigrationTests(Servers servers)
         return records;
     }
 
-    private async Task<long> OffsetAsync(IAdminClient admin, string group) =>
-        (await admin.ListConsumerGroupOffsetsAsync([new($"{_name}-{group}", [new(_name, 1)])]))[0].Partitions[0].Offset;
+    private async Task<long> OffsetAsync(IAdminClient admin, string group, string topic = "") =>
+        (await admin.ListConsumerGroupOffsetsAsync([new($"{_name}-{group}", [new(_name + topic, 1)])]))[0]
+            .Partitions[0].Offset;
 
     private async Task CreateAsync(MillraceServer server, string source, string kind, params (string, string)[] more)
     {

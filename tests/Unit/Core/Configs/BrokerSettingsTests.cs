@@ -12,7 +12,7 @@ public sealed class BrokerSettingsTests
         Assert.All(BrokerConfigs.All.Where(config => config.Default is not null), config =>
             Assert.Null(config.WhatIsWrong(config.Default)));
         Assert.All(TopicConfigs.All, config => Assert.Null(config.WhatIsWrong(config.Default)));
-        Assert.Equal(42, TopicConfigs.All.Count);
+        Assert.Equal(43, TopicConfigs.All.Count);
     }
 
     [Fact]

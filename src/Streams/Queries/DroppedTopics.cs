@@ -1,0 +1,23 @@
+using Millrace.Client.Producing;
+using Millrace.Client.Routing;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Planning;
+
+namespace Millrace.Streams.Queries;
+
+/// <summary>Dropped records are whole records of a query's inputs, so reading them needs Read on those.</summary>
+internal static class DroppedTopics
+{
+    public static IReadOnlyCollection<string> SourcesOf(Relation query) =>
+        [.. query.Plan!.Inputs.Select(input => input.Topic).OfType<string>().Distinct()];
+
+    /// <summary>Covers the records that an earlier version dropped, also of queries that are paused.</summary>
+    public static Task CoverExistingAsync(RequestRouter server, Catalog catalog, CancellationToken cancellation) =>
+        Task.WhenAll(catalog.Entries.Values.Where(entry => entry.IsContinuous)
+            .SelectMany(entry => new[] { entry, entry.Previous }).OfType<CatalogEntry>().Select(async entry =>
+            {
+                var query = catalog.RelationOf(entry);
+                await new CopyMarker(server, query.OutputTopic + ViewWriter.DroppedSuffix)
+                    .MarkExistingAsync(() => Task.FromResult(SourcesOf(query)), cancellation);
+            }));
+}
