@@ -60,6 +60,7 @@ internal sealed class EtcdStore : IQuorumStore
             if (member is not null)
             {
                 Run(stop => member.RunAsync(survey, stop));
+                Run(member.Watch.RunAsync);
                 Run(stop => RepeatAsync(OwnMemberCheck, PreferOwnMemberAsync, stop));
             }
 
@@ -72,6 +73,8 @@ internal sealed class EtcdStore : IQuorumStore
     }
 
     public string? Failure => _failure;
+
+    public string? WhyMemberIsDown => Member?.Watch.WhyDown;
 
     /// <summary>This node's etcd member; null if it runs none.</summary>
     public Member? Member { get; }

@@ -18,12 +18,15 @@ internal static class Health
     /// Returns the probes by path.
     /// <c>/livez</c> fails if a restart would help.
     /// <c>/readyz</c> fails if clients should not be routed here.
-    /// <c>/healthz</c> fails if either does.
+    /// <c>/readyz?rejoined</c> also fails until a rolling restart may stop the next node.
+    /// <c>/healthz</c> fails if <c>/livez</c> or <c>/readyz</c> does.
     /// </summary>
     public static Dictionary<string, RequestDelegate> Probes(Node node) => new(StringComparer.OrdinalIgnoreCase)
     {
         ["/livez"] = async context => await Respond(await StalledAsync(node)).ExecuteAsync(context),
-        ["/readyz"] = context => Respond(node.Failure ?? node.NotReady).ExecuteAsync(context),
+        ["/readyz"] = context => Respond(
+            node.Failure ?? (context.Request.Query.ContainsKey("rejoined") ? node.NotRejoined : node.NotReady))
+            .ExecuteAsync(context),
         ["/healthz"] = async context =>
             await Respond(node.Failure ?? node.NotReady ?? await StalledAsync(node)).ExecuteAsync(context),
     };

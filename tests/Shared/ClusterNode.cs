@@ -33,7 +33,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     public string[] Arguments { get; set; } = [];
 
     /// <summary>A command, such as nsenter, that replaces itself with the program.</summary>
-    public string[] Launcher { get; init; } = [];
+    public string[] Launcher { get; set; } = [];
 
     public bool IsRunning { get; private set; }
 

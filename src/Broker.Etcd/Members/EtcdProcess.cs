@@ -17,6 +17,7 @@ internal sealed partial class EtcdProcess
     private const int Terminate = 15;
     private const int Kill = 9;
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The warnings that an operator can act on. etcd also warns of every peer that is down.</summary>
     private static readonly string[] Warnings = ["slow fdatasync", "space exceeded", "corrupt"];
@@ -34,17 +35,8 @@ internal sealed partial class EtcdProcess
     public EtcdProcess(string[] command, string folder, Action<Notice> log)
     {
         _log = log;
-        var start = new ProcessStartInfo(command[0], command[1..])
-        {
-            WorkingDirectory = folder, RedirectStandardError = true, RedirectStandardInput = true,
-        };
-
-        foreach (var name in start.Environment.Keys.Where(IsHarmful).ToList())
-            start.Environment.Remove(name);
-        if (RuntimeInformation.OSArchitecture == Architecture.Arm64)
-            start.Environment["ETCD_UNSUPPORTED_ARCH"] = "arm64";
-        start.Environment["GOMAXPROCS"] = "2";
-        start.Environment["GOGC"] = "50";
+        var start = StartInfo(command);
+        start.WorkingDirectory = folder;
         new Thread(() => Run(start)) { Name = "etcd", IsBackground = true }.Start();
     }
 
@@ -81,6 +73,32 @@ internal sealed partial class EtcdProcess
             ?? throw new RefusedNodeException($"A voter of a cluster runs {program}, which is not on PATH: {remedy}.");
     }
 
+    /// <summary>The version of the installed program, which can change between runs; null if it prints none.</summary>
+    public static async Task<string?> VersionAsync(string program, CancellationToken stop)
+    {
+        const string Label = "etcd Version: ";
+        var start = StartInfo([program, "--version"]);
+        start.RedirectStandardOutput = true;
+        try
+        {
+            using var process = Process.Start(start)!;
+            try
+            {
+                var output = await process.StandardOutput.ReadToEndAsync(stop).WaitAsync(VersionTimeout, stop);
+                var line = Array.Find(output.Split('\n'), it => it.StartsWith(Label, StringComparison.Ordinal));
+                return line?[Label.Length..];
+            }
+            finally
+            {
+                process.Kill();
+            }
+        }
+        catch (Exception failure) when (failure is Win32Exception or IOException or TimeoutException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Lets etcd hand over its leadership and stop, and kills it if that takes too long.</summary>
     public async Task StopAsync()
     {
@@ -92,6 +110,22 @@ internal sealed partial class EtcdProcess
                 _ = Signal(id, signal);
             await Task.WhenAny(Exited, Task.Delay(StopTimeout));
         }
+    }
+
+    private static ProcessStartInfo StartInfo(string[] command)
+    {
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            RedirectStandardError = true, RedirectStandardInput = true,
+        };
+
+        foreach (var name in start.Environment.Keys.Where(IsHarmful).ToList())
+            start.Environment.Remove(name);
+        if (RuntimeInformation.OSArchitecture == Architecture.Arm64)
+            start.Environment["ETCD_UNSUPPORTED_ARCH"] = "arm64";
+        start.Environment["GOMAXPROCS"] = "2";
+        start.Environment["GOGC"] = "50";
+        return start;
     }
 
     /// <summary>

@@ -41,9 +41,12 @@ internal sealed class Member : IDisposable
         }
 
         Endpoint = EtcdEndpoint.Through(stop => Tunnel.ConnectAsync(_folder.Address(MemberFolder.ClientSocket), stop));
+        Watch = new MemberWatch(Endpoint, log);
     }
 
     public EtcdEndpoint Endpoint { get; }
+
+    public MemberWatch Watch { get; }
 
     public Greeting Greeting
     {
@@ -83,8 +86,11 @@ internal sealed class Member : IDisposable
             }
             else
             {
-                _log($"etcd exited with code {(await process.Exited).As("exit_code")} and is restarted: "
-                    + $"{(process.Reason ?? "it gave no reason").As("reason")}. {RemedyFor(process).As("remedy")}");
+                var code = await process.Exited;
+                _log($"etcd exited with code {code.As("exit_code")} and is restarted: "
+                    + $"{(process.Reason ?? "it gave no reason").As("reason")}.");
+                var version = await EtcdProcess.VersionAsync(_command[^1], stop);
+                Watch.ReportExit(version, process.Reason ?? $"it exited with code {code}", RemedyFor(process));
                 _folder.Reconcile();
             }
 
@@ -104,8 +110,9 @@ internal sealed class Member : IDisposable
             return "The other voters run another minor version of etcd: install theirs here. The data is not damaged.";
         if (process.IsOutOfSpace)
             return "The disk is full: enlarge it or remove other programs' files. Keep the data directory whole.";
-        return "Stop no other voter meanwhile. Only if its data is damaged and a majority of the voters runs without "
-            + $"it: stop this node, move {_folder.Path} aside and start it. Otherwise see 'millrace cluster recover'.";
+        return "Remove the cause, and stop no other voter meanwhile. Only if its data is damaged: while a majority of "
+            + $"the voters runs without it, stop this node, move {_folder.Path} aside and start it. Without such a "
+            + "majority, see 'millrace cluster recover'.";
     }
 
     private void CheckVoters(string founders)

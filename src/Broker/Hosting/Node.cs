@@ -41,6 +41,7 @@ public sealed class Node : IDisposable
     private readonly Action<Notice> _log;
     private readonly MemberProcess? _process;
     private readonly ClusterMember? _member;
+    private readonly IsrRejoin? _rejoin;
     private readonly AuditLog? _audit;
     private readonly CountedAudit _counted;
     private NodeMetrics? _metrics;
@@ -86,6 +87,7 @@ public sealed class Node : IDisposable
         {
             if (process.Acceptor is { } controllers)
                 Accept(controllers, process.Network, _parts.ControllerApis(), settings, trace: null);
+            _rejoin = new IsrRejoin(settings.NodeId);
             _member = _parts.Join(process.Start(directories, acceptor.Listeners, Serve));
             return;
         }
@@ -154,6 +156,10 @@ public sealed class Node : IDisposable
 
     /// <summary>Why a cluster member should get no clients now, as a sentence; null if it serves.</summary>
     public string? NotReady => _member?.NotReady;
+
+    /// <summary>Why a rolling restart should not yet stop the next node, as a sentence; null if it may.</summary>
+    public string? NotRejoined =>
+        NotReady ?? _process?.Machine.Store.WhyMemberIsDown ?? _rejoin?.WhyPending(_parts.Metadata.Image.Topics);
 
     /// <summary>Null until the node serves.</summary>
     public string? ClusterId { get; private set; }

@@ -90,8 +90,8 @@ internal sealed class PartitionVerifier(
     {
         foreach (LogFileName file in files)
         {
-            // Kafka refuses other folders in the data directory, so these two are inside the metadata log's.
-            if (facts.IsMetadataLog && file.Name is "etcd" or "sql")
+            // Kafka refuses other folders in the data directory, so these are inside the metadata log's.
+            if (facts.IsMetadataLog && file.Name is "etcd" or "etcd-reset" or "sql")
                 continue;
             FileFindings found = findings.Of($"{facts.Folder}/{file.Name}");
             if (file.Kind == LogFileKind.Unknown)

@@ -1,0 +1,111 @@
+using System.Diagnostics;
+using Millrace.Broker.Etcd.Gateway;
+using Millrace.Protocol;
+
+namespace Millrace.Broker.Etcd.Members;
+
+/// <summary>
+/// Reports a voter's etcd member as a node problem while it does not serve. Nothing else shows that, because the node
+/// then works through the other voters' members. Thread-safe.
+/// </summary>
+internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
+{
+    private const string Kind = "etcd_member_down";
+
+    /// <summary>Longer than a start or an election, during which a healthy member does not serve.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan IntervalWhileServing = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IntervalWhileDown = TimeSpan.FromMilliseconds(200);
+
+    private readonly Lock _lock = new();
+    private readonly Stopwatch _silence = new();
+    private volatile string? _whyDown = "This voter's etcd member is starting.";
+    private volatile int _exits;
+    private string? _version;
+    private bool _isReported;
+
+    /// <summary>Why the member does not serve, as a sentence; null if it does.</summary>
+    public string? WhyDown => _whyDown;
+
+    private string Name =>
+        _version is null ? "This voter's etcd member" : $"This voter's etcd member (version {_version})";
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (true)
+        {
+            await CheckAsync(stop);
+            await Task.Delay(_whyDown is null ? IntervalWhileServing : IntervalWhileDown, stop);
+        }
+    }
+
+    /// <summary>Reports the problem at once. It lasts until a later process serves.</summary>
+    public void ReportExit(string? version, string cause, string remedy)
+    {
+        lock (_lock)
+        {
+            _exits++;
+            _version = version;
+            Report($"{Name} does not run: {cause}.", remedy);
+        }
+    }
+
+    private async Task CheckAsync(CancellationToken stop)
+    {
+        var exits = _exits;
+        string? version = null;
+        string? obstacle;
+        try
+        {
+            var status = await member.CallAsync("maintenance/status", [], stop);
+            version = status["version"]?.ToString();
+            obstacle = status["leader"]?.ToString() is null or "0" ? "it has no leader" : null;
+        }
+        catch (EtcdException)
+        {
+            obstacle = "it does not respond";
+        }
+
+        stop.ThrowIfCancellationRequested();
+        lock (_lock)
+        {
+            // The response may be that of a process which has exited since.
+            if (exits != _exits)
+                return;
+            _version = version ?? _version;
+            if (obstacle is null)
+                OnServing();
+            else if (!_isReported)
+                OnSilent(obstacle);
+        }
+    }
+
+    private void OnServing()
+    {
+        if (_isReported)
+            log.Resolve(Kind);
+        _isReported = false;
+        _whyDown = null;
+        _silence.Reset();
+    }
+
+    private void OnSilent(string obstacle)
+    {
+        var text = $"{Name} does not serve: {obstacle}.";
+        _whyDown = text;
+        _silence.Start();
+        if (_silence.Elapsed > MaxSilence)
+        {
+            Report(text, "Stop no other voter meanwhile. Check that the voters run and reach each other's controller "
+                + "listeners, and read this node's log.");
+        }
+    }
+
+    private void Report(string text, string remedy)
+    {
+        _whyDown = text;
+        _isReported = true;
+        log.Report(new Problem(Kind, ProblemSeverity.Error, text, remedy));
+    }
+}
