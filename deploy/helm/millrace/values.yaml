@@ -14,7 +14,13 @@ storage:
   className: "" # the cluster's default
 
 # Further broker settings by their Kafka names, such as log.retention.hours: "72".
+# - listeners: NAME://:PORT for clients and brokers, one of them with port 9092. The chart adds CONTROLLER://:9093.
+# - advertised.listeners: each pod's name by default. Your own value needs ${env:POD_NAME} or ${env:KAFKA_NODE_ID}.
+# - http.listeners: https://0.0.0.0:8083 turns on TLS, also for the probes.
 settings: {}
+
+# Secrets of the release's namespace, each mounted at /secrets/NAME, for certificates, keys and passwords.
+secrets: []
 
 resources:
   requests:

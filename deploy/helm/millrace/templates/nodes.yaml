@@ -10,14 +10,14 @@ spec:
   replicas: {{ .Values.nodes }}
   serviceName: {{ .Release.Name }}-nodes
   podManagementPolicy: Parallel # no node is ready before a majority of the voters runs
-  minReadySeconds: 30 # time for a restarted node to rejoin its ISRs before the next one stops
+  minReadySeconds: 30 # time for clients to find a restarted node before the next one stops
   selector:
     matchLabels: {{- include "millrace.labels" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "millrace.labels" . | nindent 8 }}
       annotations:
-        checksum/settings: {{ include "millrace.properties" . | sha256sum | quote }}
+        checksum/settings: {{ include (print .Template.BasePath "/settings.yaml") . | sha256sum | quote }}
     spec:
       enableServiceLinks: false # their MILLRACE_* and KAFKA_* variables would be read as settings
       automountServiceAccountToken: false
@@ -48,10 +48,10 @@ spec:
             - { name: kafka, containerPort: 9092 }
             - { name: controller, containerPort: 9093 }
             - { name: http, containerPort: 8083 }
-          readinessProbe:
-            httpGet: { path: /readyz, port: http }
+          readinessProbe: # upgrades and drains stop the next pod as soon as this passes
+            httpGet: { path: "/readyz?rejoined", port: http, scheme: {{ include "millrace.scheme" . }} }
           livenessProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: {{ include "millrace.scheme" . }} }
             failureThreshold: 6
           securityContext:
             allowPrivilegeEscalation: false
@@ -63,9 +63,16 @@ spec:
             - { name: data-{{ $disk }}, mountPath: /var/lib/millrace-{{ $disk }} }
             {{- end }}
             - { name: config, mountPath: /config }
+            {{- range $index, $name := .Values.secrets }}
+            - { name: secret-{{ $index }}, mountPath: /secrets/{{ $name }}, readOnly: true }
+            {{- end }}
       volumes:
         - name: config
           configMap: { name: {{ .Release.Name }} }
+        {{- range $index, $name := .Values.secrets }}
+        - name: secret-{{ $index }}
+          secret: { secretName: {{ $name | quote }}, defaultMode: 288 } # 0440
+        {{- end }}
   volumeClaimTemplates:
     {{- range $disk := until (int (max 1 .Values.storage.disks)) }}
     - metadata:

@@ -9,10 +9,15 @@ data:
   # Adds the settings that differ between the pods, and runs millrace with the arguments.
   start.sh: |
     export KAFKA_NODE_ID=$((${POD_NAME##*-} + 1))
-    export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://$POD_NAME.{{ include "millrace.domain" . }}:9092
+    unset MILLRACE_HTTP_LISTENERS # the image's value would override the file's
+    {{- $listeners := include "millrace.listeners" . }}
+    {{- if not (get (.Values.settings | default dict) "advertised.listeners") }}
+    {{- $host := printf "://$POD_NAME.%s:" (include "millrace.domain" .) }}
+    export KAFKA_ADVERTISED_LISTENERS={{ regexReplaceAllLiteral "://[0.]*:" $listeners $host }}
+    {{- end }}
     if [ "$KAFKA_NODE_ID" -le {{ .Values.voters }} ]; then
-      export KAFKA_PROCESS_ROLES=broker,controller KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093
+      export KAFKA_PROCESS_ROLES=broker,controller KAFKA_LISTENERS={{ $listeners }},CONTROLLER://:9093
     else
-      export KAFKA_PROCESS_ROLES=broker KAFKA_LISTENERS=PLAINTEXT://:9092
+      export KAFKA_PROCESS_ROLES=broker KAFKA_LISTENERS={{ $listeners }}
     fi
     exec millrace "$@"
