@@ -80,6 +80,13 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full"
           description: "Reads continue. Delete topics, lower retention.ms or retention.bytes, or enlarge the volume; writes then resume automatically."
 
+      - alert: MillraceScrubFindings
+        expr: increase(millrace_scrub_damaged_ranges_total[1h]) > 0 or increase(millrace_scrub_differences_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "The scrub has found damaged or differing records on {{ $labels.instance }}"
+          description: "The server log says whether they were repaired. Check the disk of {{ $labels.directory }}."
+
       - alert: MillraceDiskFillsUp
         expr: predict_linear(millrace_disk_free_bytes[6h], 86400) < 0 and millrace_disk_free_bytes / millrace_disk_size_bytes < 0.5
         for: 30m

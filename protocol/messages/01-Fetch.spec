@@ -25,6 +25,8 @@ request 4-18 flexible 12
       PartitionMaxBytes      int32
       ReplicaDirectoryId     uuid 17.. tag 0
       HighWatermark          int64 18 tag 1 = 9223372036854775807
+      WasCorrupt             bool 18 tag 10000
+      DigestEndOffset        int64 18 tag 10001 = -1
   ForgottenTopicsData        []ForgottenTopic 7..
     Topic                    string ..12
     TopicId                  uuid 13..
@@ -58,6 +60,12 @@ response 4-18 flexible 12
         FirstOffset          int64
       PreferredReadReplica   int32 11.. = -1
       Records                records?
+      RemovedBelow           int64 18 tag 10000 = -1
+      Removals               int32 18 tag 10001
+      DamageEndOffset        int64 18 tag 10002 = -1
+      DamageLeaderEpoch      int32 18 tag 10003 = -1
+      VerifiedEndOffset      int64 18 tag 10004 = -1
+      Digest                 int64 18 tag 10005 = -1
   NodeEndpoints              []NodeEndpoint 16.. tag 0
     NodeId                   int32
     Host                     string

@@ -12,4 +12,7 @@ internal interface ILogDirectory
 
     /// <summary>Returns the volume's total and usable bytes; -1 if unknown.</summary>
     (long Total, long Usable) Space();
+
+    /// <summary>Like <see cref="Space"/>, less the free space that the node's etcd member is about to take.</summary>
+    (long Total, long Usable) UnclaimedSpace() => Space();
 }

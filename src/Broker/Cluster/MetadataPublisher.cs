@@ -273,6 +273,7 @@ internal sealed class MetadataPublisher(
     private LogOpening OpeningOf(Partition partition) =>
         partition.Directory!.Checkpoints.Opening(partition.Id, partition.Directory.WereLogsClosed, Log) with
         {
+            Space = partition.Directory.Space,
             TrustsEpochFile = partition.Image.Replicas.Length > 1,
             OnDamage = Replication is { } replication ? damage => replication.OnDamage(partition, damage) : null,
         };

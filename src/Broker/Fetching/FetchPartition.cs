@@ -14,9 +14,15 @@ internal readonly record struct WantedRecords(
     long FetchOffset, int PartitionMaxBytes, int CurrentLeaderEpoch, int LastFetchedEpoch, long LogStartOffset,
     long HighWatermark)
 {
+    /// <summary>Whether the follower has refused the batch that it last got at this offset.</summary>
+    public bool WasCorrupt { get; init; }
+
     public static WantedRecords Of(FetchRequest.FetchPartition wanted) => new(
         wanted.FetchOffset, wanted.PartitionMaxBytes, wanted.CurrentLeaderEpoch, wanted.LastFetchedEpoch,
-        wanted.LogStartOffset, wanted.HighWatermark);
+        wanted.LogStartOffset, wanted.HighWatermark)
+    {
+        WasCorrupt = wanted.WasCorrupt,
+    };
 }
 
 /// <summary>

@@ -53,7 +53,7 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
             : Records(partition.Log, wanted, found, found.HighWatermark);
 
         // Consumers fail on CORRUPT_MESSAGE, so they get an error that they retry while another replica can help.
-        return found.Error != ErrorCode.CorruptMessage ? found
+        return found.Error != ErrorCode.CorruptMessage || replicaId == DebuggingReplicaId ? found
             : !isLeader ? FetchedPartition.Failed(ErrorCode.NotLeaderOrFollower)
             : clock.Steady < partition.RepairingUntil ? FetchedPartition.Failed(ErrorCode.KafkaStorageError)
             : found;
@@ -85,7 +85,22 @@ internal ref struct FetchReader(FetchRequest request, int maxBytes, FetchSetup s
             wanted = wanted with { PartitionMaxBytes = Math.Min(wanted.PartitionMaxBytes, throttle.MaxBytes) };
         }
 
-        return Records(leader.Log, wanted, found, leader.Log.LogEndOffset);
+        if (wanted.WasCorrupt)
+            leader.Distrust(new Offset(wanted.FetchOffset));
+        return RecordsToCopy(leader.Log, wanted, found);
+    }
+
+    /// <summary>Adds what a follower needs to know of compaction and damage.</summary>
+    private FetchedPartition RecordsToCopy(PartitionLog log, in WantedRecords wanted, in FetchedPartition offsets)
+    {
+        var removals = log.Removals;
+        var found = Records(log, wanted, offsets, log.LogEndOffset);
+        if (found.Error == ErrorCode.CorruptMessage && log.UnreadableFrom(new Offset(wanted.FetchOffset)) is { } end)
+            return offsets with { Error = found.Error, Unreadable = end };
+        if (found.Slice.Length == 0 || log.GapsBelow == Offset.Zero)
+            return found;
+        var removedBelow = Offset.Min(log.RemovedBelow, log.LogEndOffset);
+        return log.Removals == removals ? found with { RemovedBelow = removedBelow, Removals = removals } : offsets;
     }
 
     /// <summary>

@@ -26,6 +26,15 @@ internal readonly record struct FetchedPartition()
 
     public LogSlice Slice { get; init; }
 
+    /// <summary>For a follower of a log with gaps, <see cref="PartitionLog.RemovedBelow"/>.</summary>
+    public Offset RemovedBelow { get; init; } = Offset.None;
+
+    /// <summary>The value of <see cref="PartitionLog.Removals"/> during the read.</summary>
+    public int Removals { get; init; }
+
+    /// <summary>With CORRUPT_MESSAGE, where a follower may continue; null while a repair is expected.</summary>
+    public UnreadableEnd? Unreadable { get; init; }
+
     /// <summary>The aborted transactions; null unless the isolation level is read_committed.</summary>
     public IReadOnlyList<AbortedTransaction>? Aborted { get; init; }
 
@@ -46,6 +55,10 @@ internal readonly record struct FetchedPartition()
         answer.Records = Slice.Source is { } source
             ? new RecordData(source, Slice.Position, Slice.Length)
             : RecordData.Empty;
+        answer.RemovedBelow = RemovedBelow.Value;
+        answer.Removals = Removals;
+        answer.DamageEndOffset = Unreadable?.Offset.Value ?? -1;
+        answer.DamageLeaderEpoch = Unreadable?.Epoch.Value ?? -1;
         if (Diverging.EndOffset >= Offset.Zero)
             answer.DivergingEpoch = new() { Epoch = Diverging.Epoch.Value, EndOffset = Diverging.EndOffset.Value };
         if (Aborted is null)

@@ -21,6 +21,8 @@ internal static class ReplicationParts
             settings.NodeId, new FetchSettings(settings), control.Metadata, machine.Peers, new ReplicationThrottle(),
             new FollowerDiskWork(machine.Maintenance, tasks, machine.Log), machine.Log);
         var loops = new ReplicationLoops(machine.Background, cluster.Fetchers ?? [machine.Background]);
-        return new Replicator(setup, loops, replicas, control.Channel, settings);
+        var replicator = new Replicator(setup, loops, replicas, control.Channel, settings);
+        tasks.ServeCluster(replicator.NewComparison);
+        return replicator;
     }
 }

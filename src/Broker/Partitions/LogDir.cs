@@ -14,9 +14,9 @@ internal sealed class LogDir(ILogDirectory volume, IDisk disk, IFlushQueue flush
     /// <summary>From meta.properties; zero for an offline directory that has never been read.</summary>
     public Uuid Id { get; set; }
 
-    public ILogDirectory Volume => volume;
+    public ILogDirectory Volume { get; } = volume;
 
-    public string Path => volume.Path;
+    public string Path => Volume.Path;
 
     public IDisk Disk => disk;
 
@@ -40,6 +40,10 @@ internal sealed class LogDir(ILogDirectory volume, IDisk disk, IFlushQueue flush
 
     /// <summary>The files are read at the first use, which is during the node's start.</summary>
     public LogCheckpoints Checkpoints => field ??= new LogCheckpoints(disk);
+
+    public DiskSpace Space { get; } = new(volume.UnclaimedSpace);
+
+    public ScrubCounts Scrubbed { get; } = new();
 
     public UnsettledPartitions Unsettled { get; init; } = new();
 

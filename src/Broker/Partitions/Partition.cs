@@ -104,7 +104,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             if (result.Error != ErrorCode.None)
             {
                 if (result.Error == ErrorCode.KafkaStorageError)
-                    Resign(leader, log.IsOffline ? Resignation.StorageFailed : Resignation.DiskFull);
+                    ResignAfterFailedAppend(leader);
                 ReportFailure();
                 return result;
             }
@@ -320,8 +320,7 @@ internal sealed partial class Partition(TopicPartition id, Uuid topicId, Partiti
             return Notice.Error($"{Id.As("id")} is offline: {failure.Message.TrimEnd('.').As("failure_message")}. "
                 + $"Repair or replace the disk, then restart the broker.");
         if (Log.IsDiskFull && Interlocked.Exchange(ref _isFullLogged, 1) == 0)
-            return $"{Id.As("id")} rejects writes: the disk is full. Writes resume when space is freed, "
-                + $"for example by deleting topics.";
+            return $"{Id.As("id")} rejects writes: the disk is full. Writes resume when space is freed.";
         if (!Log.IsDiskFull && Interlocked.Exchange(ref _isFullLogged, 0) == 1)
             return Notice.Info($"{Id.As("id")} accepts writes again.");
         return null;

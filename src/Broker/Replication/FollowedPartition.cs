@@ -36,7 +36,28 @@ internal sealed class FollowedPartition : IFlushListener
 
     public bool IsFailureLogged { get; set; }
 
+    /// <summary>Whether the next request has the leader verify the batch that this replica has refused.</summary>
+    public bool WasCorrupt { get; set; }
+
+    /// <summary>The leader's count of removals when this replica began to copy into an empty log; null if it did not.
+    /// </summary>
+    public int? CopiesSinceRemovals { get; set; }
+
+    /// <summary>Whether the next refill is due to compaction, and not to damage.</summary>
+    public bool HasMissedRemovals { get; set; }
+
+    /// <summary>The check that precedes the next refill; null if none has begun.</summary>
+    public LeaderCopyCheck? LeaderCheck { get; set; }
+
     public bool IsThrottled => Replica.ReplicaSettings.ThrottledAsFollower.Contains(Replica.Id.Partition);
+
+    /// <summary>Makes the next refill copy the whole log. A truncation below its start also clears its producers.
+    /// </summary>
+    public void MarkForCopy()
+    {
+        HasMissedRemovals = true;
+        Replica.Log.LostFrom = Offset.Max(Replica.Log.LogStartOffset + -1, Offset.Zero);
+    }
 
     /// <summary>Tells the fetcher that the disk work is done. Thread-safe.</summary>
     public void Resume() => _loop.Post(_resume);

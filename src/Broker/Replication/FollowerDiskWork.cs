@@ -27,8 +27,14 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
     public void SaveCheckpoints(List<FollowedPartition> partitions, Action then) =>
         tasks.Save(partitions.Select(it => it.Replica), _ => then());
 
-    public void AllowGaps(FollowedPartition partition, Offset below) => Add(new Change(
-        partition, replicaLog => DirectoryOf(partition).Checkpoints.NoteGaps(replicaLog, below),
+    /// <param name="removedBelow">The offset below which the leader lacks tombstones or markers.</param>
+    public void AllowGaps(FollowedPartition partition, Offset below, Offset removedBelow) => Add(new Change(
+        partition,
+        replicaLog =>
+        {
+            replicaLog.AllowRemovals(removedBelow);
+            DirectoryOf(partition).Checkpoints.NoteGaps(replicaLog, below);
+        },
         () => partition.Replica.Log.AllowGaps(below)));
 
     /// <summary>Removes what the leader lacks, after copying it if it may have been acknowledged.</summary>
@@ -59,8 +65,14 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
         var checkpoints = DirectoryOf(partition).Checkpoints;
         Add(new Change(partition, replicaLog => checkpoints.NoteTruncation(replicaLog, offset), () =>
         {
-            if (partition.Replica.TruncateAsFollower(partition.Epoch, end, offset, clock.Now))
-                then();
+            var wasCommitted = offset < partition.Replica.HighWatermark;
+            if (!TryTruncate(partition, end, offset))
+                return;
+
+            // After an unclean election, compaction may have removed records in favour of some that are gone now.
+            if (wasCommitted && offset < partition.Replica.Log.GapsBelow && partition.Replica.Log.SizeInBytes > 0)
+                partition.MarkForCopy();
+            then();
         }));
     }
 
@@ -80,10 +92,36 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
             },
             () =>
             {
-                if (partition.Replica.TruncateAsFollower(partition.Epoch, end, from, clock.Now))
-                    log($"{partition.Replica.Id.As("partition")} is copied again from its leader, from offset "
-                        + $"{from.As("offset")}, because records were damaged or missing. Check the disk.");
+                if (TryTruncate(partition, end, from))
+                    ReportRefill(partition, from);
             }));
+    }
+
+    private void ReportRefill(FollowedPartition partition, Offset from)
+    {
+        var id = partition.Replica.Id;
+        if (partition.HasMissedRemovals)
+        {
+            log($"{id.As("partition")} is copied again from its leader, because compaction has removed records, "
+                + $"tombstones or transaction markers that this replica needs.");
+        }
+        else
+        {
+            log($"{id.As("partition")} is copied again from its leader, from offset {from.As("offset")}, because "
+                + $"records were damaged or missing. Check the disk.");
+        }
+
+        partition.HasMissedRemovals = false;
+    }
+
+    private bool TryTruncate(FollowedPartition partition, Offset end, Offset offset)
+    {
+        var replica = partition.Replica;
+        if (!replica.TruncateAsFollower(partition.Epoch, end, offset, clock.Now))
+            return false;
+        replica.Log.LimitRemovals(replica.Log.LogEndOffset);
+        DirectoryOf(partition).Checkpoints.NoteGaps(replica.Log, replica.Log.GapsBelow);
+        return true;
     }
 
     private void Add(Change change)

@@ -77,6 +77,7 @@ internal sealed class FollowerSession(ReplicationSetup setup)
             ? Math.Min(setup.Settings.MaxPartitionBytes, setup.Throttle.MaxBytes)
             : setup.Settings.MaxPartitionBytes;
         (wanted.FetchOffset, wanted.LogStartOffset, wanted.HighWatermark) = (0, 0, 0);
+        wanted.WasCorrupt = partition.WasCorrupt;
         if (partition.IsUnwritable)
         {
             wanted.FetchOffset = Offset.None.Value;

@@ -16,6 +16,7 @@ namespace Millrace.Broker.Replication;
 /// 1. A copy of the same size overwrites the range in place.
 /// 2. Otherwise, as after compaction or the loss of a file, the replica becomes a follower and fetches everything from
 /// there on again. That starts only after another replica has shown an intact copy.
+/// 3. If no in-sync replica has a copy, followers may pass the range, and the repair keeps waiting for one.
 /// </summary>
 /// <param name="refill">Starts the second kind of repair.</param>
 internal sealed class RangeRepair(
@@ -23,6 +24,7 @@ internal sealed class RangeRepair(
 {
     private const int MaxBytes = 64 << 20;
     private const long FirstRetryMs = 500;
+    private const long GiveUpAtRetryMs = 8 * FirstRetryMs;
     private const long MaxRetryMs = 60_000;
 
     private readonly int _truncations = replica.Log.Truncations;
@@ -30,6 +32,7 @@ internal sealed class RangeRepair(
     private Queue<int> _sources = [];
     private IPeerChannel? _channel;
     private long _retryMs = FirstRetryMs;
+    private int _possibleCopies; // the sources of this round that have not said that they are damaged too
 
     private bool IsObsolete =>
         replica.Log.IsOffline || damage.End <= replica.Log.LogStartOffset || damage.From >= replica.Log.LogEndOffset
@@ -49,6 +52,7 @@ internal sealed class RangeRepair(
         }
 
         _sources = new(replica.Image.Isr.Where(id => id != setup.NodeId));
+        _possibleCopies = _sources.Count;
         TryNextSource();
     }
 
@@ -65,6 +69,9 @@ internal sealed class RangeRepair(
             return;
         }
 
+        // The first rounds give a replica that is only slow or restarting the time to help.
+        if (_possibleCopies == 0 && _retryMs >= GiveUpAtRetryMs)
+            replica.Log.GiveUp(damage);
         loop.Schedule(loop.Steady + _retryMs, Start);
         _retryMs = Math.Min(2 * _retryMs, MaxRetryMs);
     }
@@ -86,10 +93,12 @@ internal sealed class RangeRepair(
         _channel!.Send(
             ApiKey.Fetch, ReplicationSetup.FetchVersion, request, response, setup.Settings.TimeoutMs, failure =>
             {
-                var records = failure is null
-                    && response.Responses is [{ Partitions: [{ ErrorCode: ErrorCode.None } data] }]
+                var data = failure is null && response.Responses is [{ Partitions: [var only] }] ? only : null;
+                var records = data?.ErrorCode == ErrorCode.None
                     ? PartitionLog.IntactPrefix(data.Records.Bytes.Span, replica.LeaderEpoch)
                     : [];
+                if (data?.ErrorCode == ErrorCode.CorruptMessage)
+                    _possibleCopies--;
                 if (records.IsEmpty)
                     TryNextSource();
                 else

@@ -9,8 +9,10 @@ namespace Millrace.Broker.Replication;
 /// <content>What a follower does with the leader's response for one partition.</content>
 internal sealed partial class ReplicaFetcher
 {
-    private const string LeaderIsDamaged = "the leader's log is damaged there. If no replica can repair it, delete the "
-        + "records up to the next readable offset with 'millrace topic trim'";
+    private const string LeaderIsDamaged = "the leader's log is damaged, and waits for a repair from another replica";
+
+    private const string CannotSkip = "no in-sync replica can read the records there, which may end an open "
+        + "transaction. Start any replica that is down, or restore the leader's file (docs/operate/replicas.md)";
 
     private const string DoesNotFit = "this log's offsets or leader epochs do not fit the leader's. Stop this node and "
         + "move the partition's folder out of the data directory, so that it is copied again";
@@ -29,6 +31,10 @@ internal sealed partial class ReplicaFetcher
             // Either the leader has deleted the records that come next, or it has fewer after an unclean election.
             Truncate(partition, end < start ? start : Offset.Min(highWatermark, end));
         }
+        else if (data.ErrorCode == ErrorCode.CorruptMessage && data.DamageEndOffset > end.Value)
+        {
+            SkipDamage(partition, data);
+        }
         else if (data.ErrorCode != ErrorCode.None)
         {
             BackOff(partition, data.ErrorCode switch
@@ -45,14 +51,16 @@ internal sealed partial class ReplicaFetcher
             var agreed = Offset.Min(new Offset(data.DivergingEpoch.EndOffset), own == Offset.None ? end : own);
             Truncate(partition, agreed, dropsEpoch: common < log.LatestEpoch);
         }
-        else
+        else if (MayContinue(partition, data))
         {
-            Append(partition, data.Records.Bytes.Span, highWatermark, start);
+            Append(partition, data, highWatermark, start);
         }
     }
 
-    private void Append(FollowedPartition partition, ReadOnlySpan<byte> records, Offset highWatermark, Offset start)
+    private void Append(
+        FollowedPartition partition, FetchResponse.PartitionData data, Offset highWatermark, Offset start)
     {
+        var records = data.Records.Bytes.Span;
         if (partition.IsThrottled)
             _setup.Throttle.Record(records.Length, Loop.Steady);
         var replica = partition.Replica;
@@ -60,14 +68,16 @@ internal sealed partial class ReplicaFetcher
         {
             case CopyOutcome.Appended:
                 (partition.Failures, partition.IsFailureLogged) = (0, false);
+                partition.WasCorrupt = false;
                 if (!records.IsEmpty || (replica.IsOpen && replica.Log.LogStartOffset > replica.Log.DurableStartOffset))
                     Prepare(partition);
                 break;
             case CopyOutcome.Gap:
                 // The leader compacts only committed records, so one checkpoint covers the gaps that follow too.
                 SetState(partition, FollowState.Busy);
-                var first = new Offset(RecordBatch.FromHeader(records).BaseOffset);
-                _setup.DiskWork.AllowGaps(partition, Offset.Max(first, highWatermark));
+                var below = Offset.Max(new Offset(RecordBatch.FromHeader(records).BaseOffset), highWatermark);
+                var doesLeaderReportRemovals = data.RemovedBelow >= 0;
+                _setup.DiskWork.AllowGaps(partition, below, doesLeaderReportRemovals ? Offset.Zero : below);
                 break;
             case CopyOutcome.Overlap:
                 RestartWith(partition, records, highWatermark, start);
@@ -77,6 +87,7 @@ internal sealed partial class ReplicaFetcher
                 Prepare(partition);
                 break;
             case CopyOutcome.Invalid:
+                partition.WasCorrupt = true;
                 BackOff(partition, LeaderIsDamaged);
                 break;
             default:

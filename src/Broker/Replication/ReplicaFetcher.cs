@@ -179,10 +179,9 @@ internal sealed partial class ReplicaFetcher
             SetState(partition, FollowState.Busy);
             _setup.DiskWork.Open(partition);
         }
-        else if (log is not null && log.LostFrom != Offset.None)
+        else if (log is not null && log.LostFrom != Offset.None && CheckLeader(partition) != LeaderCopy.Damaged)
         {
-            SetState(partition, FollowState.Busy);
-            _setup.DiskWork.Refill(partition);
+            RefillOnceChecked(partition);
         }
         else if (log is not null && replica.DurableOffset < log.LogEndOffset)
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Partitions;
+using Millrace.Broker.Partitions.Tasks;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log.Segments;
@@ -75,6 +76,10 @@ internal sealed class Replicator(
         var loop = replica.Directory!.Maintenance;
         loop.Post(() => new RangeRepair(setup, loop, replica, damage, () => Refill(replica, damage.From)).Start());
     }
+
+    /// <summary>Creates what compares the replicas of a directory for its scrub.</summary>
+    public IReplicaComparison NewComparison(LogDir directory) =>
+        new ReplicaComparison(setup, directory.Cleaner, Refill);
 
     /// <summary>Makes a replica fetch everything from an offset again, as soon as it is a follower.</summary>
     private void Refill(Partition replica, Offset from)

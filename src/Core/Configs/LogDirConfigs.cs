@@ -3,12 +3,13 @@ using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Configs;
 
-/// <summary>The settings that name a node's data directories.</summary>
+/// <summary>The settings of a node's data directories.</summary>
 internal static class LogDirConfigs
 {
     public const string Directories = "log.dirs";
     public const string Metadata = "metadata.log.dir";
     public const string Removed = "log.dirs.removed";
+    public const string Reserved = "log.dirs.reserved.bytes";
 
     public static readonly ConfigDefinition[] All =
     [
@@ -25,6 +26,11 @@ internal static class LogDirConfigs
             new ConfigRule(
                 "must list directory ids, each as directory.id in meta.properties or the server log gives it",
                 text => ConfigText.Items(text).All(item => Parse(item) is not { High: 0 }))),
+        new(Reserved, ConfigType.Long, "-1",
+            "The free space on a data directory's volume at which producers are refused, so that etcd and the metadata "
+            + "can still be written. -1 means 512 MiB in a cluster and 64 MiB on a single node, but at most a tenth of "
+            + "the volume.", ConfigRule.AtLeast(-1)),
+        .. ScrubConfigs.All,
     ];
 
     public static List<Uuid> RemovedIds(BrokerSettings settings) =>

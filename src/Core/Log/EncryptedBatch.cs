@@ -42,6 +42,10 @@ internal static class EncryptedBatch
     /// <summary>The size of a stored batch as clients get it.</summary>
     public static int PlainSize(scoped in RecordBatch header) => header.SizeInBytes - (Is(header) ? Overhead : 0);
 
+    /// <summary>The checksum of a whole stored batch as clients get it, which is the same on every replica.</summary>
+    public static uint PlainCrc(scoped in RecordBatch batch) =>
+        Is(batch) ? BinaryPrimitives.ReadUInt32BigEndian(batch.Bytes[PlainCrcAt..]) : batch.Crc;
+
     public static uint KeyId(ReadOnlySpan<byte> stored) => BinaryPrimitives.ReadUInt32BigEndian(stored[KeyIdAt..]);
 
     public static UInt128 Salt(ReadOnlySpan<byte> stored) => BinaryPrimitives.ReadUInt128BigEndian(stored[SaltAt..]);

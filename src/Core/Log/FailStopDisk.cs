@@ -85,6 +85,8 @@ internal sealed class FailStopDisk(IDisk disk, string name) : IDisk
 
         public int Read(long position, Span<byte> destination) => file.Read(position, destination);
 
+        public int ReadUncached(long position, Span<byte> destination) => file.ReadUncached(position, destination);
+
         public bool IsCached(long position, int length, long end) => file.IsCached(position, length, end);
 
         public void Prefetch(long position, int length) => file.Prefetch(position, length);

@@ -50,6 +50,9 @@ internal interface IDiskFile : IDisposable
     /// <summary>Fills the destination; fewer bytes only at the end of the file.</summary>
     int Read(long position, Span<byte> destination);
 
+    /// <summary>Like <see cref="Read"/>, but from the device, and without adding to the page cache.</summary>
+    int ReadUncached(long position, Span<byte> destination) => Read(position, destination);
+
     /// <summary>
     /// Whether a range of the file, which is <paramref name="end"/> bytes long, can be read without waiting for the
     /// disk. This is an estimate, and affects performance only.

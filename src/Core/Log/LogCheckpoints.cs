@@ -12,6 +12,7 @@ namespace Millrace.Core.Log;
 /// - cleaner-offset-checkpoint: the offset up to which the log is compacted.
 /// - gaps-offset-checkpoint: the offset below which compaction may have left gaps. Only Millrace has this file: an
 /// interrupted cleaning leaves gaps that Kafka's file does not record.
+/// - removals-offset-checkpoint: <see cref="PartitionLog.RemovedBelow"/> of each log with gaps. Only Millrace has it.
 /// - refill-offset-checkpoint: the offset that a follower's log must reach again before the replica may lead. Only a
 /// Millrace cluster has this file, once a log has lost records.
 /// Invariants:
@@ -32,6 +33,7 @@ internal sealed class LogCheckpoints(IDisk disk)
     private bool _isToForget; // entries were removed in memory but not yet from the files
     private readonly OffsetCheckpoint _cleaned = new(disk, OffsetCheckpoint.Cleaner);
     private readonly OffsetCheckpoint _gaps = new(disk, OffsetCheckpoint.Gaps);
+    private readonly OffsetCheckpoint _removals = new(disk, OffsetCheckpoint.Removals);
     private readonly OffsetCheckpoint _refills = new(disk, OffsetCheckpoint.Refill);
     private bool? _areGapsKnown; // null until first use: the file may be lost, or Kafka wrote the directory
 
@@ -40,7 +42,7 @@ internal sealed class LogCheckpoints(IDisk disk)
     {
         (_recoveryPoints, RecoveryPointPath), (_logStarts, OffsetCheckpoint.LogStart),
         (_highWatermarks, OffsetCheckpoint.HighWatermark), (_cleaned, OffsetCheckpoint.Cleaner),
-        (_gaps, OffsetCheckpoint.Gaps), (_refills, OffsetCheckpoint.Refill),
+        (_gaps, OffsetCheckpoint.Gaps), (_removals, OffsetCheckpoint.Removals), (_refills, OffsetCheckpoint.Refill),
     }.Where(file => file.File.IsDamaged).Select(file => file.Path);
 
     /// <summary>The partitions that have an entry in any checkpoint file.</summary>
@@ -55,7 +57,8 @@ internal sealed class LogCheckpoints(IDisk disk)
         }
     }
 
-    private OffsetCheckpoint[] Files => [_recoveryPoints, _logStarts, _highWatermarks, _cleaned, _gaps, _refills];
+    private OffsetCheckpoint[] Files =>
+        [_recoveryPoints, _logStarts, _highWatermarks, _cleaned, _gaps, _removals, _refills];
 
     /// <summary>Takes the entries of a log whose folder was moved here while the node was stopped.</summary>
     /// <param name="former">The checkpoints of the directory that it came from; null if they are gone.</param>
@@ -89,6 +92,7 @@ internal sealed class LogCheckpoints(IDisk disk)
             {
                 IsStartKnown = _logStarts.Of(partition) != Offset.None,
                 GapsBelow = GapsBelow(partition),
+                RemovedBelow = RemovedBelow(partition),
                 HighWatermark = _highWatermarks.Of(partition),
                 RefillTo = _refills.Of(partition),
                 Report = report,
@@ -166,13 +170,16 @@ internal sealed class LogCheckpoints(IDisk disk)
             _cleaned.Set(partition, end);
     }
 
-    /// <summary>Records the offset below which a log may have gaps.</summary>
+    /// <summary>Records the offset below which a log may have gaps, unless it has more, and its removals.</summary>
     public void NoteGaps(PartitionLog log, Offset below)
     {
         lock (_lock)
         {
-            if (!log.IsDeleted)
-                _gaps.Set(log.Partition, below > Offset.Zero ? below : Offset.None);
+            if (log.IsDeleted)
+                return;
+            below = Offset.Max(below, log.GapsBelow);
+            _gaps.Set(log.Partition, below > Offset.Zero ? below : Offset.None);
+            _removals.Set(log.Partition, below > Offset.Zero ? log.RemovedBelow : Offset.None);
         }
     }
 
@@ -217,6 +224,7 @@ internal sealed class LogCheckpoints(IDisk disk)
                 log.DurableStartOffset = start;
             _newStarts.Clear();
             _highWatermarks.Write();
+            _removals.Write();
             if (AreGapsKnown)
                 _gaps.Write();
             _cleaned.Write();
@@ -271,4 +279,10 @@ internal sealed class LogCheckpoints(IDisk disk)
             : cleaned > Offset.Zero ? new Offset(long.MaxValue)
             : null;
     }
+
+    /// <summary>Null if Kafka or release 0.2.0 has compacted the log. Neither records its removals.</summary>
+    private Offset? RemovedBelow(TopicPartition partition) =>
+        _removals.Of(partition) is var below && below != Offset.None && GapsBelow(partition) == _gaps.Of(partition)
+            ? below
+            : null;
 }

@@ -15,6 +15,7 @@ internal sealed class OffsetCheckpoint
     public const string HighWatermark = "replication-offset-checkpoint";
     public const string Cleaner = "cleaner-offset-checkpoint";
     public const string Gaps = "gaps-offset-checkpoint";
+    public const string Removals = "removals-offset-checkpoint";
     public const string Refill = "refill-offset-checkpoint";
 
     private readonly IDisk _disk;

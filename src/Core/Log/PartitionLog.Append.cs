@@ -80,6 +80,7 @@ internal sealed partial class PartitionLog
             return AppendResult.Refused(error, LogStartOffset, Explain(error, batch));
         if (duplicate is { } known)
             return Appended(known.FirstOffset, known.LastOffset, known.Timestamp) with { IsDuplicate = true };
+        Space?.Take(batch.SizeInBytes, isProduced: IsClient(origin));
         RecordBatchHeader.SetBaseOffset(data, _logEndOffset);
         RecordBatchHeader.SetPartitionLeaderEpoch(data, epoch.Value);
         if (Settings.Encrypts)
@@ -190,7 +191,7 @@ internal sealed partial class PartitionLog
         var next = Adopt(new Segment(_disk, _directory, baseOffset, now));
         next.StartEmpty();
         next.Aborted.StartEmpty();
-        if (Settings.Preallocate)
+        if (Settings.Preallocate && Space?.TryTake(Settings.SegmentBytes, isProduced: true) != false)
             next.File.Reserve(Settings.SegmentBytes);
         _jitterMs = Jitter(next);
         Interlocked.Exchange(ref _newNames, 1);

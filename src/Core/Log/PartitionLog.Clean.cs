@@ -7,12 +7,44 @@ namespace Millrace.Core.Log;
 /// <summary>Support for the log cleaner: the records that must be retained, and the segment swap.</summary>
 internal sealed partial class PartitionLog
 {
+    private long _removedBelow;
+    private int _removals;
+
     internal IDisk Disk => _disk;
 
     internal string Directory => _directory;
 
     /// <summary>The offset below which compaction may have left gaps.</summary>
     internal Offset GapsBelow => new(Volatile.Read(ref _gapsBelow));
+
+    /// <summary>
+    /// The offset below which compaction may have removed tombstones or transaction markers, here or on the replica
+    /// from which this log was copied. A replica that ends below it may hold the records that those ended, and cannot
+    /// get them from this log.
+    /// </summary>
+    internal Offset RemovedBelow => new(Volatile.Read(ref _removedBelow));
+
+    /// <summary>
+    /// Changes before and after each swap that removes tombstones or markers. Reads that see one value are of one state
+    /// of the log, so a replica can copy the range below <see cref="RemovedBelow"/> with them.
+    /// </summary>
+    internal int Removals => Volatile.Read(ref _removals);
+
+    /// <summary>Raises <see cref="RemovedBelow"/>. Checkpoint it before the log lacks those records.</summary>
+    internal void AllowRemovals(Offset below)
+    {
+        lock (_segmentsLock)
+            Volatile.Write(ref _removedBelow, Math.Max(_removedBelow, below.Value));
+    }
+
+    /// <summary>Lowers <see cref="RemovedBelow"/>, after a truncation.</summary>
+    internal void LimitRemovals(Offset below)
+    {
+        lock (_segmentsLock)
+            Volatile.Write(ref _removedBelow, Math.Min(_removedBelow, below.Value));
+    }
+
+    internal void CountRemoval() => Interlocked.Increment(ref _removals);
 
     /// <summary>Allows gaps below an offset. Called before the cleaner removes records there.</summary>
     internal void AllowGaps(Offset below)

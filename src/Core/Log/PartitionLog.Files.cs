@@ -33,13 +33,18 @@ internal sealed partial class PartitionLog
         if (_offline || offset <= LogStartOffset || offset > LogEndOffset)
             return false;
         Volatile.Write(ref _logStartOffset, offset.Value);
-        Segment[] segments = _segments;
-        int kept = Math.Min(IndexOf(segments, offset), segments.Length - 1);
-        Invariant.That(kept == 0 || segments[kept - 1].NextOffset <= offset); // no readable record is dropped
-        ChangeSegments(now => now[kept..]);
+        DropSegmentsBelowStart();
         _epochs.StartAt(offset);
-        Retire(segments[..kept]);
         return true;
+    }
+
+    /// <summary>Drops the active segment too if all its records are deleted, which frees its space.</summary>
+    public void DropIfAllDeleted(Instant now)
+    {
+        if (_offline || LogStartOffset < LogEndOffset)
+            return;
+        Roll(now);
+        DropSegmentsBelowStart();
     }
 
     /// <summary>
@@ -130,6 +135,16 @@ internal sealed partial class PartitionLog
             if (_segments.All(segment => segment.BaseOffset.Value != before) && _disk.Exists(stale))
                 _disk.Delete(stale);
         }
+    }
+
+    private void DropSegmentsBelowStart()
+    {
+        Offset start = LogStartOffset;
+        Segment[] segments = _segments;
+        int kept = IndexOf(segments, start);
+        Invariant.That(kept == 0 || segments[kept - 1].NextOffset <= start); // no readable record is dropped
+        ChangeSegments(now => now[kept..]);
+        Retire(segments[..kept]);
     }
 
     /// <summary>Moves the dropped segments that may be deleted out of the reach of flushes.</summary>

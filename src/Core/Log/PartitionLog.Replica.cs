@@ -77,6 +77,7 @@ internal sealed partial class PartitionLog
             return RecordBatch.FromHeader(records).BaseOffset < _logEndOffset ? CopyOutcome.Overlap : CopyOutcome.Gap;
         try
         {
+            Space?.Take(length, isProduced: false);
             using PooledBuffer? buffer = Settings.Encrypts ? new PooledBuffer(length) : null;
             WriteCopies(buffer is null ? records[..length] : Encrypt(records[..length], buffer, now), now);
             IsDiskFull = false;

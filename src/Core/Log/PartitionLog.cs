@@ -21,6 +21,12 @@ internal readonly record struct LogOpening(bool CleanlyClosed, Offset RecoveryPo
     /// </summary>
     public Offset? GapsBelow { get; init; }
 
+    /// <summary>See <see cref="PartitionLog.RemovedBelow"/>. Null if unknown, in which case any gap counts.</summary>
+    public Offset? RemovedBelow { get; init; }
+
+    /// <summary>Limits what appends may take of the volume; null for no limit.</summary>
+    public DiskSpace? Space { get; init; }
+
     /// <summary>The epoch file is believed below the recovery point, rather than the batches' headers.</summary>
     public bool TrustsEpochFile { get; init; }
 
@@ -98,6 +104,8 @@ internal sealed partial class PartitionLog
         var recovery = new Recovery(disk, _directory, settings, now, opening, OnLoss) { IsNew = isNew };
         _segments = recovery.OpenSegments(_epochs);
         LimitGaps(Offset.Min(opening.GapsBelow.Value, recovery.FoundEnd));
+        _removedBelow = Offset.Min(opening.RemovedBelow ?? GapsBelow, GapsBelow).Value;
+        Space = opening.Space;
         _logEndOffset = _endAtOpening = _segments[^1].NextOffset.Value;
         if (opening.CleanlyClosed && !recovery.HasNewFiles)
             (_newNames, _isDirectoryDurable) = (0, true); // the clean shutdown flushed the directory
@@ -196,6 +204,8 @@ internal sealed partial class PartitionLog
     public long SizeInBytes => _segments.Sum(segment => segment.Size);
 
     public int ProducerCount => _producers.Count;
+
+    internal DiskSpace? Space { get; }
 
     internal IReadOnlyList<Segment> Segments => _segments;
 
@@ -434,6 +444,7 @@ internal sealed partial class PartitionLog
         {
             if (!_reported.Add((damage.File, damage.Position)))
                 return;
+            Remember(damage);
         }
 
         _report(damage.Describe(Partition));

@@ -25,6 +25,8 @@ internal sealed class ProducerStates
     /// <summary>Whether any transaction is open or unstable.</summary>
     public bool HasTransactions => _open.Count + _ended.Count > 0;
 
+    public bool HasOpenTransactions => _open.Count > 0;
+
     /// <summary>The producers that may begin a transaction here.</summary>
     public VerificationGuards Guards { get; } = new();
 

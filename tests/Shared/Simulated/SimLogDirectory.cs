@@ -7,7 +7,12 @@ internal sealed class SimLogDirectory(string path = "/data") : ILogDirectory
 {
     private const long Terabyte = 1L << 40;
 
+    /// <summary>The disk whose capacity the volume reports; null for a volume that is always empty.</summary>
+    public SimDisk? Disk { get; init; }
+
     public string Path => path;
 
-    public (long Total, long Usable) Space() => (Terabyte, Terabyte);
+    public (long Total, long Usable) Space() => Disk is { Capacity: < Terabyte } limited
+        ? (limited.Capacity, Math.Max(limited.Capacity - limited.Used, 0))
+        : (Terabyte, Terabyte);
 }

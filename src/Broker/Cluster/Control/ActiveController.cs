@@ -78,7 +78,8 @@ internal sealed class ActiveController(
 
     private void Append(List<IMessage> records, Action<AppendOutcome> done)
     {
-        var isUrgent = records.TrueForAll(record => record is RemoveTopicRecord);
+        var isUrgent = records.TrueForAll(
+            record => record is RemoveTopicRecord or ConfigRecord { Name: "retention.ms" or "retention.bytes" });
         var before = core.Image;
         _isAppending = true;
         try
@@ -111,7 +112,7 @@ internal sealed class ActiveController(
             return;
         _isDiskFull = isDiskFull;
         if (isDiskFull)
-            log("The disk is full: metadata changes are rejected, except topic deletions.");
+            log("The disk is full: metadata changes are rejected, except topic deletions and retention.");
         else
             log.Info("Metadata changes are accepted again.");
     }

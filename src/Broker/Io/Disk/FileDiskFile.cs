@@ -104,6 +104,19 @@ internal sealed class FileDiskFile : IDiskFile
         }
     }
 
+    public int ReadUncached(long position, Span<byte> destination)
+    {
+        var descriptor = Take();
+        try
+        {
+            return DirectReads.TryRead(descriptor, position, destination, _path) ?? Read(position, destination);
+        }
+        finally
+        {
+            Release(0);
+        }
+    }
+
     /// <summary>
     /// Whether a range is in the page cache. The kernel counts pages that it is still reading ahead as cached although
     /// access to them blocks, so this also checks beyond them. Consecutive small fetches in one block check once per

@@ -103,7 +103,7 @@ internal sealed class CheckpointTask(
 
     private void Maintain(Partition partition, bool hadSettled)
     {
-        if (!partition.Maintain(loop.Steady, _isDiskFull))
+        if (!partition.Maintain(loop.Steady, _isDiskFull || Directory is { Space.IsLow: true }))
             _unsettled[partition] = false;
         else if (!hadSettled)
             _unsettled[partition] = true;

@@ -105,6 +105,7 @@ internal sealed class CleanerTask(
                 checkpoints.NoteGaps(partition.Log, below);
                 checkpoints.Write();
             },
+            IsFullyReplicated = () => partition.IsFullyReplicated,
         };
         _begun = loop.Steady;
         _bytes = 0;

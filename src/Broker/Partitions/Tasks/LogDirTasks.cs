@@ -7,11 +7,17 @@ namespace Millrace.Broker.Partitions.Tasks;
 /// <summary>The periodic tasks of each data directory, on that directory's loops. Owned by the node.</summary>
 internal sealed class LogDirTasks : IDisposable
 {
+    private const long SingleNodeReserve = 64 << 20;
+
+    /// <summary>The half that no log takes holds two more log files of etcd, and a copy of its database.</summary>
+    private const long ClusterReserve = 512 << 20;
+
     private readonly LocalReplicas _topics;
     private readonly BrokerSettings _settings;
     private readonly Action<Notice> _log;
     private readonly OrderedDictionary<LogDir, CheckpointTask> _checkpoints = [];
     private readonly List<CleanerTask> _cleaners = [];
+    private Func<LogDir, IReplicaComparison>? _newComparison;
 
     /// <param name="online">The directories that are online at the start.</param>
     /// <param name="metadataFlushed">Returns the recovery point of the metadata log.</param>
@@ -28,6 +34,15 @@ internal sealed class LogDirTasks : IDisposable
                 Directory = dir,
             };
         }
+
+        Reserve(SingleNodeReserve);
+    }
+
+    /// <summary>Makes these the tasks of a cluster member. Call it before any log is opened.</summary>
+    public void ServeCluster(Func<LogDir, IReplicaComparison> newComparison)
+    {
+        _newComparison = newComparison;
+        Reserve(ClusterReserve);
     }
 
     public void Start()
@@ -35,7 +50,13 @@ internal sealed class LogDirTasks : IDisposable
         foreach (var (dir, checkpoints) in _checkpoints)
         {
             var retention = new RetentionTask(_topics, dir.Maintenance, _settings, _log) { Directory = dir };
-            new OpeningTask(_topics, dir, _log).Start(retention.Start);
+            new OpeningTask(_topics, dir, _log).Start(() =>
+            {
+                retention.Start();
+                new DiskSpaceTask(dir, retention, _log).Start();
+                new DamageTask(_topics, dir, _log).Start();
+                new ScrubTask(_topics, dir, _settings, _newComparison?.Invoke(dir), _log).Start();
+            });
             checkpoints.Save();
             checkpoints.Start();
             _cleaners.Add(new CleanerTask(_topics, dir.Cleaner, _settings, dir.Checkpoints, _log) { Directory = dir });
@@ -79,4 +100,12 @@ internal sealed class LogDirTasks : IDisposable
 
     /// <summary>Aborts running compactions. Call it after the cleaners' loops have stopped.</summary>
     public void Dispose() => _cleaners.ForEach(cleaner => cleaner.Dispose());
+
+    /// <summary>Every directory has the reserve, since any of them may share its volume with the metadata.</summary>
+    private void Reserve(long defaultBytes)
+    {
+        var given = _settings.Long(LogDirConfigs.Reserved);
+        foreach (var dir in _checkpoints.Keys)
+            dir.Space.Reserve(given < 0 ? defaultBytes : given, shrinksOnSmallVolumes: given < 0);
+    }
 }

@@ -1,18 +1,23 @@
 using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Protocol;
+using Millrace.Protocol.Wire;
 
 namespace Millrace.Broker.Partitions.Tasks;
 
 /// <summary>
 /// Periodically applies retention to every partition, on the maintenance loop, and logs the deletions per topic. At
-/// startup it logs what the first check will delete, while there is still time to change a setting.
+/// startup it logs what the first check will delete, while there is still time to change a setting. A full disk
+/// does not wait for the next check.
 /// </summary>
 internal sealed class RetentionTask(LocalReplicas topics, ILoop loop, BrokerSettings settings, Action<Notice> log)
 {
     private const int TopicsNamed = 10;
 
     private readonly long _intervalMs = settings.Long("log.retention.check.interval.ms");
+
+    /// <summary>The topics as they were at the start; null after the first check.</summary>
+    private Dictionary<Uuid, HostedTopic>? _announced = topics.Topics.ToDictionary(topic => topic.Id);
 
     /// <summary>The directory whose logs this task serves.</summary>
     public LogDir? Directory { get; init; }
@@ -23,23 +28,43 @@ internal sealed class RetentionTask(LocalReplicas topics, ILoop loop, BrokerSett
         Schedule();
     }
 
+    /// <summary>Frees what can be freed now. Before the first check, that spares topics whose settings are unchanged.
+    /// </summary>
+    public void FreeSpace()
+    {
+        foreach (var topic in topics.Topics)
+        {
+            if (_announced?.GetValueOrDefault(topic.Id)?.Image.Configs != topic.Image.Configs)
+                Apply(topic);
+            Of(topic, partition =>
+            {
+                partition.DropIfAllDeleted(loop.Now);
+                return default;
+            });
+        }
+    }
+
     private void Schedule() => loop.Schedule(loop.Steady + _intervalMs, Run);
 
     private void Run()
     {
         try
         {
+            _announced = null;
             foreach (var topic in topics.Topics)
-            {
-                var deleted = Of(topic, partition => partition.ApplyRetention(loop.Now));
-                if (deleted.Segments > 0)
-                    log.Info($"Retention deleted {deleted.As("deleted")} of {topic.Name.As("topic_name")}.");
-            }
+                Apply(topic);
         }
         finally
         {
             Schedule();
         }
+    }
+
+    private void Apply(HostedTopic topic)
+    {
+        var deleted = Of(topic, partition => partition.ApplyRetention(loop.Now));
+        if (deleted.Segments > 0)
+            log.Info($"Retention deleted {deleted.As("deleted")} of {topic.Name.As("topic_name")}.");
     }
 
     private void Announce()

@@ -46,6 +46,8 @@ internal sealed class FetchHandler(
             return;
         }
 
+        if (DigestFetch.TryStart(pending, request, topics))
+            return;
         var isFull = request.SessionEpoch is InitialEpoch or FinalEpoch;
         var usesTopicIds = pending.Version >= FirstVersionWithIds;
         if (IsOfFollower(pending, request) && FetchReader.ReplicaIdOf(request) is var follower

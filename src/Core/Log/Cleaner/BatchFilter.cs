@@ -24,11 +24,17 @@ internal sealed record CleaningRules(
 /// Decides which batches and records to retain, and writes them (KIP-58, KIP-534). Owned by one cleaning.
 /// 1. A fully retained batch is copied unchanged; a filtered one keeps its offsets, sequence, producer and codec.
 /// 2. The first cleaning that retains a tombstone, or a marker with no data left, sets the batch's delete horizon. A
-/// cleaning after the horizon drops it.
+/// cleaning after the horizon drops it, if <see cref="RemovesExpired"/>.
 /// </summary>
 internal sealed class BatchFilter(CleaningRules rules)
 {
     private bool[] _stays = new bool[256];
+
+    /// <summary>Whether tombstones and markers are dropped after their delete horizon.</summary>
+    public bool RemovesExpired { get; set; }
+
+    /// <summary>The offset after the last batch from which a tombstone or a marker was dropped.</summary>
+    public Offset RemovedBelow { get; private set; }
 
     public long RecordsRead { get; private set; }
 
@@ -51,6 +57,8 @@ internal sealed class BatchFilter(CleaningRules rules)
         }
 
         bool isDropped = isObsolete && (!batch.IsControl || IsPastHorizon(batch));
+        if (isDropped && batch.IsControl && batch.Count > 0)
+            RemovedBelow = new Offset(batch.LastOffset + 1);
         bool staysEmpty = batch.LastOffset + 1 == rules.End.Value
             || (batch.HasProducerId && rules.LastRecords.TryGetValue(batch.ProducerId, out LastRecord last)
                 && last.IsIn(batch));
@@ -118,12 +126,16 @@ internal sealed class BatchFilter(CleaningRules rules)
     {
         if (record.Offset > rules.Map.LatestOffset)
             return true;
-        return record.HasKey && record.Offset >= rules.Map.OffsetOf(record.Key)
-            && (record.HasValue || !IsPastHorizon(batch));
+        if (!record.HasKey || record.Offset < rules.Map.OffsetOf(record.Key))
+            return false;
+        if (record.HasValue || !IsPastHorizon(batch))
+            return true;
+        RemovedBelow = new Offset(batch.LastOffset + 1);
+        return false;
     }
 
     private bool IsPastHorizon(scoped in RecordBatch batch) =>
-        batch.HasDeleteHorizon && batch.BaseTimestamp <= rules.Now.Milliseconds;
+        RemovesExpired && batch.HasDeleteHorizon && batch.BaseTimestamp <= rules.Now.Milliseconds;
 
     private void Rebuild(RecordBatch batch, ReadOnlySpan<byte> bytes, bool startsHorizon, CleanedSegment target)
     {

@@ -47,6 +47,9 @@ internal sealed class CleanedSegment : IDisposable
     /// <summary>Gives the form in which a batch is stored, for which it may use the buffer.</summary>
     public Func<ReadOnlySpan<byte>, PooledBuffer, ReadOnlySpan<byte>>? Encrypt { get; init; }
 
+    /// <summary>Limits what the segment may take of the volume; null for no limit.</summary>
+    public DiskSpace? Space { get; init; }
+
     public long Size => _written + _buffered;
 
     /// <summary>The offset after the last batch.</summary>
@@ -107,6 +110,7 @@ internal sealed class CleanedSegment : IDisposable
 
     private void Write(ReadOnlySpan<byte> bytes)
     {
+        Space?.Take(bytes.Length, isProduced: false);
         if (bytes.Length > _buffer.Length - _buffered)
             WriteBuffer();
         if (bytes.Length > _buffer.Length)

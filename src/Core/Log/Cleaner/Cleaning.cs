@@ -43,10 +43,13 @@ internal sealed class Cleaning : IDisposable
     }
 
     /// <summary>
-    /// Durably records that offsets may be missing below the given one. Called before any record is removed, because
-    /// otherwise a crash would leave a log that looks corrupt.
+    /// Durably records that offsets may be missing below the given one, and <see cref="PartitionLog.RemovedBelow"/>.
+    /// Called before any record is removed, because otherwise a crash would leave a log that looks corrupt.
     /// </summary>
     public Action<Offset> BeforeGaps { get; init; } = _ => { };
+
+    /// <summary>Whether every replica has the log's committed records, so that tombstones and markers may go.</summary>
+    public Func<bool> IsFullyReplicated { get; init; } = () => true;
 
     /// <summary>The offset up to which the log is clean.</summary>
     public Offset End { get; private set; }
@@ -180,10 +183,12 @@ internal sealed class Cleaning : IDisposable
     private IEnumerable<long> Clean(Segment[] group, BatchReader reader, BatchFilter filter)
     {
         _inProgress = group;
+        filter.RemovesExpired = IsFullyReplicated();
         using var cleaned = new CleanedSegment(
             _log.Disk, _log.Directory, group[0].BaseOffset, _log.Settings.IndexIntervalBytes)
         {
             Encrypt = (batch, buffer) => _log.Settings.Encrypts ? _log.Encrypt(batch, buffer, _now) : batch,
+            Space = _log.Space,
         };
         foreach (Segment segment in group)
         {
@@ -208,8 +213,27 @@ internal sealed class Cleaning : IDisposable
 
         cleaned.Flush();
         ThrowIfAbandoned();
-        if (!_log.Replace(group, cleaned, _gate, _truncations))
+        bool isReplaced = filter.RemovedBelow > group[0].BaseOffset
+            ? ReplaceRemoving(group, cleaned, filter.RemovedBelow)
+            : _log.Replace(group, cleaned, _gate, _truncations);
+        if (!isReplaced)
             throw new CleaningAbandonedException();
+    }
+
+    /// <summary>Swaps in a segment that lacks tombstones or markers, in a way that followers notice.</summary>
+    private bool ReplaceRemoving(Segment[] group, CleanedSegment cleaned, Offset removedBelow)
+    {
+        _log.AllowRemovals(removedBelow);
+        BeforeGaps(_target.FirstUncleanable);
+        _log.CountRemoval();
+        try
+        {
+            return _log.Replace(group, cleaned, _gate, _truncations);
+        }
+        finally
+        {
+            _log.CountRemoval();
+        }
     }
 
     /// <summary>

@@ -187,6 +187,13 @@ internal sealed class Segment : IRecordSource
     /// <summary>Defers checksum verification of the batches registered so far until they are read.</summary>
     public void LeaveUnverified() => _certainFrom = _size;
 
+    /// <summary>Makes the next read of any batch so far verify its checksum again.</summary>
+    public void Distrust()
+    {
+        LeaveUnverified();
+        _verified.Clear();
+    }
+
     /// <summary>Extends the segment over a damaged range, which stays in the file.</summary>
     public void Skip(DamagedRange damage)
     {
@@ -393,8 +400,7 @@ internal sealed class Segment : IRecordSource
             return;
         }
 
-        _certainFrom = Size; // data that is read from disk again is verified again
-        _verified.Clear();
+        Distrust(); // data that is read from disk again is verified again
         Volatile.Write(ref _indexes, null);
         Aborted.Release();
     }

@@ -73,7 +73,7 @@ internal sealed class DirectoryVerifier(
         foreach (string name in (string[])
         [
             RecoveryPoint, OffsetCheckpoint.LogStart, OffsetCheckpoint.HighWatermark, OffsetCheckpoint.Cleaner,
-            OffsetCheckpoint.Gaps, OffsetCheckpoint.Refill,
+            OffsetCheckpoint.Gaps, OffsetCheckpoint.Removals, OffsetCheckpoint.Refill,
         ])
         {
             if (disk.Exists(name))
@@ -165,7 +165,7 @@ internal sealed class DirectoryVerifier(
             findings.Note("leftover", "A partition that was being moved here from another data directory.");
         else if (name.EndsWith(".tmp", StringComparison.Ordinal))
             findings.Note("leftover", "An incomplete temporary file; it is never read.");
-        else if (!_checkpoints.ContainsKey(name)
+        else if (!_checkpoints.ContainsKey(name) && name != ScrubCheckpoint.FileName
             && name is not (MetaProperties or CleanShutdown or ".lock" or "bootstrap.checkpoint" or "lost+found")
             && name is not ("quorum.properties" or "decommissioned")
             && name is not (DataKeys.FileName or DataKeys.CopyName or "connector-secrets.key")

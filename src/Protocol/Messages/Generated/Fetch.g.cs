@@ -296,6 +296,10 @@ public sealed class FetchRequest : IMessage, IRecyclable
 
         public long HighWatermark { get; set; } = 9223372036854775807;
 
+        public bool WasCorrupt { get; set; }
+
+        public long DigestEndOffset { get; set; } = -1;
+
         public void Read(ref WireReader reader, short version)
         {
             var flexible = version >= 12;
@@ -325,6 +329,12 @@ public sealed class FetchRequest : IMessage, IRecyclable
                             break;
                         case 1 when version == 18:
                             HighWatermark = reader.Int64();
+                            break;
+                        case 10000 when version == 18:
+                            WasCorrupt = reader.Boolean();
+                            break;
+                        case 10001 when version == 18:
+                            DigestEndOffset = reader.Int64();
                             break;
                         default:
                             reader.Skip(size);
@@ -356,7 +366,9 @@ public sealed class FetchRequest : IMessage, IRecyclable
             {
                 var hasReplicaDirectoryId = version >= 17 && ReplicaDirectoryId != default;
                 var hasHighWatermark = version == 18 && HighWatermark != 9223372036854775807;
-                writer.UnsignedVarint((hasReplicaDirectoryId ? 1u : 0u) + (hasHighWatermark ? 1u : 0u));
+                var hasWasCorrupt = version == 18 && WasCorrupt != false;
+                var hasDigestEndOffset = version == 18 && DigestEndOffset != -1;
+                writer.UnsignedVarint((hasReplicaDirectoryId ? 1u : 0u) + (hasHighWatermark ? 1u : 0u) + (hasWasCorrupt ? 1u : 0u) + (hasDigestEndOffset ? 1u : 0u));
                 if (hasReplicaDirectoryId)
                 {
                     var start = writer.BeginTag(0);
@@ -367,6 +379,18 @@ public sealed class FetchRequest : IMessage, IRecyclable
                 {
                     var start = writer.BeginTag(1);
                     writer.Int64(HighWatermark);
+                    writer.EndTag(start);
+                }
+                if (hasWasCorrupt)
+                {
+                    var start = writer.BeginTag(10000);
+                    writer.Boolean(WasCorrupt);
+                    writer.EndTag(start);
+                }
+                if (hasDigestEndOffset)
+                {
+                    var start = writer.BeginTag(10001);
+                    writer.Int64(DigestEndOffset);
                     writer.EndTag(start);
                 }
             }
@@ -382,6 +406,8 @@ public sealed class FetchRequest : IMessage, IRecyclable
             PartitionMaxBytes = default;
             ReplicaDirectoryId = default;
             HighWatermark = 9223372036854775807;
+            WasCorrupt = default;
+            DigestEndOffset = -1;
         }
 
         public void Recycle()
@@ -645,6 +671,18 @@ public sealed class FetchResponse : IMessage, IRecyclable, IThrottled
 
         public RecordData Records { get; set; }
 
+        public long RemovedBelow { get; set; } = -1;
+
+        public int Removals { get; set; }
+
+        public long DamageEndOffset { get; set; } = -1;
+
+        public int DamageLeaderEpoch { get; set; } = -1;
+
+        public long VerifiedEndOffset { get; set; } = -1;
+
+        public long Digest { get; set; } = -1;
+
         public void Read(ref WireReader reader, short version)
         {
             var flexible = version >= 12;
@@ -679,6 +717,24 @@ public sealed class FetchResponse : IMessage, IRecyclable, IThrottled
                             break;
                         case 2:
                             SnapshotId = reader.Struct<SnapshotId>(version);
+                            break;
+                        case 10000 when version == 18:
+                            RemovedBelow = reader.Int64();
+                            break;
+                        case 10001 when version == 18:
+                            Removals = reader.Int32();
+                            break;
+                        case 10002 when version == 18:
+                            DamageEndOffset = reader.Int64();
+                            break;
+                        case 10003 when version == 18:
+                            DamageLeaderEpoch = reader.Int32();
+                            break;
+                        case 10004 when version == 18:
+                            VerifiedEndOffset = reader.Int64();
+                            break;
+                        case 10005 when version == 18:
+                            Digest = reader.Int64();
                             break;
                         default:
                             reader.Skip(size);
@@ -715,7 +771,13 @@ public sealed class FetchResponse : IMessage, IRecyclable, IThrottled
                 var hasDivergingEpoch = !(DivergingEpoch.Epoch == -1 && DivergingEpoch.EndOffset == -1);
                 var hasCurrentLeader = !(CurrentLeader.LeaderId == -1 && CurrentLeader.LeaderEpoch == -1);
                 var hasSnapshotId = !(SnapshotId.EndOffset == -1 && SnapshotId.Epoch == -1);
-                writer.UnsignedVarint((hasDivergingEpoch ? 1u : 0u) + (hasCurrentLeader ? 1u : 0u) + (hasSnapshotId ? 1u : 0u));
+                var hasRemovedBelow = version == 18 && RemovedBelow != -1;
+                var hasRemovals = version == 18 && Removals != 0;
+                var hasDamageEndOffset = version == 18 && DamageEndOffset != -1;
+                var hasDamageLeaderEpoch = version == 18 && DamageLeaderEpoch != -1;
+                var hasVerifiedEndOffset = version == 18 && VerifiedEndOffset != -1;
+                var hasDigest = version == 18 && Digest != -1;
+                writer.UnsignedVarint((hasDivergingEpoch ? 1u : 0u) + (hasCurrentLeader ? 1u : 0u) + (hasSnapshotId ? 1u : 0u) + (hasRemovedBelow ? 1u : 0u) + (hasRemovals ? 1u : 0u) + (hasDamageEndOffset ? 1u : 0u) + (hasDamageLeaderEpoch ? 1u : 0u) + (hasVerifiedEndOffset ? 1u : 0u) + (hasDigest ? 1u : 0u));
                 if (hasDivergingEpoch)
                 {
                     var start = writer.BeginTag(0);
@@ -734,6 +796,42 @@ public sealed class FetchResponse : IMessage, IRecyclable, IThrottled
                     SnapshotId.Write(writer, version);
                     writer.EndTag(start);
                 }
+                if (hasRemovedBelow)
+                {
+                    var start = writer.BeginTag(10000);
+                    writer.Int64(RemovedBelow);
+                    writer.EndTag(start);
+                }
+                if (hasRemovals)
+                {
+                    var start = writer.BeginTag(10001);
+                    writer.Int32(Removals);
+                    writer.EndTag(start);
+                }
+                if (hasDamageEndOffset)
+                {
+                    var start = writer.BeginTag(10002);
+                    writer.Int64(DamageEndOffset);
+                    writer.EndTag(start);
+                }
+                if (hasDamageLeaderEpoch)
+                {
+                    var start = writer.BeginTag(10003);
+                    writer.Int32(DamageLeaderEpoch);
+                    writer.EndTag(start);
+                }
+                if (hasVerifiedEndOffset)
+                {
+                    var start = writer.BeginTag(10004);
+                    writer.Int64(VerifiedEndOffset);
+                    writer.EndTag(start);
+                }
+                if (hasDigest)
+                {
+                    var start = writer.BeginTag(10005);
+                    writer.Int64(Digest);
+                    writer.EndTag(start);
+                }
             }
         }
 
@@ -750,6 +848,12 @@ public sealed class FetchResponse : IMessage, IRecyclable, IThrottled
             AbortedTransactions = RecycledList.Emptied(AbortedTransactions);
             PreferredReadReplica = -1;
             Records = default;
+            RemovedBelow = -1;
+            Removals = default;
+            DamageEndOffset = -1;
+            DamageLeaderEpoch = -1;
+            VerifiedEndOffset = -1;
+            Digest = -1;
         }
 
         public void Recycle()

@@ -111,13 +111,14 @@ public sealed class ActiveControllerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void AFullDiskRefusesAllButDeletions(bool isLogFull)
+    public void AFullDiskRefusesAllButDeletionsAndRetention(bool isLogFull)
     {
         Create("t");
         (_log.IsFull, _fixture.Disk.IsFull) = (isLogFull, !isLogFull);
 
         Assert.Equal(ErrorCode.KafkaStorageError, Create("u").ErrorCode);
-        Assert.Equal(ErrorCode.KafkaStorageError, Alter("t", "retention.ms", "5").ErrorCode);
+        Assert.Equal(ErrorCode.KafkaStorageError, Alter("t", "segment.ms", "5").ErrorCode);
+        Assert.Equal(ErrorCode.None, Alter("t", "retention.ms", "5").ErrorCode);
         Assert.Null(_fixture.Topics.Find("u"));
         var id = 0L;
         new ProducerIds(_controller, _metadata).Next((next, _) => id = next);
@@ -132,7 +133,7 @@ public sealed class ActiveControllerTests
         Assert.False(_controller.IsDiskFull);
         Assert.Equal(
             [
-                "The disk is full: metadata changes are rejected, except topic deletions.",
+                "The disk is full: metadata changes are rejected, except topic deletions and retention.",
                 "Metadata changes are accepted again.",
             ],
             _told);

@@ -11,6 +11,7 @@ using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
 using Millrace.Protocol;
+using Millrace.Protocol.Encryption;
 using Millrace.Protocol.Wire;
 using Millrace.Shared.Simulated;
 
@@ -49,6 +50,8 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
     public string? ClusterId { get; set; }
 
     public Dictionary<string, string> Settings { get; } = new() { ["node.id"] = $"{id}" };
+
+    public MasterKeys? MasterKeys { get; set; }
 
     public IAuditLog Audit { get; set; } = IAuditLog.None;
 
@@ -189,7 +192,7 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
                 Cluster = machine(Loop),
                 Randomness = Randomness.Machine,
                 MemberIds = new MemberIds(),
-                LogDirectory = new SimLogDirectory(),
+                LogDirectory = new SimLogDirectory { Disk = Disk },
                 Audit = Audit,
                 Log = notice =>
                 {
@@ -197,7 +200,7 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
                     Log.Add(notice.Text);
                 },
             },
-            new BrokerSettings(Settings),
+            new BrokerSettings(Settings) { MasterKeys = MasterKeys },
             _wereLogsClosed);
         _wereLogsClosed = false;
     }
