@@ -29,6 +29,7 @@ internal sealed class Replicator(
     private const long RepairMs = 30_000;
 
     private readonly ReplicaFetchers _fetchers = new(setup, loops.Fetchers);
+    private readonly RepeatedWork _work = new(setup.Log);
     private ConfigsImage? _configs;
     private int _isrChanges; // in the image that is being published
 
@@ -79,7 +80,20 @@ internal sealed class Replicator(
 
     /// <summary>Creates what compares the replicas of a directory for its scrub.</summary>
     public IReplicaComparison NewComparison(LogDir directory) =>
-        new ReplicaComparison(setup, directory.Cleaner, Refill);
+        new ReplicaComparison(setup, directory.Cleaner, ReplaceOutvoted);
+
+    /// <summary>The replica's records are valid, and a majority can be wrong, so they are copied first.</summary>
+    private void ReplaceOutvoted(Partition replica, Offset from) => replica.Directory!.Maintenance.Post(() =>
+    {
+        var isUnderWay = replica.Log.LostFrom != Offset.None && replica.Log.LostFrom <= from;
+        if (isUnderWay || from >= replica.Log.LogEndOffset)
+            return;
+        var hasCopy = _work.Try(
+            () => DiscardedRecords.Keep(replica, from, setup.Log), $"The end of {replica.Id}",
+            "can't be copied before it is discarded", "is copied");
+        if (hasCopy)
+            Refill(replica, from);
+    });
 
     /// <summary>Makes a replica fetch everything from an offset again, as soon as it is a follower.</summary>
     private void Refill(Partition replica, Offset from)

@@ -49,6 +49,30 @@ public sealed class ReplicationTests
         Assert.Equal(0, await Metric(cluster[1], "kafka_server_replicamanager_underreplicatedpartitions"));
     }
 
+    [Fact]
+    public async Task TheScrubRepairsTheFileOfAFollowerThatNoClientReads()
+    {
+        await using var cluster = new MillraceCluster("log.scrub.interval.ms=1000");
+        await cluster.StartAll();
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = cluster.Bootstrap })
+            .SetLogHandler((_, _) => { }).Build();
+        await admin.CreateTopicsAsync(
+            [new() { Name = Topic, NumPartitions = 1, ReplicasAssignments = new() { [0] = [1, 2, 3] } }]);
+        await Produce(cluster[1].Bootstrap, [new string('x', 10_000), "second", "third"]);
+        var segment = Path.Combine(cluster[3].Data, $"{Topic}-0", "00000000000000000000.log");
+        int Position() => File.Exists(segment) ? File.ReadAllBytes(segment).AsSpan().IndexOf("second"u8) : -1;
+        await Poll.Until(() => Position() >= 0, () => cluster.Errors);
+        var position = Position();
+
+        using (var file = File.OpenHandle(segment, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+            RandomAccess.Write(file, "S"u8, position);
+
+        await Poll.Until(
+            () => cluster[3].AllErrors.Contains("offsets 1 to 1 were repaired", StringComparison.Ordinal),
+            () => cluster.Errors);
+        Assert.Equal(position, Position());
+    }
+
     private static async Task Produce(string bootstrap, string[] values)
     {
         using var producer = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = bootstrap })

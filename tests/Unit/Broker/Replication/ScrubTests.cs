@@ -43,8 +43,13 @@ public sealed class ScrubTests
         ChangeSecondRecord(topic, node);
 
         Assert.Equal("0:a 1:x 2:c", topic.Records(node));
+        var changed = Bytes(topic, node)[..(3 * BatchBytes)];
         topic.AwaitRecords("0:a 1:b 2:c");
         Assert.Equal([node], Enumerable.Range(1, 3).Where(id => topic.Replica(id).Log.Truncations > 0));
+        AwaitLine(topic, node, "(records_discarded)");
+        var folder = $"discarded/t-0/{Assert.Single(topic[node].Disk.List("discarded/t-0"))}";
+        byte[] kept = [.. topic[node].Disk.Content($"{folder}/{Path.GetFileName(ReplicatedTopic.FirstSegment)}")];
+        Assert.Equal(changed, kept);
     }
 
     [Fact]
