@@ -64,6 +64,8 @@ internal enum Rare
     StoreAway,
     Reassigned,
     ReassignmentCancelled,
+    TombstoneRemoved,
+    ReserveReached,
     DirectoryFailed,
     DirectoryAbsent,
     DirectoryReplaced,

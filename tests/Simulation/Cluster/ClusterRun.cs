@@ -18,6 +18,8 @@ internal sealed class ClusterRun(World world)
 
     public void Run()
     {
+        var lateReplicas = LateReplicas.Of(world);
+        var fullDisks = FullDisks.Of(world);
         foreach (var node in world.Nodes)
         {
             if (world.Scenario.Cluster!.Faults.Contains(ClusterFault.FailingDirectory))
@@ -29,8 +31,10 @@ internal sealed class ClusterRun(World world)
         AwaitHealth("the cluster does not form");
         if (world.Failure is not null)
             return;
+        lateReplicas?.Start();
         var workload = new Workload(world);
         workload.Start();
+        fullDisks?.Start();
         var nemesis = new Nemesis(world, _members);
         nemesis.Start();
         if (world.Scenario.Cluster!.RestoresControllers)
@@ -49,6 +53,8 @@ internal sealed class ClusterRun(World world)
         Await(replicas.WhyNotSettled, "the replicas differ");
         if (world.Failure is null)
             replicas.Check();
+        if (world.Failure is null)
+            lateReplicas?.Check();
     }
 
     private void Observe()

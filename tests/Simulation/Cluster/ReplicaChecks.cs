@@ -67,7 +67,7 @@ internal sealed class ReplicaChecks(World world)
     }
 
     /// <summary>Adds the batches by their base offsets. Returns why the log cannot be read, or null.</summary>
-    private static string? Read(Partition replica, SortedDictionary<long, byte[]> batches)
+    public static string? Read(Partition replica, SortedDictionary<long, byte[]> batches)
     {
         var log = replica.Log;
         for (var at = log.LogStartOffset; at < log.LogEndOffset;)

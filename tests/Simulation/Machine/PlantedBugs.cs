@@ -25,6 +25,8 @@ internal enum PlantedBug
     FollowerPromotesItself,
     NoDivergenceCheck,
     RemoteMarkersAlwaysCommit,
+    CleanerIgnoresReplicas,
+    ReserveIgnored,
     FollowerNeverRejoins,
     RestoredEtcdIsTrusted,
     RestoredDiskIsTrusted,

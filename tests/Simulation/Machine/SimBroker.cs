@@ -185,7 +185,10 @@ internal sealed partial class SimBroker
         Peers = new Peers(Sockets),
         Randomness = _world.Ids,
         MemberIds = _world.Ids,
-        LogDirectory = new SimLogDirectory(),
+        LogDirectory = new SimLogDirectory
+        {
+            Disk = Cluster.FullDisks.Applies(_world) && _world.Bug != PlantedBug.ReserveIgnored ? Node.Disk : null,
+        },
         Log = Log,
     };
 
