@@ -60,10 +60,11 @@ internal sealed partial class PartitionLog
         foreach (Segment segment in _segments.Where(it => it.NextOffset > offset))
         {
             long start = segment.ScanTo(offset, window).Next;
+            long size = segment.Size; // A leader may still append.
             using IDiskFile copy = DiskFiles.Replace(_disk, folder + segment.Path[segment.Path.LastIndexOf('/')..], []);
-            for (long at = start; at < segment.Size; at += CopyBytes)
+            for (long at = start; at < size; at += CopyBytes)
             {
-                Span<byte> part = buffer.AsSpan(0, (int)Math.Min(CopyBytes, segment.Size - at));
+                Span<byte> part = buffer.AsSpan(0, (int)Math.Min(CopyBytes, size - at));
                 segment.Read(at, part);
                 copy.Write(at - start, part);
             }
