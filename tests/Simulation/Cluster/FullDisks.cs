@@ -1,4 +1,5 @@
 using Millrace.Shared.Simulated;
+using Millrace.Simulation.Machine;
 
 namespace Millrace.Simulation.Cluster;
 
