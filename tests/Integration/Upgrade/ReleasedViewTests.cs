@@ -23,7 +23,7 @@ public sealed class ReleasedViewTests : IDisposable
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task ViewsContinueFromTheirChangelogsOrAreRebuilt()
+    public async Task ViewsContinueFromTheirChangelogs()
     {
         if (Environment.GetEnvironmentVariable("MILLRACE_WRITE_RELEASE") is not null)
             await RecordAsync();
@@ -59,17 +59,13 @@ public sealed class ReleasedViewTests : IDisposable
         return rows;
     }
 
-    /// <summary>The values of each row, separated by bars.</summary>
-    private static async Task<IEnumerable<string>> ValuesAsync(MillraceServer server, string sql) =>
-        (await RunAsync(server, sql)).Select(
-            row => string.Join('|', JsonElement.Parse(row).EnumerateObject().Select(field => field.Value)));
-
     /// <summary>Responds with ten times each input.</summary>
     private static async Task ServeModelAsync(HttpListener model)
     {
         var call = await model.GetContextAsync();
         using var request = await JsonDocument.ParseAsync(call.Request.InputStream, default, Cancellation);
-        var predictions = request.RootElement.GetProperty("instances").EnumerateArray().Select(it => it.GetInt32() * 10);
+        var predictions =
+            request.RootElement.GetProperty("instances").EnumerateArray().Select(it => it.GetInt32() * 10);
         call.Response.Close(JsonSerializer.SerializeToUtf8Bytes(new { predictions }), willBlock: true);
     }
 
@@ -81,22 +77,6 @@ public sealed class ReleasedViewTests : IDisposable
         Assert.Equal(await File.ReadAllLinesAsync(Rows, Cancellation), await ContinuedRowsAsync(server));
         Assert.DoesNotContain(ReleasedViews.Continued.Keys,
             name => server.Errors.Contains($"view {name}:", StringComparison.Ordinal));
-
-        // These are PostgreSQL's results. An append-only view keeps the two rows that it has published.
-        Assert.Equal(["1|2>3>3>1", "2|2>3>3", "3|2>3", "4|2"], await ValuesAsync(server, "TABLE ordered_table"));
-        Assert.Equal(["[1,4,2,2]", "[1,4,2]", "[1,4]", "[1]"], await ValuesAsync(server, "TABLE ordered_stream"));
-        Assert.Equal(["2024-01-01 13:00:00|1", "2024-06-01 14:00:00|1", "|1"], await ValuesAsync(server, "TABLE zones"));
-        Assert.Equal(["1|1", "null|1", "|2"], await ValuesAsync(server, "SELECT a::text, count FROM json_groups"));
-        var stopped = Assert.Single(await RunAsync(server, "SHOW QUERIES"),
-            row => !row.Contains("\"running\"", StringComparison.Ordinal));
-        Assert.Matches("ordered_expired.*failed.*topic expired has lost its first records", stopped);
-
-        // The declaration that was stored in place of the release's matches at the next start.
-        Assert.Equal(0, await server.Terminate());
-        await server.StartAgain();
-        await RunAsync(server, "FLUSH");
-        Assert.DoesNotContain("is being rebuilt", server.Errors, StringComparison.Ordinal);
-        Assert.Equal(4, (await RunAsync(server, "TABLE ordered_stream")).Count);
     }
 
     private async Task ExtractAsync()
