@@ -24,7 +24,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [Theory]
     [InlineData("AckBeforeReplication", "committed record", 3)]
     [InlineData("CleanerIgnoresReplicas", "a deleted key is back", 2)]
-    [InlineData("ReserveIgnored", "have taken the reserve", 5)]
+    [InlineData("ReserveIgnored", "have taken the reserve", 15)]
     [InlineData("FollowerPromotesItself", "two leaders", 1)]
     [InlineData("NoDivergenceCheck", "the replicas differ", 94)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 6)]

@@ -57,7 +57,8 @@ public sealed class CopiedRecordsTests
         foreach (var topic in Copies)
         {
             await cluster.Configs.AlterAsync(new ConfigResource(ConfigResourceType.Topic, topic),
-                new Dictionary<string, string?> { ["copy.source.topics"] = null });
+                new Dictionary<string, string?> { ["copy.source.topics"] = null },
+                cancellation: TestContext.Current.CancellationToken);
             await UntilShown(ann, $"/topics/{topic}/records?from=earliest", Private);
         }
 

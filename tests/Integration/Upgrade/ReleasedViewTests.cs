@@ -96,7 +96,8 @@ public sealed class ReleasedViewTests : IDisposable
             await RunAsync(server, $"CREATE MATERIALIZED VIEW {name} AS {query}");
         await RunAsync(server, $"{ReleasedViews.Insert}; FLUSH");
         await served;
-        using (var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = server.Bootstrap }).Build())
+        var client = new AdminClientConfig { BootstrapServers = server.Bootstrap };
+        using (var admin = new AdminClientBuilder(client).Build())
             await admin.DeleteRecordsAsync([new TopicPartitionOffset("expired", 0, 1)], new DeleteRecordsOptions());
         Assert.Equal(0, await server.Terminate());
         await using (var archive = new GZipStream(File.Create(Archive), CompressionLevel.SmallestSize))

@@ -85,7 +85,7 @@ internal static class ReleasedViews
         ["predictions"] = $"SELECT id, predict('{Model}', id) AS score FROM d",
     };
 
-    /// <summary>The views whose results were wrong, so that their state cannot simply continue.</summary>
+    /// <summary>The views whose results in the release differ from PostgreSQL's, and are not compared.</summary>
     public static IReadOnlyDictionary<string, string> Corrected { get; } = new Dictionary<string, string>
     {
         ["ordered_table"] = "SELECT id, string_agg(n::text, '>') OVER (ORDER BY id DESC) FROM t",

@@ -1,7 +1,5 @@
 using Millrace.Core.Controller;
-using Millrace.Core.Log;
 using Millrace.Core.Model;
-using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster.Quorum;
 

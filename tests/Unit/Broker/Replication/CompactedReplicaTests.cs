@@ -4,7 +4,6 @@ using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
-using Millrace.Protocol.Wire;
 
 namespace Millrace.Unit.Broker.Replication;
 
