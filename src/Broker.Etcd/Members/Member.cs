@@ -88,7 +88,8 @@ internal sealed class Member : IDisposable
             {
                 var code = await process.Exited;
                 _log($"etcd exited with code {code.As("exit_code")} and is restarted: "
-                    + $"{(process.Reason ?? "it gave no reason").As("reason")}.");
+                    + $"{(process.Reason ?? "it gave no reason").As("reason")}. "
+                    + $"Its data is in {_folder.Path.As("path")}.");
                 var version = await EtcdProcess.VersionAsync(_command[^1], stop);
                 Watch.ReportExit(version, process.Reason ?? $"it exited with code {code}", RemedyFor(process));
                 _folder.Reconcile();

@@ -61,7 +61,8 @@ internal sealed partial class PartitionLog
         {
             long start = segment.ScanTo(offset, window).Next;
             long size = segment.Size; // A leader may still append.
-            using IDiskFile copy = DiskFiles.Replace(_disk, folder + segment.Path[segment.Path.LastIndexOf('/')..], []);
+            string name = segment.Path[(segment.Path.LastIndexOf('/') + 1)..] + ".log";
+            using IDiskFile copy = DiskFiles.Replace(_disk, $"{folder}/{name}", []);
             for (long at = start; at < size; at += CopyBytes)
             {
                 Span<byte> part = buffer.AsSpan(0, (int)Math.Min(CopyBytes, size - at));
