@@ -159,7 +159,7 @@ public sealed class StreamTests(SharedMongo mongo)
 
     /// <summary>The lookup finds no document if it was deleted since (apache/paimon#9336).</summary>
     [Fact]
-    public async Task AnUpdateWithoutItsDocumentIsFlattenedAndVerified()
+    public async Task TheUpdateOfADeletedDocumentIsNotFlattenedToARow()
     {
         await using var capture = await mongo.NewAsync("transforms=t",
             "transforms.t.type=io.debezium.connector.mongodb.transforms.ExtractNewDocumentState");
@@ -168,7 +168,7 @@ public sealed class StreamTests(SharedMongo mongo)
         await capture.RunAsync($"[{Set(1, "n: 1")}, {{delete: 'a', deletes: [{{q: {{_id: 1}}, limit: 1}}]}}]");
 
         await capture.VerifiedAsync();
-        Assert.Equal(["""{"_id":1}""", """{"_id":2}""", """{"n":1,"_id":1}""", null],
+        Assert.Equal(["""{"_id":1}""", """{"_id":2}""", null],
             capture.Records("a").Select(record => record.Value));
     }
 

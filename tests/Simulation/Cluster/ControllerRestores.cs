@@ -70,7 +70,10 @@ internal sealed class ControllerRestores(World world, Members members)
         }
 
         var layout = Read(newest, newest.Disk).Layout;
-        var isSameLayout = world.Nodes.All(node => Read(node, backup.Disks[node.Id - 1]).Layout == layout);
+
+        // Epochs can repeat if all nodes return from before a recent rebuild: a limit in docs/operate/recovery.md.
+        var isSameLayout = older.Cluster == store.Cluster
+            && world.Nodes.All(node => Read(node, backup.Disks[node.Id - 1]).Layout == layout);
         var restored = world.Nodes
             .Where(node => isSameLayout || (node != newest && node.Id <= world.Scenario.Cluster!.Voters)).ToList();
 
