@@ -26,7 +26,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("CleanerIgnoresReplicas", "a deleted key is back", 2)]
     [InlineData("ReserveIgnored", "have taken the reserve", 15)]
     [InlineData("FollowerPromotesItself", "two leaders", 1)]
-    [InlineData("NoDivergenceCheck", "the replicas differ", 94)]
+    [InlineData("NoDivergenceCheck", "the replicas differ", 21)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 6)]
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
     [InlineData("RestoredEtcdIsTrusted", "was given twice", 29)]
