@@ -204,8 +204,9 @@ internal sealed class Round
         _broker.Told.Clear();
     }
 
-    /// <summary>Settings that a request changed may let records go.</summary>
+    /// <summary>Settings that a request changed may let records go. The scrub must find nothing.</summary>
     private static bool IsExpected(string line) =>
         line.StartsWith("Retention", StringComparison.Ordinal)
+        || line.EndsWith("Damaged ranges: 0. Ranges that differ from other replicas: 0.", StringComparison.Ordinal)
         || line.StartsWith("After an unclean shutdown", StringComparison.Ordinal);
 }
