@@ -357,9 +357,10 @@ public sealed class NodeTests : IDisposable
     /// <summary>The client reads to the end, which comes though it wants more.</summary>
     private static bool IsClosed(Socket client, ReadOnlySpan<byte> sent)
     {
+        // .NET reports a blocking send that is reset midway as timed out, so only the read tells what happened.
+        client.Send(sent, SocketFlags.None, out _);
         try
         {
-            client.Send(sent);
             var bytes = new byte[1 << 16];
             while (client.Receive(bytes) > 0)
             {
@@ -369,7 +370,7 @@ public sealed class NodeTests : IDisposable
         }
         catch (SocketException closed)
         {
-            return closed.SocketErrorCode is SocketError.ConnectionReset or SocketError.Shutdown;
+            return closed.SocketErrorCode is SocketError.ConnectionReset;
         }
     }
 
