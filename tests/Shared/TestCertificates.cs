@@ -34,8 +34,8 @@ internal sealed class TestCertificates : IDisposable
     public string[] ServerSettings => [$"ssl.keystore.location={ServerFile}", $"ssl.truststore.location={CaFile}"];
 
     /// <summary>A CA's certificate with its key; self-signed if there is no issuer.</summary>
-    public static X509Certificate2 NewAuthority(string subject, X509Certificate2? issuer) =>
-        Sign(subject, issuer, days: 300, new X509BasicConstraintsExtension(true, false, 0, critical: true));
+    public static X509Certificate2 NewAuthority(string subject, X509Certificate2? issuer, int days = 300) =>
+        Sign(subject, issuer, days, new X509BasicConstraintsExtension(true, false, 0, critical: true));
 
     /// <summary>A certificate with its key. A negative number of days makes one that has expired.</summary>
     public static X509Certificate2 Issue(

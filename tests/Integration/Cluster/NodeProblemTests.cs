@@ -44,6 +44,7 @@ public sealed class NodeProblemTests
         using var expired = certificates.Server("CN=node", days: -1);
         using var valid = certificates.Server("CN=node");
         await using var server = MillraceServer.In(Path.Combine(Path.GetDirectoryName(certificates.CaFile)!, "data"),
+            "--set", $"listener.name.https.ssl.truststore.location={certificates.CaFile}",
             "--set", $"listener.name.https.ssl.keystore.location={certificates.Pem("https.pem", expired)}");
         server.HttpScheme = "https://";
         await server.StartAgain();
@@ -54,6 +55,10 @@ public sealed class NodeProblemTests
         Assert.Contains("certificate of listener HTTPS was valid only until", status, StringComparison.Ordinal);
         certificates.Pem("https.pem", valid);
         await command.Run("cluster status --wait 120");
+
+        using var endingSoon = TestCertificates.NewAuthority(certificates.Authority.Subject, issuer: null, days: 5);
+        certificates.Write("ca.pem", endingSoon.ExportCertificatePem());
+        await UntilStatus(command, "CN=Test CA in the chain of listener HTTPS is valid only until");
     }
 
     [Fact]

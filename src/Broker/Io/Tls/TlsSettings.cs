@@ -36,6 +36,7 @@ internal sealed class TlsSettings
             own.RemoveAt(0);
             own.AddRange(_trusted); // It may complete the chain.
             _own = SslStreamCertificateContext.Create(Certificate, own, offline: true);
+            FirstToExpire = ChainOf(Certificate, own).MinBy(certificate => certificate.NotAfter);
         }
         else if (protocol is not null)
         {
@@ -55,9 +56,9 @@ internal sealed class TlsSettings
     /// <summary>The own certificate; null only for outbound connections without one.</summary>
     public X509Certificate2? Certificate { get; }
 
-    /// <summary>The own certificate, or an issuer that is sent with it and expires sooner.</summary>
-    public X509Certificate2? FirstToExpire =>
-        _own?.IntermediateCertificates.Prepend(Certificate!).MinBy(certificate => certificate.NotAfter);
+    /// <summary>The own certificate, or one of its issuers in the key store or truststore that expires sooner.
+    /// </summary>
+    public X509Certificate2? FirstToExpire { get; }
 
     public bool HasTruststore => _trusted.Count > 0;
 
@@ -118,6 +119,17 @@ internal sealed class TlsSettings
                     ? $"does not name the host {host}"
                     : null)),
     };
+
+    /// <summary>Of several issuers with one name, as while a CA is being renewed, takes the one that lasts longest.
+    /// </summary>
+    private static List<X509Certificate2> ChainOf(X509Certificate2 certificate, X509Certificate2Collection issuers)
+    {
+        List<X509Certificate2> chain = [certificate];
+        while (issuers.Where(issuer => issuer.Subject == chain[^1].Issuer).MaxBy(issuer => issuer.NotAfter) is { } next
+            && !chain.Contains(next))
+            chain.Add(next);
+        return chain;
+    }
 
     [SuppressMessage("Security", "CA5398", Justification = "The operator chooses among the two current versions.")]
     private static SslProtocols Protocols(ListenerConfig config, KeyStores stores)
