@@ -44,6 +44,9 @@ public sealed class Notice
     /// <summary>The problem whose end this message reports, if any.</summary>
     public (string Kind, string Subject)? Resolved { get; internal set; }
 
+    /// <summary>The state of the node's etcd member that this message reports, if any.</summary>
+    public MemberStatus? Member { get; internal set; }
+
     public string Text => _text.ToString();
 
     /// <summary>The text without its values. The rate limit counts messages by it.</summary>

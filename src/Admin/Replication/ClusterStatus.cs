@@ -12,6 +12,9 @@ public sealed record ClusterStatus(
     /// <summary>What the nodes report about themselves, errors first. Apache Kafka reports nothing.</summary>
     public IReadOnlyList<NodeProblem> Problems { get; init; } = [];
 
+    /// <summary>The etcd members that the voters run. External etcd and voters of release 0.2.0 report none.</summary>
+    public IReadOnlyList<MemberStatus> Members { get; init; } = [];
+
     public IEnumerable<PartitionStatus> Offline => Partitions.Where(partition => partition.Leader < 0);
 
     public IEnumerable<PartitionStatus> UnderMinIsr => Partitions.Where(partition => partition.IsUnderMinIsr);
@@ -23,6 +26,7 @@ public sealed record ClusterStatus(
     /// <summary>Whether every node is up and reports no error, and every replica is in sync.</summary>
     public bool IsHealthy => Brokers.All(broker => broker.IsUp) && !Offline.Any() && !UnderReplicated.Any()
         && Problems.All(it => it.Problem.Severity != ProblemSeverity.Error)
+        && Members.All(member => member.Version is not null)
         && (Quorum is null || (Quorum.Leader >= 0 && Quorum.Voters.All(voter => voter.IsUp)));
 }
 

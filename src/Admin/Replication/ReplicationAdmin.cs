@@ -61,6 +61,7 @@ public sealed class ReplicationAdmin
             Problems = [.. NodeProblem.FromJson(problems)
                 .DistinctBy(it => (it.Node, it.Problem.Kind, it.Problem.Subject))
                 .OrderBy(it => it.Problem.Severity).ThenBy(it => it.Node)],
+            Members = [.. MemberStatus.FromJson(problems).DistinctBy(member => member.Voter)],
         };
     }
 

@@ -33,6 +33,7 @@ internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
 
     public async Task RunAsync(CancellationToken stop)
     {
+        MemberStatus.Report(log, version: null);
         while (true)
         {
             await CheckAsync(stop);
@@ -85,6 +86,8 @@ internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
     {
         if (_isReported)
             log.Resolve(Kind);
+        if (_whyDown is not null)
+            MemberStatus.Report(log, _version ?? "unknown");
         _isReported = false;
         _whyDown = null;
         _silence.Reset();

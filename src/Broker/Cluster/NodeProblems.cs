@@ -2,7 +2,7 @@ using Millrace.Protocol;
 
 namespace Millrace.Broker.Cluster;
 
-/// <summary>The current problems of this node, collected from its log. Thread-safe.</summary>
+/// <summary>This node's current problems and its etcd member's state, collected from its log. Thread-safe.</summary>
 internal sealed class NodeProblems
 {
     /// <summary>Bounds the size of a heartbeat. The log and the metrics have the others.</summary>
@@ -13,6 +13,9 @@ internal sealed class NodeProblems
 
     /// <summary>Increases with each change.</summary>
     public int Version { get; private set; }
+
+    /// <summary>Null on a node that runs no etcd member.</summary>
+    public MemberStatus? Member { get; private set; }
 
     public IReadOnlyList<Problem> Current
     {
@@ -26,15 +29,16 @@ internal sealed class NodeProblems
     /// <summary>Returns a log that records problems here, and passes on everything but their repetitions.</summary>
     public Action<Notice> Watch(Action<Notice> log) => notice =>
     {
-        if (notice is { Problem: null, Resolved: null } || Apply(notice))
+        if (notice is { Problem: null, Resolved: null, Member: null } || Apply(notice))
             log(notice);
     };
 
-    /// <summary>The problems as the entries of a tagged field.</summary>
+    /// <summary>The problems and the member as the entries of a tagged field.</summary>
     public List<string> ToJson(int nodeId) => Version == 0 ? [] :
     [
         .. Current.GroupBy(problem => problem.Kind).SelectMany(kind => Limited([.. kind.OrderBy(it => it.Severity)]))
             .Select(problem => new NodeProblem(nodeId, problem).ToJson()),
+        .. Member is { } member ? [(member with { Voter = nodeId }).ToJson()] : Array.Empty<string>(),
     ];
 
     private static IEnumerable<Problem> Limited(List<Problem> ofKind) => ofKind.Count <= MaxSentPerKind
@@ -57,6 +61,12 @@ internal sealed class NodeProblems
                 if (_problems.GetValueOrDefault(key) == problem)
                     return false;
                 _problems[key] = problem;
+            }
+            else if (notice.Member is { } member)
+            {
+                if (Member == member)
+                    return false;
+                Member = member;
             }
             else if (!_problems.Remove(notice.Resolved!.Value))
             {

@@ -245,12 +245,19 @@ public static class BrokerMetrics
         },
     };
 
+    internal static readonly MetricTable<MemberStatus> Members = new(
+        "etcd members", ["version"], it => [it.Version ?? ""])
+    {
+        { Gauge, "millrace_etcd_member_info", "1 on a voter whose etcd member has served since its start.", _ => 1 },
+    };
+
     /// <summary>All metric tables of a node.</summary>
     public static IReadOnlyList<MetricTable> Tables =>
     [
         Requests, Errors, Clients, Security, Storage, DirectoryMetrics.Directories, Cluster, Brokers, Problems,
-        TopicMetrics.Topics, TopicMetrics.Partitions, TopicMetrics.Leaders, GroupMetrics.Groups, GroupMetrics.States,
-        GroupMetrics.Topics, GroupMetrics.Partitions, TransactionMetrics.States, TransactionMetrics.All,
+        Members, TopicMetrics.Topics, TopicMetrics.Partitions, TopicMetrics.Leaders, GroupMetrics.Groups,
+        GroupMetrics.States, GroupMetrics.Topics, GroupMetrics.Partitions, TransactionMetrics.States,
+        TransactionMetrics.All,
     ];
 
     private static double? Limit(IEnumerable<MemoryBudget> budgets) =>

@@ -87,6 +87,7 @@ internal sealed record NodeMetrics(
             .. BrokerMetrics.Cluster.Read([this]),
             .. BrokerMetrics.Brokers.Read([this]),
             .. BrokerMetrics.Problems.Read(Apis.Problems.Current.GroupBy(it => (it.Kind, it.Severity))),
+            .. BrokerMetrics.Members.Read(Apis.Problems.Member is { Version: not null } member ? [member] : []),
             .. TopicMetrics.Topics.Read(topics.Topics),
             .. TopicMetrics.Partitions.Read(topics.Open),
             .. TopicMetrics.Leaders.Read(topics.Open),

@@ -39,13 +39,16 @@ public sealed class VoterTests
         var status = await Run(cluster, 1, "cluster", "status", "--wait", "1");
         Assert.Contains($"node 3: This voter's etcd member (version {version}) does not run", status, Ordinal);
         Assert.Contains("node3:0", status, Ordinal);
+        Assert.Matches(@"(?m)^ *3 .* starting *$", status);
         Assert.Contains(Kind, await Run(cluster, 1, "doctor", "-o", "json"), Ordinal);
         await Responds(voter, "/metrics", $"millrace_node_problems{{kind=\"{Kind}\",severity=\"error\"}} 1");
         await Responds(voter, "/readyz", "200 ok");
         await Responds(voter, "/readyz?rejoined", "503 This voter's etcd member");
 
         Directory.Delete(socket, recursive: true);
-        await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        status = await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        Assert.Equal(3, status.Split('\n').Count(line => line.TrimEnd().EndsWith(version, Ordinal)));
+        await Responds(voter, "/metrics", $"millrace_etcd_member_info{{version=\"{version}\"}} 1");
         await Responds(voter, "/readyz?rejoined", "200 ok");
         Assert.False(proxy.Pending());
     }

@@ -110,6 +110,7 @@ internal static class ClusterStatusCommand
     {
         var broker = status.Brokers.FirstOrDefault(it => it.Id == id);
         var voter = status.Quorum?.Voters.FirstOrDefault(it => it.Id == id);
+        var member = status.Members.FirstOrDefault(it => it.Voter == id);
         var replicas = status.Partitions.Where(p => p.Replicas.Contains(id) || p.Removing.Contains(id)).ToList();
         return new
         {
@@ -122,6 +123,7 @@ internal static class ClusterStatusCommand
             Leaders = replicas.Count(partition => partition.Leader == id),
             Replicas = replicas.Count,
             InSync = replicas.Count(partition => partition.InSync.Contains(id)),
+            Etcd = member is null ? null : member.Version ?? "starting",
         };
     }
 }

@@ -59,6 +59,31 @@ public sealed class StoreContractTests
     }
 
     [Fact]
+    public async Task AnEtcdWithoutItsGatewayIsNamedWithTheSetting()
+    {
+        using var node = EtcdNode.Of(EtcdNode.Voters(1))[0];
+        var (client, peer) = ($"http://127.0.0.1:{FreePort.Next()}", $"http://127.0.0.1:{FreePort.Next()}");
+        await using var etcd = ChildProcess.Start(
+            "etcd", $"--data-dir={node.Data}/operators", $"--listen-client-urls={client}", "--log-level=error",
+            $"--advertise-client-urls={client}", $"--listen-peer-urls={peer}", "--logger=zap",
+            $"--initial-advertise-peer-urls={peer}", $"--initial-cluster=default={peer}",
+            "--enable-grpc-gateway=false");
+        using var endpoint = new EtcdEndpoint(new Uri(client));
+
+        EtcdException? failure = null;
+        await Poll.Until(
+            async () =>
+            {
+                failure = await Assert.ThrowsAsync<EtcdException>(
+                    () => endpoint.CallAsync("maintenance/status", [], Cancellation));
+                return failure.IsLasting;
+            },
+            () => $"{failure}");
+
+        Assert.Contains("enable-grpc-gateway: true", failure!.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task MaintenanceShrinksTheDatabaseAndEndsAWatchOfDiscardedHistory()
     {
         using var node = EtcdNode.Of(EtcdNode.Voters(1))[0].Start();
