@@ -221,6 +221,20 @@ public sealed class ServerSettingsTests
             "docs/reference/configuration.md must end with what 'millrace config docs' prints: run ./dev docs");
     }
 
+    [Fact]
+    public void TheConnectorReferenceIsTheDefinitions()
+    {
+        var page = File.ReadAllText(Checkout.File("docs", "reference", "connectors.md"));
+        using var generated = new StringWriter();
+        ConnectorReference.Write(generated);
+
+        Assert.Contains("`version.epoch`", page, Comparison);
+        Assert.True(
+            page.EndsWith(generated.ToString().TrimEnd('\n') + "\n", Comparison),
+            "docs/reference/connectors.md must end with what 'millrace config docs --connectors' prints: "
+            + "run ./dev docs");
+    }
+
     private const StringComparison Comparison = StringComparison.Ordinal;
 
     private static ServerSettings Of(params IEnumerable<GivenValue> given) => ServerSettings.Of(given, []);

@@ -15,12 +15,21 @@ internal static class ConfigDocsCommand
             Description = "Only settings whose names contain this text.",
             DefaultValueFactory = _ => "",
         };
+        var connectors = new Option<bool>("--connectors") { Description = "Explain connectors' properties instead." };
         var command = new DocumentedCommand(
-            "docs", "Explain the settings of a server, in Markdown.", "millrace config docs retention")
+            "docs", "Explain the settings of a server, in Markdown.", "millrace config docs retention",
+            "millrace config docs --connectors snapshot")
         {
             text,
+            connectors,
         };
-        command.SetAction(result => Write(Console.Out, result.GetValue(text)!));
+        command.SetAction(result =>
+        {
+            if (result.GetValue(connectors))
+                ConnectorReference.Write(Console.Out, result.GetValue(text)!);
+            else
+                Write(Console.Out, result.GetValue(text)!);
+        });
         return command;
     }
 

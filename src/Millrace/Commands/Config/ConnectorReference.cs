@@ -1,0 +1,58 @@
+using Millrace.Configuration;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+using Millrace.Protocol.Config;
+
+namespace Millrace.Commands.Config;
+
+/// <summary>Writes every connector's properties in Markdown, as docs/reference/connectors.md has them.</summary>
+internal static class ConnectorReference
+{
+    /// <param name="output">Receives the tables.</param>
+    /// <param name="text">Only properties whose names contain this text are written.</param>
+    public static void Write(TextWriter output, string text = "")
+    {
+        foreach (var ofType in Plugins.All.Installed.GroupBy(plugin => plugin.Type))
+        {
+            var sections = ofType.Select(plugin => new Section(plugin.Class, RowsOf(plugin, text))).ToList();
+            var shared = sections[0].Rows.Where(row => sections.TrueForAll(it => it.Rows.Contains(row))).ToList();
+            Table(output, ofType.Key == ConnectorType.Sink ? "All sinks" : "All sources", shared);
+            foreach (var alike in sections.GroupBy(section => string.Join('\n', section.Rows)))
+            {
+                var classes = string.Join(", ", alike.Select(section => section.Class));
+                Table(output, classes, [.. alike.First().Rows.Except(shared)]);
+            }
+        }
+    }
+
+    private static List<string> RowsOf(InstalledPlugin plugin, string text) =>
+    [
+        .. plugin.Load().Properties.Where(property => property.Name.Contains(text, StringComparison.Ordinal))
+            .DistinctBy(property => property.Name).OrderBy(property => property.Name, StringComparer.Ordinal)
+            .Select(Row),
+    ];
+
+    private static string Row(ConfigDefinition property)
+    {
+        var byDefault = property.Required ? "required" : property.Default is null or "" ? "" : $"`{property.Default}`";
+        var description = $"{property.Documentation.TrimEnd('.')}.";
+        if (property.Rule?.Choices is [_, _, ..] choices)
+            description += $" Values: `{string.Join("`, `", choices)}`.";
+        if (property.Aliases.Count > 0)
+            description += $" Also named `{string.Join("`, `", property.Aliases)}`.";
+        return $"| `{Secrets.ShownKey(property.Name)}` | {Cell(byDefault)} | {Cell(description)} |";
+    }
+
+    private static string Cell(string text) => text.Replace("|", "\\|", StringComparison.Ordinal)
+        .Replace("\n", "\\n", StringComparison.Ordinal);
+
+    private static void Table(TextWriter output, string title, List<string> rows)
+    {
+        if (rows.Count == 0)
+            return;
+        output.Write($"## {title}\n| Property | Default | What it is |\n|---|---|---|\n");
+        output.Write($"{string.Join('\n', rows)}\n\n");
+    }
+
+    private sealed record Section(string Class, List<string> Rows);
+}
