@@ -51,6 +51,15 @@ public sealed partial class PageTests
     [Fact]
     public Task StartQuickStart() => FollowWithPostgres("start/quick-start");
 
+    /// <summary>Each query fails, and so is repeated, until the view has the row.</summary>
+    [Fact]
+    public Task StartLiveView() => FollowWithPostgres("start/live-view", replacements: new()
+    {
+        ["9432"] = $"{FreePort.Next()}",
+        ["FROM spent\""] = "FROM spent\" | grep 6.50",
+        ["= 'ann'\""] = "= 'ann'\" | grep 7.50",
+    });
+
     [Fact]
     public Task StartFromListenNotify() => FollowWithPostgres("start/from-listen-notify");
 
