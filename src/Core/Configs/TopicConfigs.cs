@@ -71,13 +71,13 @@ internal static class TopicConfigs
         new("leader.replication.throttled.replicas", ConfigType.List, "",
             "Replicas that are throttled on the leader side: pairs partition:broker, or *.", ThrottledReplicas),
         new("local.retention.bytes", ConfigType.Long, "-2",
-            "Bytes kept locally when older segments are in remote storage; -2 follows retention.bytes.",
+            "Has no effect, because there is no remote storage.",
             AtLeast(-2))
         {
             BrokerSynonym = "log.local.retention.bytes",
         },
         new("local.retention.ms", ConfigType.Long, "-2",
-            "Time kept locally when older segments are in remote storage; -2 follows retention.ms.",
+            "Has no effect, because there is no remote storage.",
             AtLeast(-2))
         {
             BrokerSynonym = "log.local.retention.ms",
@@ -134,19 +134,19 @@ internal static class TopicConfigs
             BrokerSynonym = "log.preallocate",
         },
         new("remote.copy.lag.bytes", ConfigType.Long, "-1",
-            "Bytes that a segment may wait before it is copied to remote storage.", AtLeast(-2))
+            "Has no effect, because there is no remote storage.", AtLeast(-2))
         {
             BrokerSynonym = "log.remote.copy.lag.bytes",
         },
         new("remote.copy.lag.ms", ConfigType.Long, "0",
-            "Time that a segment may wait before it is copied to remote storage.", AtLeast(-2))
+            "Has no effect, because there is no remote storage.", AtLeast(-2))
         {
             BrokerSynonym = "log.remote.copy.lag.ms",
         },
         new("remote.log.copy.disable", ConfigType.Boolean, "false",
-            "Stops copying segments to remote storage."),
+            "Has no effect, because there is no remote storage."),
         new("remote.log.delete.on.disable", ConfigType.Boolean, "false",
-            "Deletes the remote segments when remote storage is disabled."),
+            "Has no effect, because there is no remote storage."),
         new("remote.storage.enable", ConfigType.Boolean, "false",
             "Keeps old segments in remote storage, which this broker does not have.", Among("false")),
         new("retention.bytes", ConfigType.Long, "-1",

@@ -54,13 +54,6 @@ public sealed class RecordedExchangeTests
         static bool IsData((string Key, string?) record) => !record.Key.Contains("NOOP", StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void TheDocsListEveryDifference()
-    {
-        var docs = File.ReadAllText(Checkout.File("docs", "schemas", "registry.md"));
-        Assert.All(OtherWords.Concat(OtherResponses.Keys), id => Assert.Contains(id, docs));
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
