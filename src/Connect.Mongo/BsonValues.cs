@@ -1,19 +1,24 @@
+using System.Globalization;
+using System.Numerics;
 using Millrace.Connect.Sinks;
-using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo;
 
-/// <summary>Converts values to BSON without rounding: what does not fit is refused.</summary>
+/// <summary>Converts values to BSON. What does not fit is refused, unless its loss is allowed.</summary>
 internal static class BsonValues
 {
+    private const int DecimalDigits = 34;
+    private static readonly DataType Decimal = new(LogicalKind.Decimal) { Label = "decimal128" };
+    private static readonly DataType Date = new(LogicalKind.Timestamp) { Label = "date" };
     private static readonly DataType Double = new(LogicalKind.Float) { Bits = 64 };
 
-    /// <summary>A record's document. An unavailable field has its stored value, or is left out.</summary>
+    /// <summary>A record's document. An unchanged field has its stored value, or is left out.</summary>
     /// <param name="isWhole">Whether the document is the whole value, and not only an envelope's row.</param>
-    public static BsonDocument Document(SinkRecord record, BsonValue id, bool isWhole, BsonDocument? stored = null)
+    public static BsonDocument Document(
+        SinkRecord record, BsonValue id, bool isWhole, BsonDocument? stored, Loss allowed)
     {
         const string Reserved = "a field's name must not begin with $";
         if ((isWhole ? record.Value.Struct : record.Row) is not { } row)
@@ -23,7 +28,7 @@ internal static class BsonValues
                 : RawDocuments.Storable(parsed);
         }
         var document = new BsonDocument("_id", id);
-        AddFields(document, record, row, stored);
+        AddFields(document, record, row, stored, allowed);
         return document.Names.FirstOrDefault(name => name.StartsWith('$')) is { } reserved
             ? throw new SinkRecordException(Reserved, reserved, record) : document;
     }
@@ -37,33 +42,33 @@ internal static class BsonValues
     };
 
     /// <summary>Kafka Connect's own times become dates. Debezium's stay numbers, as in MongoDB's connector.</summary>
-    public static bool IsDate(Schema? schema) => schema?.Name is LogicalTypes.Date or LogicalTypes.Time
-        or LogicalTypes.Timestamp;
+    public static bool IsDate(Schema? schema) => DataType.Of(schema).IsConnectTime;
 
-    public static BsonValue Of(Schema? schema, Value value) => value.Kind switch
+    public static BsonValue Of(Schema? schema, Value value, Loss allowed = Loss.None) => value.Kind switch
     {
         DataKind.Null => BsonNull.Value,
         _ when schema?.Logical is { Kind: LogicalKind.Decimal } type && type.IsEncoded(value) =>
-            Exact(type.Text(value)!),
+            DecimalOf(type, value, allowed),
         DataKind.Boolean => (BsonBoolean)value.AsBoolean,
         _ when schema is { Type: "float" or "double", IsInferred: false } => new BsonDouble(value.AsDouble),
         DataKind.Integer => schema switch
         {
-            _ when IsDate(schema) =>
-                new BsonDateTime(checked(value.AsInt64 * (schema!.Logical.NanosPerUnit / 1_000_000))),
+            _ when IsDate(schema) => DateOf(schema!.Logical, value, allowed),
             { Type: "int8" or "int16" or "int32" } => new BsonInt32(checked((int)value.AsInt64)),
             _ => new BsonInt64(value.AsInt64),
         },
-        DataKind.Number => Number(value),
+        DataKind.Number => Number(value, allowed),
         DataKind.String => new BsonString(value.Text),
         DataKind.Bytes => new BsonBinaryData(value.AsBytes.ToArray()),
-        DataKind.Array => new BsonArray(value.Items.Select(item => Of(schema?.Items, item))),
-        DataKind.Map => Nested(value.Entries.Select(entry => (entry.Key.ToString(), Of(schema?.Values, entry.Value)))),
-        _ => Nested(value.Struct!.Schema.Fields!.Zip(
-            value.Struct.Values, (field, member) => (field.Name, Of(field.Schema, member)))),
+        DataKind.Array => new BsonArray(value.Items.Select(item => Of(schema?.Items, item, allowed))),
+        DataKind.Map => Nested(
+            value.Entries.Select(entry => (entry.Key.ToString(), Of(schema?.Values, entry.Value, allowed)))),
+        _ => Nested(value.Struct!.Schema.Fields!.Zip(value.Struct.Values).Where(member => !member.Second.IsUnchanged)
+            .Select(member => (member.First.Name, Of(member.First.Schema, member.Second, allowed)))),
     };
 
-    private static void AddFields(BsonDocument document, SinkRecord record, Struct row, BsonDocument? stored)
+    private static void AddFields(
+        BsonDocument document, SinkRecord record, Struct row, BsonDocument? stored, Loss allowed)
     {
         for (var i = 0; i < row.Values.Count; i++)
         {
@@ -72,8 +77,8 @@ internal static class BsonValues
             {
                 if (field.Name == "_id")
                     continue;
-                if (!record.IsUnavailable(row.Values[i]))
-                    document[Name(field.Name)] = Of(field.Schema, row.Values[i]);
+                if (!row.Values[i].IsUnchanged)
+                    document[Name(field.Name)] = Of(field.Schema, row.Values[i], allowed);
                 else if (stored is not null && stored.TryGetValue(field.Name, out var kept))
                     document[field.Name] = kept;
             }
@@ -100,9 +105,27 @@ internal static class BsonValues
         ? throw new FormatException("a field's name has a NUL character") : name;
 
     /// <summary>A number without a schema is a double if that keeps its digits, and otherwise a decimal.</summary>
-    private static BsonValue Number(Value value) => Fit.Check(DataType.Of(null), value, Double) == Loss.None
-        ? new BsonDouble(value.AsDouble) : Exact(value.Text!);
+    private static BsonValue Number(Value value, Loss allowed) =>
+        Fit.Check(DataType.Of(null), value, Double) == Loss.None ? new BsonDouble(value.AsDouble)
+            : DecimalOf(DataType.Of(null), value, allowed);
 
-    private static BsonDecimal128 Exact(string digits) => Decimal128.TryParse(digits, out var number) ? new(number)
-        : throw new FormatException("the number does not fit the 34 digits of MongoDB's decimal");
+    private static BsonDecimal128 DecimalOf(DataType type, Value value, Loss allowed)
+    {
+        if (Decimal128.TryParse(type.Text(value), out var exact))
+            return new BsonDecimal128(exact);
+        var number = type.ReadNumber(value);
+        var digits = BigInteger.Abs(number.Unscaled).ToString(CultureInfo.InvariantCulture).Length;
+        var scale = number.Scale - Math.Max(0, digits - DecimalDigits);
+        Fit.Require(type, value, Decimal with { Scale = scale }, allowed);
+        var text = string.Create(CultureInfo.InvariantCulture, $"{number.At(scale)}E{-scale}");
+        return Decimal128.TryParse(text, out var rounded) ? new BsonDecimal128(rounded)
+            : throw new ConversionException(type, Decimal, Loss.Overflow);
+    }
+
+    private static BsonDateTime DateOf(DataType type, Value value, Loss allowed)
+    {
+        if (type.Kind != LogicalKind.Time)
+            Fit.Require(type, value, Date, allowed);
+        return new BsonDateTime(checked(value.AsInt64 * (type.NanosPerUnit / 1_000_000)));
+    }
 }

@@ -154,12 +154,13 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         var stored = await MongoConnection.FindAsync(collection, session,
             upserts.Where(change => Documents.IsPartial(change.Value)).Select(c => c.Key), onlyIds: false,
             cancellation);
+        var allowed = context.Config.AllowedLosses;
         var writes = upserts.ConvertAll<WriteModel<BsonDocument>>(change =>
         {
             var (id, record) = change;
             if (!stored.ContainsKey(id))
                 Documents.ReportIfPartial(record, context.Log);
-            var document = BsonValues.Document(record, id, !_settings.IsKeyed, stored.GetValueOrDefault(id));
+            var document = BsonValues.Document(record, id, !_settings.IsKeyed, stored.GetValueOrDefault(id), allowed);
             return mongo.HasTransactions && !existing.ContainsKey(id) ? new InsertOneModel<BsonDocument>(document)
                 : new ReplaceOneModel<BsonDocument>(new BsonDocument("_id", id), document) { IsUpsert = true };
         });

@@ -7,6 +7,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 using Encoding = System.Text.Encoding;
 using Schema = Millrace.Schemas.Data.Schema;
 
@@ -49,7 +50,9 @@ internal sealed class MessageFormat(ConnectorConfig config)
         var fields = FlatFields(record);
         if (fields is null)
             message.Data = DataOf(record.ValueSchema, record.Value);
-        foreach (var (name, schema, value) in fields ?? [])
+        else
+            Add(SinkRecord.UnchangedColumn, record.UnchangedFields().Text);
+        foreach (var (name, schema, value) in fields?.Where(field => !field.Value.IsUnchanged) ?? [])
         {
             if (name == _bodyName)
                 message.Data = DataOf(schema, value);
@@ -77,7 +80,7 @@ internal sealed class MessageFormat(ConnectorConfig config)
     }
 
     private static string? TextOf(Schema? schema, Value value) => value.Kind == DataKind.Bytes
-        && Logical.TypeOf(schema) == LogicalType.None && Utf8.IsValid(value.AsBytes.Span)
+        && !DataType.Of(schema).IsNumeric && Utf8.IsValid(value.AsBytes.Span)
             ? Encoding.UTF8.GetString(value.AsBytes.Span) : Logical.Text(schema, value);
 
     /// <summary>The fields of a value whose declared schema has no nesting; null for any other value.</summary>
@@ -91,12 +94,12 @@ internal sealed class MessageFormat(ConnectorConfig config)
             entry => (Logical.Text(schema.Keys, entry.Key) ?? "null", schema.Values, entry.Value));
 
         static bool IsScalar(Schema? part) =>
-            part?.Type is not ("struct" or "map") || Logical.TypeOf(part) != LogicalType.None;
+            part?.Type is not ("struct" or "map") || part.Logical.IsNumeric;
     }
 
     private ByteString DataOf(Schema? schema, Value value)
     {
-        var isPlain = Logical.TypeOf(schema) == LogicalType.None;
+        var isPlain = DataType.Of(schema) is { Kind: not LogicalKind.Decimal, IsTemporal: false };
         if (value.IsNull)
             return ByteString.Empty;
         if (value.Kind == DataKind.String || (value.Kind == DataKind.Bytes && isPlain))

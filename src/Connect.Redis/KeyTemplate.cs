@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Redis;
 
@@ -72,8 +73,8 @@ internal sealed partial class KeyTemplate
     /// </summary>
     public static ReadOnlyMemory<byte> Bytes(Schema? schema, Value value) => value.Kind switch
     {
-        DataKind.String when Logical.TypeOf(schema) != LogicalType.Decimal => value.Utf8,
-        DataKind.Bytes when Logical.TypeOf(schema) != LogicalType.Decimal => value.AsBytes,
+        DataKind.String when !DataType.Of(schema).IsEncoded(value) => value.Utf8,
+        DataKind.Bytes when !DataType.Of(schema).IsEncoded(value) => value.AsBytes,
         _ => Encoding.UTF8.GetBytes(Logical.Text(schema, value)!),
     };
 

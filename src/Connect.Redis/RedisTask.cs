@@ -150,7 +150,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
         return script;
     }
 
-    /// <summary>Fills in unavailable fields from earlier changes of the chunk, and starts to read the others.</summary>
+    /// <summary>Fills in unchanged fields from earlier changes of the chunk, and starts to read the others.</summary>
     private Task<Dictionary<string, Value>?>?[] Complete(ArraySegment<Change> chunk)
     {
         var last = new Dictionary<RedisKey, SinkRecord>();
@@ -162,17 +162,17 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
                 record = record.After(previous);
             (chunk[i], last[key]) = (new Change(record, key), record);
             if (Documents.IsPartial(record))
-                reads[i] = ReadUnavailableAsync(record, key);
+                reads[i] = ReadUnchangedAsync(record, key);
         }
         return reads;
     }
 
     /// <summary>Returns null if Redis lacks one of the values. A row is then not cached rather than wrong.</summary>
-    private async Task<Dictionary<string, Value>?> ReadUnavailableAsync(SinkRecord record, RedisKey key)
+    private async Task<Dictionary<string, Value>?> ReadUnchangedAsync(SinkRecord record, RedisKey key)
     {
         var stored = await RedisReader.ReadAsync(redis, key, isRow: true);
         return stored is not null && record.Row!.Schema.Fields!.Zip(record.Row.Values)
-            .All(field => !record.IsUnavailable(field.Second) || stored.ContainsKey(field.First.Name)) ? stored : null;
+            .All(field => !field.Second.IsUnchanged || stored.ContainsKey(field.First.Name)) ? stored : null;
     }
 
     private async Task TruncateAsync(SinkRecord record, bool isReplay, CancellationToken cancellation)

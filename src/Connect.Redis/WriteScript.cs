@@ -53,7 +53,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
         _arguments.Add(0);
     }
 
-    /// <param name="stored">The stored values of the record's unavailable fields.</param>
+    /// <param name="stored">The stored values of the record's unchanged fields.</param>
     public void Set(RedisKey key, SinkRecord record, Dictionary<string, Value>? stored)
     {
         _keys.Add(key);
@@ -89,7 +89,7 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
             ?? throw new SinkRecordException("a hash needs a struct or a JSON object as the value", null, record);
         for (var i = 0; i < row.Values.Count; i++)
         {
-            var (field, isKept) = (row.Schema.Fields![i], stored is not null && record.IsUnavailable(row.Values[i]));
+            var (field, isKept) = (row.Schema.Fields![i], stored is not null && row.Values[i].IsUnchanged);
             var value = isKept ? stored![field.Name] : row.Values[i];
             if (value.IsNull)
                 continue;

@@ -6,6 +6,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.Requests;
 
@@ -79,8 +80,7 @@ internal sealed partial class RequestFormat
         {
             DataKind.Null => default,
             DataKind.String when !_isJson => record.Value.Utf8,
-            DataKind.Bytes when !_isJson && Logical.TypeOf(record.ValueSchema) == LogicalType.None =>
-                record.Value.AsBytes,
+            DataKind.Bytes when !_isJson && !DataType.Of(record.ValueSchema).IsNumeric => record.Value.AsBytes,
             _ => Json(record),
         };
         if (_replacements.Length == 0 || record.IsTombstone)
@@ -147,11 +147,11 @@ internal sealed partial class RequestFormat
             "topic" => record.Topic,
             "key" when record.Key.Struct is { Schema.Fields: [var only] } key =>
                 Logical.Text(only.Schema, key.Values[0]),
-            "key" when record.Key.Kind == DataKind.Bytes && Logical.TypeOf(record.KeySchema) == LogicalType.None
+            "key" when record.Key.Kind == DataKind.Bytes && !DataType.Of(record.KeySchema).IsNumeric
                 && System.Text.Unicode.Utf8.IsValid(record.Key.AsBytes.Span) =>
                 Encoding.UTF8.GetString(record.Key.AsBytes.Span),
             "key" => Logical.Text(record.KeySchema, record.Key),
-            _ => FieldOf(record, record.Row ?? record.Before, name) ?? FieldOf(record, record.Key.Struct, name),
+            _ => FieldOf(record.Row ?? record.Before, name) ?? FieldOf(record.Key.Struct, name),
         };
 
         // No encoding keeps an empty text or dots from naming another resource.
@@ -161,8 +161,8 @@ internal sealed partial class RequestFormat
             : Uri.EscapeDataString(text);
     });
 
-    private static string? FieldOf(SinkRecord record, Struct? row, string name) =>
-        row?.Schema.IndexOf(name) is int at and >= 0 && !record.IsUnavailable(row.Values[at])
+    private static string? FieldOf(Struct? row, string name) =>
+        row?.Schema.IndexOf(name) is int at and >= 0 && !row.Values[at].IsUnchanged
             ? Logical.Text(row.Schema.Fields![at].Schema, row.Values[at]) : null;
 
     private static (string Name, string Value) Header(string line) =>

@@ -20,6 +20,8 @@ public sealed class SearchSink : ISink
 
     public bool UsesVersions(ConnectorConfig config) => true;
 
+    public bool TakesUnchanged => true;
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         var settings = new SearchSettings(config);

@@ -14,7 +14,7 @@ public static class Documents
         var values = record is { Kind: ChangeKind.Upsert, Row: { } row } ? row.Values : ArraySegment<Value>.Empty;
         for (var i = 0; i < values.Count; i++)
         {
-            if (record.IsUnavailable(values[i]))
+            if (values[i].IsUnchanged)
                 return true;
         }
         return false;
@@ -28,7 +28,7 @@ public static class Documents
                 + $"earlier document of that key. REPLICA IDENTITY FULL on the table prevents this");
     }
 
-    /// <summary>Writes a record's row. An unavailable field has its stored value, or is left out.</summary>
+    /// <summary>Writes a record's row. An unchanged field has its stored value, or is left out.</summary>
     /// <param name="stored">The members of the stored document.</param>
     /// <param name="merges">Whether stored members that the row does not have are kept.</param>
     public static void Write(
@@ -40,7 +40,7 @@ public static class Documents
         for (var i = 0; i < row.Values.Count; i++)
         {
             var field = row.Schema.Fields![i];
-            if (!record.IsUnavailable(row.Values[i]))
+            if (!row.Values[i].IsUnchanged)
                 Member(field.Name, field.Schema, row.Values[i]);
             else if (stored is not null && stored.TryGetValue(field.Name, out var kept))
                 Member(field.Name, null, kept);

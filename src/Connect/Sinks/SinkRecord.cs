@@ -31,6 +31,10 @@ public sealed record SinkRecord
     /// <summary>The bits of <see cref="Version"/> that hold the offset.</summary>
     public const int OffsetBits = 48;
 
+    /// <summary>In a target that appends rows: the column that names the null columns whose values are unchanged.
+    /// </summary>
+    public const string UnchangedColumn = "__unchanged";
+
     /// <param name="partition">The partition that the record was read from.</param>
     /// <param name="raw">The record as it was read.</param>
     /// <param name="key">The key after transforms.</param>
@@ -108,13 +112,24 @@ public sealed record SinkRecord
 
     public bool IsTombstone => Value.IsNull;
 
-    /// <summary>Knows the connector's unavailable.value.placeholder.</summary>
-    public ChangeReader Reader { get; init; } = ChangeReader.Default;
-
     /// <summary>Whether a field stands for an unchanged TOAST value, so that the target must keep its own.</summary>
-    public bool IsUnavailable(Value field) => field.IsUnchanged || Reader.IsPlaceholder(field);
+    public bool IsUnavailable(Value field) => field.IsUnchanged;
 
-    /// <summary>Returns the record with its unavailable fields taken from the previous record of its key.</summary>
+    /// <summary>The value of <see cref="UnchangedColumn"/>: a JSON array of names as text, or null if there are none.
+    /// </summary>
+    /// <param name="includes">Selects the fields that the target gets; all by default.</param>
+    public Value UnchangedFields(Func<string, bool>? includes = null)
+    {
+        List<Value>? names = null;
+        for (var i = 0; i < Row?.Values.Count; i++)
+        {
+            if (Row.Values[i].IsUnchanged && Row.Schema.Fields![i].Name is var name && includes?.Invoke(name) != false)
+                (names ??= []).Add(Value.Of(name));
+        }
+        return names is null ? default : Value.OfUtf8(Value.OfItems([.. names]).ToJson());
+    }
+
+    /// <summary>Returns the record with its unchanged fields taken from the previous record of its key.</summary>
     public SinkRecord After(SinkRecord previous)
     {
         if (Kind != ChangeKind.Upsert || previous.Kind != ChangeKind.Upsert || Row is not { } row
@@ -123,7 +138,7 @@ public sealed record SinkRecord
         Value[]? filled = null;
         for (var i = 0; i < row.Values.Count; i++)
         {
-            if (IsUnavailable(row.Values[i]) && old.Schema.IndexOf(row.Schema.Fields![i].Name) is var at and >= 0)
+            if (row.Values[i].IsUnchanged && old.Schema.IndexOf(row.Schema.Fields![i].Name) is var at and >= 0)
                 (filled ??= [.. row.Values])[i] = old.Values[at];
         }
         return filled is null ? this : this with { Row = new Struct(row.Schema, filled) };

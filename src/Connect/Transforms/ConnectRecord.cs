@@ -35,5 +35,13 @@ internal sealed record ConnectRecord(string Topic)
 
     public string? Operation => Envelope?["op"].Text;
 
-    public RecordHeader? Header(string name) => Headers.LastOrDefault(h => h.Name == name);
+    public RecordHeader? Header(string name)
+    {
+        for (var i = Headers.Count - 1; i >= 0; i--)
+        {
+            if (Headers[i].Name == name)
+                return Headers[i];
+        }
+        return null;
+    }
 }

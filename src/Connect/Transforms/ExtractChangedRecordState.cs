@@ -21,7 +21,10 @@ internal sealed class ExtractChangedRecordState(TransformOptions options) : ITra
         if (record.Envelope?.Child("before") is { } before && record.Envelope.Child("after") is { } after)
         {
             for (var i = 0; i < after.Values.Count; i++)
-                (before.At(i) == after.At(i) ? unchanged : changed).Add(after.Schema.Fields![i].Name);
+            {
+                var isSame = after.Values[i].IsUnchanged || before.At(i) == after.At(i);
+                (isSame ? unchanged : changed).Add(after.Schema.Fields![i].Name);
+            }
         }
         var headers = record.Headers.ToList();
         if (_changed is not null)

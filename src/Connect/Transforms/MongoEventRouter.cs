@@ -1,6 +1,8 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms;
 
@@ -11,7 +13,7 @@ internal sealed class MongoEventRouter(TransformOptions options) : ITransform
         new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 256 };
 
     /// <summary>A number in the timestamp's field counts milliseconds since 1970.</summary>
-    private static readonly Schema Millis = Schema.Int64.Named("io.debezium.time.Timestamp").AsOptional();
+    private static readonly Schema Millis = Schema.Int64.Named(LogicalTypes.Timestamp).AsOptional();
 
     private readonly EventRouter _router = new(options, "collection", "_id");
     private readonly DocumentEvents _events = new(options);
@@ -32,7 +34,7 @@ internal sealed class MongoEventRouter(TransformOptions options) : ITransform
                     && field.Value.ValueKind is JsonValueKind.Object or JsonValueKind.Array
                         ? (Schema.String.AsOptional(), Value.Of(JsonSerializer.Serialize(field.Value, Indented)))
                         : _values.Of(field.Value, $"{name}.{field.Name}");
-                var isMillis = field.Name == _timestamp && schema is { Type: "int64" or "int32", Name: null };
+                var isMillis = field.Name == _timestamp && schema.Logical.Kind == LogicalKind.Integer;
                 return (new Field(field.Name, isMillis ? Millis : schema), value);
             })]);
         return _router.Apply(record with { Value = Value.Of(envelope.With(envelope.Schema, "after", Value.Of(row))) });

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms;
 
@@ -47,16 +48,11 @@ internal sealed class OutboxColumns
         var (schema, value) = _timestamp is null ? (Schema.Int64, default) : Get(row, _timestamp);
         if (value.IsNull)
             return Number(envelope["ts_ms"]);
-        return schema.Name switch
-        {
-            "io.debezium.time.Timestamp" or "org.apache.kafka.connect.data.Timestamp" => Number(value),
-            "io.debezium.time.MicroTimestamp" => Number(value) / 1000,
-            "io.debezium.time.NanoTimestamp" => Number(value) / 1_000_000,
-            "io.debezium.time.ZonedTimestamp" when DateTimeOffset.TryParse(value.Text, CultureInfo.InvariantCulture,
-                out var time) => time.ToUnixTimeMilliseconds(),
-            _ => throw new ConnectorException($"column {_timestamp} of {row.Schema.Name} is not a timestamp",
-                "name a column of type timestamp or timestamptz in table.field.event.timestamp"),
-        };
+        return schema.Logical.Kind is LogicalKind.Timestamp or LogicalKind.ZonedTimestamp
+            && schema.Logical.ReadTemporal(value) is { Infinity: 0 } time
+            ? (long)(time.ToUtc().TotalNanos / 1_000_000)
+            : throw new ConnectorException($"column {_timestamp} of {row.Schema.Name} is not a timestamp",
+                "name a column of type timestamp or timestamptz in table.field.event.timestamp");
     }
 
     public int? Version(Struct row) => _version is not null ? Whole(row, _version) : null;

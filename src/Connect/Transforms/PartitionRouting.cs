@@ -31,7 +31,7 @@ internal sealed class PartitionRouting : ITransform
         var hash = 0;
         foreach (var path in _fields)
         {
-            if (Find(envelope, path) is var (schema, value) && !value.IsNull)
+            if (Find(envelope, path) is var (schema, value) && !value.IsNull && !value.IsUnchanged)
             {
                 hash = unchecked(hash + HashCode(schema, value));
                 found = true;

@@ -127,7 +127,9 @@ internal sealed class RecordPipeline
     {
         try
         {
-            return _transforms is null ? record : _transforms.Apply(record);
+            return _transforms is null ? record
+                : _transforms.Apply(record) is { } changed ? UnchangedHeader.Rewrite(_transforms, record, changed)
+                : null;
         }
         catch (Exception e) when (_tolerates)
         {

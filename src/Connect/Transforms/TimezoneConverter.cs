@@ -1,5 +1,6 @@
 using System.Globalization;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms;
 
@@ -34,28 +35,24 @@ internal sealed class TimezoneConverter : ITransform
     public ConnectRecord Locate(ConnectRecord row) => row;
 
     private Struct Row(Struct row, string topic, string? table) => new(row.Schema, [.. row.Values.Select((value, i) =>
-        value.IsNull || !_rules.Include(row.Schema.Fields![i].Name, topic, table) ? value
-            : Converted(row.Schema.Fields[i].Schema.Name, value))]);
+        _rules.Include(row.Schema.Fields![i].Name, topic, table)
+            ? Converted(row.Schema.Fields[i].Schema.Logical, value) : value)]);
 
-    private Value Converted(string? type, Value value) => type switch
+    private Value Converted(DataType type, Value value) => (type.Kind, value.Kind) switch
     {
-        "io.debezium.time.Timestamp" or "org.apache.kafka.connect.data.Timestamp" =>
-            Local(value, TimeSpan.TicksPerMillisecond, 1),
-        "io.debezium.time.MicroTimestamp" => Local(value, TimeSpan.TicksPerMicrosecond, 1),
-        "io.debezium.time.NanoTimestamp" => Local(value, 1, TimeSpan.NanosecondsPerTick),
-        "io.debezium.time.ZonedTimestamp" => Zoned(value),
-        "io.debezium.time.ZonedTime" => ZonedTime(value),
+        (LogicalKind.Timestamp, DataKind.Integer) => Local(value.AsInt64, type.NanosPerUnit),
+        (LogicalKind.ZonedTimestamp, DataKind.String) => Zoned(value),
+        (LogicalKind.ZonedTime, DataKind.String) => ZonedTime(value),
         _ => value,
     };
 
-    private Value Local(Value value, long ticksPerUnit, long unitsPerTick)
+    private Value Local(long units, long nanosPerUnit)
     {
-        var number = long.Parse(value.Text!, CultureInfo.InvariantCulture);
-        var ticks = (Int128)number * ticksPerUnit / unitsPerTick + DateTime.UnixEpoch.Ticks;
+        var ticks = (Int128)units * nanosPerUnit / TimeSpan.NanosecondsPerTick + DateTime.UnixEpoch.Ticks;
         if (ticks < 0 || ticks > DateTime.MaxValue.Ticks)
-            return value;
+            return Value.Of(units);
         var offset = _zone.GetUtcOffset(new DateTime((long)ticks, DateTimeKind.Unspecified)).Ticks;
-        return Value.Of(number - offset / ticksPerUnit * unitsPerTick);
+        return Value.Of(units - offset * TimeSpan.NanosecondsPerTick / nanosPerUnit);
     }
 
     private Value Zoned(Value value) => DateTimeOffset.TryParse(value.Text, CultureInfo.InvariantCulture,

@@ -12,7 +12,10 @@ public sealed class ChangeReader
 {
     public const string DefaultPlaceholder = "__debezium_unavailable_value";
 
-    /// <summary>The header with a JSON array of the unchanged fields, for types that have no placeholder.</summary>
+    /// <summary>
+    /// The header with a JSON array of the unchanged fields, for types that have no placeholder. Dots lead to a field
+    /// that a transform has nested.
+    /// </summary>
     public const string UnchangedHeader = "__millrace.unchanged";
 
     /// <summary>The header with a JSON object of the fields whose type does not hold their value, and its text.
@@ -136,6 +139,12 @@ public sealed class ChangeReader
         return hasPlaceholder;
     }
 
+    private static string[] Within(string field, string[] paths) =>
+    [
+        .. paths.Where(path => path.StartsWith(field + ".", StringComparison.Ordinal))
+            .Select(path => path[(field.Length + 1)..]),
+    ];
+
     private Struct MarkedAt(Struct envelope, int index, string[] listed)
     {
         if (index < 0 || envelope.Values[index].Struct is not { } row)
@@ -153,6 +162,9 @@ public sealed class ChangeReader
         {
             if (IsPlaceholder(values[i]) || (listed.Length > 0 && listed.Contains(row.Schema.Fields![i].Name)))
                 (marked ??= values.ToArray())[i] = Value.Unchanged;
+            else if (listed.Length > 0 && values[i].Struct is { } inner
+                && Within(row.Schema.Fields![i].Name, listed) is [_, ..] nested)
+                (marked ??= values.ToArray())[i] = Value.Of(Marked(inner, nested));
         }
         return marked is null ? row : new Struct(row.Schema, marked);
     }

@@ -65,7 +65,7 @@ public static class Logical
     public static string? Text(Schema? schema, Value value)
     {
         var type = DataType.Of(schema);
-        if (value.Kind < DataKind.Array || type.IsEncoded(value))
+        if (value.Kind < DataKind.Array || type.Kind == LogicalKind.Decimal)
             return type.Text(value);
         var output = new JsonOutput();
         WriteJson(schema, value, output);
@@ -74,14 +74,14 @@ public static class Logical
 
     /// <summary>
     /// Writes JSON for readers without the schema: decimals are numbers, dates and times ISO 8601. Unchanged fields are
-    /// left out.
+    /// left out. A structured time stays an object of its parts, which is readable as it is.
     /// </summary>
     public static void WriteJson(Schema? schema, Value value, JsonOutput output)
     {
         var type = DataType.Of(schema);
         if (type.IsEncoded(value) && type.Kind == LogicalKind.Decimal)
             output.Raw(type.Text(value)!);
-        else if (type.IsEncoded(value))
+        else if (type.IsEncoded(value) && value.Struct is null)
             output.String(type.Text(value)!);
         else if (value.Kind == DataKind.String && JsonSchemaTypes.IsAny(schema))
             Codec.OfJsonText(value).WriteJson(output);

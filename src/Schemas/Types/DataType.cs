@@ -27,6 +27,9 @@ public sealed record DataType(LogicalKind Kind)
     /// <summary>The characters of text, or the bytes or bits of a binary type.</summary>
     public int? Length { get; init; }
 
+    /// <summary>Whether a target pads text with spaces, so that trailing spaces are no part of a value.</summary>
+    public bool IsPadded { get; init; }
+
     /// <summary>A target's smallest and largest integer, or <see cref="Temporal.Seconds"/>.</summary>
     public (long Min, long Max)? Range { get; init; }
 
@@ -45,12 +48,18 @@ public sealed record DataType(LogicalKind Kind)
     /// <summary>The column's type in the source database, in upper case, if the connector propagates it.</summary>
     public string? SourceType { get; init; }
 
+    /// <summary>Tells Debezium's types of one kind apart, such as Point and Circle; null for all other types.</summary>
+    public string? Subtype { get; init; }
+
     /// <summary>A target's own name of the type, for messages.</summary>
     public string? Label { get; init; }
 
     public bool IsNumeric => Kind is LogicalKind.Integer or LogicalKind.Float or LogicalKind.Decimal;
 
     public bool IsTemporal => Kind is >= LogicalKind.Date and <= LogicalKind.Interval;
+
+    /// <summary>Whether this is Kafka Connect's own Date, Time or Timestamp, and none of Debezium's.</summary>
+    public bool IsConnectTime => NanosPerUnit > 0 && Subtype is null;
 
     /// <summary>Whether a decimal is its unscaled value in bytes, which JSON has as Base64.</summary>
     internal bool IsUnscaledBytes { get; init; }

@@ -17,10 +17,10 @@ public static class Fit
     private const int SafeDoubleDigits = 15;
 
     /// <exception cref="ConversionException">The value needs a loss that is not allowed.</exception>
-    public static void Require(DataType from, Value value, DataType to, Loss allowed = Loss.None)
+    public static void Require(DataType from, Value value, DataType to, Loss allowed = Loss.None, string? field = null)
     {
         if ((Check(from, value, to) & ~allowed) is var refused and not Loss.None)
-            throw new ConversionException(from, to, refused);
+            throw new ConversionException(from, to, refused, field);
     }
 
     /// <summary>Returns what storing the value would change. Null and unchanged fit every type.</summary>
@@ -34,7 +34,7 @@ public static class Fit
         {
             return to.Kind switch
             {
-                LogicalKind.String => to.Length is { } length ? OfText(from, value, length) : Loss.None,
+                LogicalKind.String => to.Length is { } length ? OfText(from, value, length, to.IsPadded) : Loss.None,
                 LogicalKind.Boolean => OfBoolean(from, value),
                 LogicalKind.Bytes => OfBytes(from, value, to),
                 LogicalKind.Interval => OfInterval(from, value, to),
@@ -53,14 +53,43 @@ public static class Fit
         }
     }
 
+    /// <summary>Returns what an integer or decimal type would change about a number that is already read.</summary>
+    public static Loss Check(ExactNumber number, DataType to)
+    {
+        if (number.Special is not null)
+            return If(!to.HasInfinity || (to.Precision is not null && !double.IsNaN(number.Special.Value)),
+                Loss.Overflow);
+        if ((to.Kind == LogicalKind.Integer ? 0 : to.Scale) is not { } scale)
+            return Loss.None;
+        var stored = number.At(scale);
+        var fits = to.Kind == LogicalKind.Integer ? stored.GetBitLength() < 64 && IsInRange((long)stored, to)
+            : to.Precision is not { } digits || BigInteger.Abs(stored) < ExactNumber.PowerOfTen(digits);
+        return If(!fits, Loss.Overflow) | If(!number.HasScale(scale), Loss.Rounding);
+    }
+
+    /// <summary>Returns what a date or time type would change about a time that is already read.</summary>
+    public static Loss Check(Temporal time, DataType to)
+    {
+        if (time.Infinity != 0)
+            return If(!to.HasInfinity, Loss.Infinity);
+        if (time.HasDate != (to.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp))
+            return Loss.Mismatch;
+        var isZoned = to.Kind is LogicalKind.ZonedTime or LogicalKind.ZonedTimestamp;
+        var seconds = isZoned ? time.ToUtc().Seconds : time.Seconds;
+        var hasClock = time.Nanos != 0 || time.Seconds % Temporal.SecondsPerDay != 0;
+        return If(to.Range is var (min, max) && (seconds < min || seconds > max), Loss.Overflow)
+            | If(!isZoned && time.OffsetSeconds is not (null or 0), Loss.TimeZone)
+            | (to.Kind == LogicalKind.Date ? If(hasClock, Loss.Truncation) : OfFraction(time.Nanos, to));
+    }
+
     private static Loss If(bool condition, Loss loss) => condition ? loss : Loss.None;
 
-    /// <summary>Trailing spaces do not count, because SQL pads with them.</summary>
-    private static Loss OfText(DataType from, Value value, int length)
+    private static Loss OfText(DataType from, Value value, int length, bool isPadded)
     {
         if (value.Kind == DataKind.String && !from.IsEncoded(value) && value.Utf8.Length <= length)
             return Loss.None;
-        return If(from.Text(value)!.TrimEnd(' ').EnumerateRunes().Count() > length, Loss.Overflow);
+        var text = from.Text(value)!;
+        return If((isPadded ? text.TrimEnd(' ') : text).EnumerateRunes().Count() > length, Loss.Overflow);
     }
 
     private static Loss OfBoolean(DataType from, Value value) => value.Kind switch
@@ -85,23 +114,24 @@ public static class Fit
         if (value.Kind == DataKind.Boolean || from.Kind == LogicalKind.Bits)
             return If(value.Kind != DataKind.Boolean, Loss.Mismatch);
         if (to.Kind == LogicalKind.Float)
-            return OfFloat(from, value, isSingle: to.Bits == 32);
+            return to.Bits == 16 ? OfHalf(value) : OfFloat(from, value, isSingle: to.Bits == 32);
         if (to.Kind == LogicalKind.Integer && value.Kind == DataKind.Integer)
             return If(!IsInRange(value.AsInt64, to), Loss.Overflow);
-        var number = from.ReadNumber(value);
-        if (number.Special is not null)
-            return If(!to.HasInfinity || (to.Precision is not null && !double.IsNaN(number.Special.Value)),
-                Loss.Overflow);
-        if ((to.Kind == LogicalKind.Integer ? 0 : to.Scale) is not { } scale)
-            return Loss.None;
-        var stored = number.At(scale);
-        var fits = to.Kind == LogicalKind.Integer ? IsInRange((long)stored, to)
-            : to.Precision is not { } digits || BigInteger.Abs(stored) < ExactNumber.PowerOfTen(digits);
-        return If(!fits, Loss.Overflow) | If(!number.HasScale(scale), Loss.Rounding);
+        return Check(from.ReadNumber(value), to);
     }
 
     private static bool IsInRange(long number, DataType to) =>
         to.Range is var (min, max) ? number >= min && number <= max : number >> ((to.Bits ?? 64) - 1) is 0 or -1;
+
+    /// <summary>The elements of half-precision vectors are printed as floats.</summary>
+    private static Loss OfHalf(Value value)
+    {
+        var given = (float)value.AsDouble;
+        var stored = (Half)given;
+        return Half.IsInfinity(stored) ? If(float.IsFinite(given), Loss.Overflow)
+            : If(!given.Equals((float)stored) && value.Text != stored.ToString(CultureInfo.InvariantCulture),
+                Loss.Rounding);
+    }
 
     private static Loss OfFloat(DataType from, Value value, bool isSingle)
     {
@@ -134,17 +164,7 @@ public static class Fit
     {
         if (value.Kind is DataKind.Integer or DataKind.Number && !from.IsTemporal)
             return Loss.Guess;
-        var time = from.ReadTemporal(value);
-        if (time.Infinity != 0)
-            return If(!to.HasInfinity, Loss.Infinity);
-        if (time.HasDate != (to.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp))
-            return Loss.Mismatch;
-        var isZoned = to.Kind is LogicalKind.ZonedTime or LogicalKind.ZonedTimestamp;
-        var seconds = isZoned ? time.ToUtc().Seconds : time.Seconds;
-        var hasClock = time.Nanos != 0 || time.Seconds % Temporal.SecondsPerDay != 0;
-        return If(to.Range is var (min, max) && (seconds < min || seconds > max), Loss.Overflow)
-            | If(!isZoned && time.OffsetSeconds is not (null or 0), Loss.TimeZone)
-            | (to.Kind == LogicalKind.Date ? If(hasClock, Loss.Truncation) : OfFraction(time.Nanos, to));
+        return Check(from.ReadTemporal(value), to);
     }
 
     private static Loss OfInterval(DataType from, Value value, DataType to)

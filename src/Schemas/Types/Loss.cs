@@ -30,11 +30,14 @@ public enum Loss
 
 /// <summary>A value that a target's type cannot hold exactly. The message omits the value, which may be secret.
 /// </summary>
-public sealed class ConversionException(DataType from, DataType to, Loss loss)
+public sealed class ConversionException(DataType from, DataType to, Loss loss, string? fieldName = null)
     : FormatException($"a value of type {from} does not fit type {to}: {Reason(loss, from, to)}")
 {
     /// <summary>The losses that were not allowed.</summary>
     public Loss Loss { get; } = loss;
+
+    /// <summary>The field that has the value, if the caller knows it.</summary>
+    public string? Field { get; } = fieldName;
 
     private static string Reason(Loss loss, DataType from, DataType to) => loss switch
     {

@@ -21,7 +21,9 @@ public static class SchemaTypes
     {
         var source = Parameter(schema, Source + "type")?.ToUpperInvariant();
         var type = OfTime(schema) ?? Named(schema) ?? Plain(schema, source);
-        return type with { IsInferred = schema.IsInferred, SourceType = source };
+        var subtype = schema.Name is { } name && name.StartsWith("io.debezium.", StringComparison.Ordinal)
+            ? name[(name.LastIndexOf('.') + 1)..] : null;
+        return type with { IsInferred = schema.IsInferred, SourceType = source, Subtype = subtype };
     }
 
     private static DataType? OfTime(Schema schema) => schema.Name switch

@@ -37,8 +37,7 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
     {
         if (!config.ToleratesErrors && !IsReplay)
             throw new ConnectorException($"{failures[0]}",
-                ((failures[0].Error as SinkRecordException)?.Remedy
-                    ?? "repair the target or the connector's properties")
+                (failures[0].Remedy ?? "repair the target or the connector's properties")
                 + $" and restart the task, or set errors.tolerance=all and {SinkProperties.DeadLetters}",
                 failures[0].Error);
         await _lock.WaitAsync(cancellation);

@@ -7,6 +7,7 @@ using Millrace.Protocol;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -19,10 +20,18 @@ internal sealed record RecordFailure(
     public const string Put = "TASK_PUT";
     private const int MaxReasonLength = 2000;
 
-    public string? Field => (Error as SinkRecordException)?.Field ?? (Error as FieldException)?.Field;
+    public string? Field =>
+        (Error as SinkRecordException)?.Field ?? (Error as FieldException)?.Field ?? Conversion?.Field;
+
+    /// <summary>How to make the target take the record, if that is known.</summary>
+    public string? Remedy =>
+        (Error as SinkRecordException)?.Remedy ?? (Conversion is { } unfit ? Losses.RemedyFor(unfit.Loss) : null);
 
     public string Reason => ((Error as ConnectorException)?.Problem ?? Error.Message) is var text
         && text.Length > MaxReasonLength ? text[..MaxReasonLength] + "..." : text;
+
+    private ConversionException? Conversion =>
+        Error as ConversionException ?? Error.InnerException as ConversionException;
 
     /// <summary>Whether an exception comes from a record's content, so that trying again cannot help.</summary>
     public static bool IsOfRecord(Exception error) =>
@@ -60,6 +69,7 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
     private readonly ChangeReader _reader = new(config.String("unavailable.value.placeholder"));
     private readonly bool _refusesVerbatim = sink?.TakesVerbatim == false;
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
+    private readonly bool _takesUnchanged = sink?.TakesUnchanged == true;
     private readonly long _epoch = config.Long("version.epoch") << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
 
@@ -72,7 +82,9 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
             var key = _keys?.Read(topic, raw.Key, raw.Headers) ?? default;
             stage = "VALUE_CONVERTER";
             var value = _values.Read(topic, raw.Value, raw.Headers);
+            var given = value.Value.Struct;
             value.Value = WithNotes(value.Value, raw.Headers);
+            var isMarked = value.Value.Struct != given;
             stage = "HEADER_CONVERTER";
             IReadOnlyList<RecordHeader> headers = HeadersOf(topic, raw.Headers);
             if (_transforms is not null)
@@ -91,6 +103,7 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
                 });
                 if (changed is null)
                     return new(partition, raw.Offset + 1);
+                changed = isMarked ? UnchangedFields.Confined(changed) : changed;
                 (topic, timestamp, headers) = (changed.Topic, changed.Timestamp ?? timestamp, changed.Headers);
                 (key, value) = ((changed.KeySchema, changed.Key), (changed.ValueSchema, changed.Value));
             }
@@ -101,10 +114,11 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
                 Timestamp = timestamp,
                 Headers = headers,
                 Version = _epoch | raw.Offset,
-                Reader = _reader,
             };
             if (_refusesVerbatim && record.Row is { } row)
                 RefuseVerbatim(row);
+            if (isMarked && _keepsRows)
+                UnchangedFields.RefuseNested(record);
             return new(partition, raw.Offset + 1, _partialRows?.Complete(record) ?? record);
         }
         catch (SubjectException refused)
@@ -119,20 +133,18 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
         }
     }
 
-    /// <summary>
-    /// Marks the fields that the source's headers name, before a transform can rename them. A target that appends
-    /// events has no earlier value to keep, so it gets an unchanged field as the event has it.
-    /// </summary>
+    /// <summary>Marks the unchanged and the verbatim fields, before a transform can rename or convert them.</summary>
     private Value WithNotes(Value value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
+        byte[]? unchanged = null;
         for (var i = 0; i < headers.Count; i++)
         {
-            if (headers[i].Key == ChangeReader.UnchangedHeader && _keepsRows)
-                value = _reader.MarkUnchanged(value, headers[i].Value);
+            if (headers[i].Key == ChangeReader.UnchangedHeader)
+                unchanged = headers[i].Value;
             else if (headers[i].Key == ChangeReader.VerbatimHeader)
                 value = ChangeReader.MarkVerbatim(value, headers[i].Value);
         }
-        return value;
+        return _keepsRows || _takesUnchanged ? _reader.MarkUnchanged(value, unchanged) : value;
     }
 
     private static void RefuseVerbatim(Struct row)

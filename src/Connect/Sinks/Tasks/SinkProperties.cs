@@ -55,6 +55,7 @@ internal static class SinkProperties
         },
         new("unavailable.value.placeholder", ConfigType.String, ChangeReader.DefaultPlaceholder,
             "The source's placeholder for unchanged TOASTed values; hex: introduces bytes"),
+        Losses.Definition,
         new("version.epoch", ConfigType.Int, "0", "For targets that compare versions: raise it after a topic was "
             + "created again or given more partitions", Between(0, short.MaxValue)),
     ];

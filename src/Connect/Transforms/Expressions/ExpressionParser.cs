@@ -121,7 +121,8 @@ internal sealed class ExpressionParser
         if (Peek() is not ('\'' or '"' or '/'))
             throw Expected("a regular expression between quotation marks");
         var pattern = Methods.Pattern(Quoted(), whole);
-        return Part(r => text(r) is string value && pattern.IsMatch(value));
+        return Part(r => text(r) is var value && value is Unchanged ? throw Unchanged.Refusal()
+            : value is string known && pattern.IsMatch(known));
     }
 
     private Evaluation Sum()

@@ -1,8 +1,8 @@
 using System.Globalization;
-using System.Numerics;
 using System.Text.Json;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms.Expressions;
 
@@ -53,8 +53,10 @@ internal static class Members
     {
         if (value.Struct is not null || value.IsNull)
             return value.Struct;
-        if (schema?.Name == "org.apache.kafka.connect.data.Decimal")
-            return Decimal(schema, value.Text!);
+        if (value.IsUnchanged)
+            return Unchanged.Instance;
+        if (schema?.Logical is { IsUnscaledBytes: true } type)
+            return Operators.Parsed(type.Text(value)!);
         using var document = JsonDocument.Parse(value.ToJson());
         return schema?.Type is "float" or "double" && document.RootElement.ValueKind == JsonValueKind.String
             ? double.Parse(value.Text!, CultureInfo.InvariantCulture)
@@ -79,13 +81,4 @@ internal static class Members
             .ToDictionary(m => m.Name, m => Of(m.Value), StringComparer.Ordinal),
         _ => null,
     };
-
-    private static object Decimal(Schema schema, string base64)
-    {
-        var unscaled = new BigInteger(Convert.FromBase64String(base64), isUnsigned: false, isBigEndian: true);
-        var scale = int.Parse(schema.Parameters!.First(p => p.Key == "scale").Value, CultureInfo.InvariantCulture);
-        return scale <= 28 && BigInteger.Abs(unscaled) <= (BigInteger)decimal.MaxValue
-            ? (decimal)unscaled / Enumerable.Repeat(10m, scale).Aggregate(1m, (a, b) => a * b)
-            : (double)unscaled * Math.Pow(10, -scale);
-    }
 }

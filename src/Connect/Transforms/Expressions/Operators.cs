@@ -24,6 +24,8 @@ internal static class Operators
         (double x, decimal y) => x == (double)y,
         (decimal x, double y) => (double)x == y,
         (List<object?> x, List<object?> y) => x.Count == y.Count && x.Zip(y).All(p => AreEqual(p.First, p.Second)),
+        (Unchanged, not null) => Unchanged.IsPlaceholder(b),
+        (not null, Unchanged) => Unchanged.IsPlaceholder(a),
         _ => Equals(a, b),
     };
 
@@ -81,11 +83,13 @@ internal static class Operators
     {
         null => "null",
         bool flag => flag ? "true" : "false",
+        Unchanged => throw Unchanged.Refusal(),
         IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
         _ => value.ToString() ?? "",
     };
 
-    private static object? Parsed(string text) =>
+    /// <summary>The number that a text is; null if it is none.</summary>
+    public static object? Parsed(string text) =>
         decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var exact) ? exact
         : double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var large)
             && double.IsFinite(large) ? (object)large : null;

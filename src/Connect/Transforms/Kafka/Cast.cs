@@ -1,5 +1,6 @@
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms.Kafka;
 
@@ -63,12 +64,12 @@ internal sealed class Cast : PartTransform
     {
         try
         {
-            return value.IsNull ? value : Casts.Convert(field.Schema, value, type);
+            return value.IsNull || value.IsUnchanged ? value : Casts.Convert(field.Schema, value, type);
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
             throw Failure(record, $"{field.Name} ({field.Schema.Name ?? field.Schema.Type}) cannot be cast to {type}",
-                field.Schema.Name == "io.debezium.data.VariableScaleDecimal"
+                field.Schema is { Type: "struct", Logical.Kind: LogicalKind.Decimal }
                     ? "set decimal.handling.mode to double or string" : "correct the spec property or the row");
         }
     }

@@ -12,6 +12,8 @@ internal sealed class ExtractField(TransformOptions options) : PartTransform(opt
     {
         foreach (var name in _path)
         {
+            if (value.IsUnchanged)
+                break;
             var row = value.IsNull ? null : StructOf(record, value);
             if ((row?.Schema ?? schema) is not { } owner)
                 break;

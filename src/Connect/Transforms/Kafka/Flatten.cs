@@ -13,12 +13,13 @@ internal sealed class Flatten(TransformOptions options) : PartTransform(options)
             return (schema, value);
         var row = StructOf(record, value);
         return Made(Schemas.Get(row.Schema, "", s => WithFields(record, s, Fields(record, s, "", s.Optional))),
-            Values(row.Schema, row));
+            Values(row.Schema, value));
     }
 
-    private IEnumerable<Value> Values(Schema schema, Struct? row) => schema.Fields!.SelectMany((field, i) =>
-        field.Schema.Fields is not null ? Values(field.Schema, row?.Values[i].Struct)
-        : [row is null ? default : Read(row, i)]);
+    /// <summary>The members of a struct that is null or unchanged are so too.</summary>
+    private IEnumerable<Value> Values(Schema schema, Value owner) => schema.Fields!.SelectMany((field, i) =>
+        field.Schema.Fields is not null ? Values(field.Schema, owner.Struct?.Values[i] ?? owner)
+        : [owner.Struct is { } row ? Read(row, i) : owner]);
 
     private IEnumerable<Field> Fields(ConnectRecord record, Schema schema, string prefix, bool isOptional) =>
         schema.Fields!.SelectMany(field => field.Schema.Type switch

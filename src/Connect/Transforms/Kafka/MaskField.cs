@@ -10,6 +10,7 @@ internal sealed class MaskField(TransformOptions options) : PartTransform(option
 {
     private readonly IReadOnlyList<string> _fields = options.RequiredList("fields");
     private readonly string? _replacement = options.Optional("replacement");
+    private readonly bool _isInSink = options.IsInSink;
 
     protected override (Schema?, Value) Change(ConnectRecord record, Schema? schema, Value value)
     {
@@ -17,8 +18,14 @@ internal sealed class MaskField(TransformOptions options) : PartTransform(option
             return (schema, value);
         WarnIfMissing(record, row, _fields);
         return Made(row.Schema, Read(row).Select((field, i) =>
-            _fields.Contains(fields[i].Name) && !field.IsNull ? Masked(fields[i].Schema) : field));
+            _fields.Contains(fields[i].Name) && IsMasked(field) ? Masked(fields[i].Schema) : field));
     }
+
+    /// <summary>
+    /// An unchanged value is not null, so a sink knows its mask. A source's event may have null in its place, so the
+    /// field must stay unchanged there.
+    /// </summary>
+    private bool IsMasked(Value field) => !field.IsNull && (_isInSink || !field.IsUnchanged);
 
     /// <summary>Returns the masked value. A replacement that does not fit the type is ignored; Kafka fails.</summary>
     private Value Masked(Schema schema)

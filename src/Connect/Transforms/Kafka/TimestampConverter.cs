@@ -62,7 +62,7 @@ internal sealed class TimestampConverter : PartTransform
 
     private Value Converted(ConnectRecord record, Schema schema, Value value)
     {
-        if (value.IsNull)
+        if (value.IsNull || value.IsUnchanged)
             return value;
         var ms = Milliseconds(record, schema, value);
         var ofDay = (ms % Day + Day) % Day;

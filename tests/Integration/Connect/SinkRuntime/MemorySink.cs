@@ -74,7 +74,7 @@ internal sealed class MemorySink : ISink
                     _rows.Clear();
                 else if (record.Row is { } row && record.Kind == ChangeKind.Upsert)
                     _rows[$"{record.Key}"] = row.Schema.Fields!.Zip(row.Values).ToDictionary(
-                        field => field.First.Name, field => record.IsUnavailable(field.Second)
+                        field => field.First.Name, field => field.Second.IsUnchanged
                             ? _rows.GetValueOrDefault($"{record.Key}")?[field.First.Name]
                             : Logical.Text(field.First.Schema, field.Second));
                 else

@@ -20,7 +20,7 @@ public sealed class MongoTests
 
     [Fact]
     public void ANumberThatWouldBeRoundedIsRefused() =>
-        Assert.Throws<FormatException>(() => BsonValues.Of(null, Value.OfJson("0." + new string('1', 35))));
+        Assert.ThrowsAny<FormatException>(() => BsonValues.Of(null, Value.OfJson("0." + new string('1', 35))));
 
     [Theory(Explicit = true)]
     [InlineData(true)]

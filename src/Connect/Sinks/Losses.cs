@@ -1,0 +1,35 @@
+using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Sinks;
+
+/// <summary>The property with which a sink may change values that its target cannot hold exactly.</summary>
+public static class Losses
+{
+    public const string Property = "conversion.losses.allowed";
+
+    private static readonly OrderedDictionary<string, Loss> Names = new()
+    {
+        ["rounding"] = Loss.Rounding,
+        ["truncation"] = Loss.Truncation,
+        ["time-zone"] = Loss.TimeZone,
+        ["guess"] = Loss.Guess,
+        ["infinity"] = Loss.Infinity,
+    };
+
+    internal static ConfigDefinition Definition { get; } = new(Property, ConfigType.List, "",
+        "Changes that a value may undergo to fit the target's type; any other change refuses the record",
+        ConfigRule.Among([.. Names.Keys]));
+
+    extension(ConnectorConfig config)
+    {
+        public Loss AllowedLosses => config.List(Property).Aggregate(Loss.None, (all, name) => all | Names[name]);
+    }
+
+    /// <summary>How to make the target take a value that it has refused for these losses.</summary>
+    internal static string RemedyFor(Loss refused) => refused >= Loss.Overflow ? "change the type in the target"
+        : "change the type in the target, or add "
+            + $"{string.Join(',', Names.Where(name => refused.HasFlag(name.Value)).Select(name => name.Key))} "
+            + $"to {Property},";
+}
