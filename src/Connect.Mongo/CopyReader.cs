@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Stored;
 using Millrace.Connect.Transforms;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
@@ -20,12 +21,13 @@ internal sealed class CopyReader(MongoConnection mongo) : ISinkReader
 
     public Value KeyOf(SinkRecord record) => record.Key;
 
-    public IReadOnlyDictionary<string, string?> Expected(SinkRecord record) =>
-        ChangeReader.Read(record.Value).Document is { IsNull: false } document
+    public IEnumerable<ExpectedField> FieldsOf(SinkRecord record) =>
+        (ChangeReader.Read(record.Value).Document is { IsNull: false } document
             ? Members(document.Text!, DocumentChange.HintsOf(record))
-            : Updated(record).ToDictionary(path => path.Name, string? (path) => Compact(path.Value));
+            : Updated(record).ToDictionary(path => path.Name, string? (path) => Compact(path.Value)))
+        .Select(member => new ExpectedField(member.Key, Schema.String, Value.Of(member.Value)));
 
-    public async Task<IReadOnlyList<IReadOnlyDictionary<string, string?>?>> ReadAsync(
+    public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
         IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         var ids = records.Select(DocumentChange.KeyOf).ToList();
@@ -37,8 +39,8 @@ internal sealed class CopyReader(MongoConnection mongo) : ISinkReader
             found[RawDocuments.IdOf(bytes)] = bytes;
             document.Dispose();
         }
-        return [.. ids.Zip(records, (id, record) =>
-            found.TryGetValue(id, out var bytes) ? Stored(bytes, record) : null)];
+        return [.. ids.Zip(records, (id, record) => !found.TryGetValue(id, out var bytes) ? null
+            : Texts(bytes, record).ToDictionary(member => member.Key, it => StoredValue.Of(Value.Of(it.Value))))];
     }
 
     public Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
@@ -46,7 +48,7 @@ internal sealed class CopyReader(MongoConnection mongo) : ISinkReader
 
     public ValueTask DisposeAsync() => new(Task.Run(mongo.Dispose));
 
-    private static Dictionary<string, string?> Stored(byte[] document, SinkRecord record)
+    private static Dictionary<string, string?> Texts(byte[] document, SinkRecord record)
     {
         if (record.Kind == ChangeKind.Upsert && ChangeReader.Read(record.Value).Document.IsNull)
             return Updated(record).ToDictionary(path => path.Name, path => At(document, path.Name));

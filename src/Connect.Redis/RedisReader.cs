@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Data;
 using StackExchange.Redis;
 
@@ -8,8 +9,9 @@ namespace Millrace.Connect.Redis;
 /// <summary>Reads keys back. With a TTL, an absent key is no difference.</summary>
 internal sealed class RedisReader(RedisConnection redis) : ISinkReader
 {
-    private const string Whole = "value";
     private readonly RedisSettings _settings = redis.Settings;
+
+    public bool RowsExpire => _settings.Ttl > 0;
 
     /// <summary>The fields of a key; null if it is absent. A key of another type has none.</summary>
     public static async Task<Dictionary<string, Value>?> ReadAsync(RedisConnection redis, RedisKey key, bool isRow)
@@ -21,7 +23,7 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
                     ? fields.ToDictionary(field => field.Name.ToString(), field => Value.OfBytes((byte[])field.Value!))
                     : null;
             return (byte[]?)await redis.Database.StringGetAsync(key) is not { } bytes ? null
-                : isRow ? Documents.Members(bytes) ?? [] : new() { [Whole] = Value.OfBytes(bytes) };
+                : isRow ? Documents.Members(bytes) ?? [] : new() { [ExpectedField.Whole] = Value.OfBytes(bytes) };
         }
         catch (RedisServerException e) when (e.Message.StartsWith("WRONGTYPE", StringComparison.Ordinal))
         {
@@ -49,18 +51,11 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
     public Value KeyOf(SinkRecord record) => _settings.Keys.KeyOf(record) is var key && System.Text.Unicode.Utf8
         .IsValid(key) ? Value.OfUtf8(key) : Value.OfBytes(key);
 
-    public IReadOnlyDictionary<string, string?> Expected(SinkRecord record) => record.Row is not { } row
-        ? new() { [Whole] = Text(record.ValueSchema, record.Value) }
-        : _settings.Mode == RedisMode.String ? Documents.Texts(record)
-        : row.Schema.Fields!.Zip(row.Values).Where(field => !record.IsUnavailable(field.Second))
-            .ToDictionary(field => field.First.Name, field => Text(field.First.Schema, field.Second));
-
-    public async Task<IReadOnlyList<IReadOnlyDictionary<string, string?>?>> ReadAsync(
+    public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
         IReadOnlyList<SinkRecord> records, CancellationToken cancellation) =>
         await Task.WhenAll(records.Select(async record =>
-            await ReadAsync(redis, _settings.Keys.KeyOf(record), record.Row is not null) is { } fields
-                ? Documents.Texts(fields)
-                : _settings.Ttl > 0 && record.Kind == ChangeKind.Upsert ? Expected(record) : null))
+            (await ReadAsync(redis, _settings.Keys.KeyOf(record), record.Row is not null))
+                ?.ToDictionary(field => field.Key, field => StoredValue.Of(field.Value))))
             .WaitAsync(cancellation);
 
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
@@ -68,7 +63,4 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
             ? await KeysAsync(redis, pattern, cancellation).Distinct().LongCountAsync(cancellation) : null;
 
     public ValueTask DisposeAsync() => redis.DisposeAsync();
-
-    private static string? Text(Schema? schema, Value value) =>
-        value.IsNull ? null : Value.OfBytes(KeyTemplate.Bytes(schema, value)).Text;
 }

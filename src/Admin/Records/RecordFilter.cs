@@ -5,8 +5,9 @@ using Millrace.Client.Consuming;
 using Millrace.Connect.Transforms;
 using Millrace.Connect.Transforms.Expressions;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
-using Millrace.Schemas.Serdes;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Admin.Records;
 
@@ -96,11 +97,22 @@ public sealed class RecordFilter
             return document.RootElement.ValueKind == JsonValueKind.Object
                 && document.RootElement.TryGetProperty("schema", out _)
                 && document.RootElement.TryGetProperty("payload", out _)
-                ? Value.OfJson(ConnectJson.Payload(document.RootElement).GetRawText()) : Value.OfJson(bytes);
+                ? Plain(null, JsonChanges.Read(bytes)) : Value.OfJson(bytes);
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
             return Value.Of(Encoding.UTF8.GetString(bytes));
         }
     }
+
+    /// <summary>A value as its JSON has it, but with decimals as numbers.</summary>
+    private static Value Plain(Schema? schema, Value value) => value switch
+    {
+        _ when DataType.Of(schema) is { Kind: LogicalKind.Decimal } type && type.IsEncoded(value) =>
+            Value.OfJson(type.Text(value)!),
+        { Struct: { } row } => Value.OfEntries([.. row.Schema.Fields!.Zip(row.Values,
+            (field, member) => KeyValuePair.Create(Value.Of(field.Name), Plain(field.Schema, member)))]),
+        { Kind: DataKind.Array } => Value.OfItems([.. value.Items.Select(item => Plain(schema?.Items, item))]),
+        _ => Value.OfJson(value.ToJson()),
+    };
 }

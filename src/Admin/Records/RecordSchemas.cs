@@ -61,6 +61,8 @@ public sealed class RecordSchemas : IDisposable
         {
             KeyJson = key.Json,
             ValueJson = value.Json,
+            ValueWithSchema = value.Json is null ? null
+                : () => _registry.Value.WithSchema($"{topic}-value", record.Value!, valueId),
             KeySchema = key.Schema,
             ValueSchema = value.Schema,
             DecodeError = problem is null ? null : $"{topic}-{record.Partition}, offset {record.Offset}: {problem}",

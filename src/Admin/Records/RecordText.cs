@@ -4,7 +4,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Millrace.Client.Consuming;
-using Millrace.Schemas.Serdes;
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Admin.Records;
 
@@ -41,7 +42,8 @@ public sealed record DecodedValue(DecodedKind Kind, string Text)
     public int? SchemaId { get; init; }
 }
 
-/// <summary>A row change: its operation (c, u, d, r, t or m) and the JSON of its parts, each null if absent.</summary>
+/// <summary>A row change: its operation (c, u, d, r, t or m) and the readable JSON of its parts, each null if absent.
+/// </summary>
 public sealed record DebeziumChange(string Operation, string? Before, string? After, string? Source);
 
 /// <summary>
@@ -82,7 +84,7 @@ public static class RecordText
     {
         if (InternalRecords.Decode(topic, record.Key, record.Value) is not { } known)
             return (Opened(record.KeyJson) ?? Decode(record.Key, topic, isKey: true),
-                Opened(record.ValueJson) ?? Decode(record.Value, topic, isKey: false));
+                WithNotes(Opened(record.ValueJson) ?? Decode(record.Value, topic, isKey: false), record));
         return (new DecodedValue(DecodedKind.Internal, known.Key is null ? known.Type : $"{known.Type} {known.Key}"),
             record.Value is null ? new DecodedValue(DecodedKind.Null, "null")
                 : new DecodedValue(DecodedKind.Internal, known.Value ?? Convert.ToHexStringLower(record.Value)));
@@ -99,10 +101,10 @@ public static class RecordText
         try
         {
             using var document = JsonDocument.Parse(bytes);
-            var root = document.RootElement;
-            CheckStrings(root);
+            CheckStrings(document.RootElement);
             var text = Encoding.UTF8.GetString(bytes);
-            return Change(root) is { } change ? new DecodedValue(DecodedKind.Debezium, text) { Debezium = change }
+            return Change(bytes, null) is { } change
+                ? new DecodedValue(DecodedKind.Debezium, text) { Debezium = change }
                 : new DecodedValue(DecodedKind.Json, text);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -127,15 +129,42 @@ public static class RecordText
                 CheckStrings(field);
     }
 
-    private static DebeziumChange? Change(JsonElement value)
+    /// <summary>Reads a change again if its record has more to say: a registry's schema, or our headers.</summary>
+    private static DecodedValue WithNotes(DecodedValue value, ReadRecord record)
     {
-        value = ConnectJson.Payload(value);
-        return value.ValueKind == JsonValueKind.Object && value.TryGetProperty("op", out var operation)
-            && operation.ValueKind == JsonValueKind.String && value.TryGetProperty("source", out _)
-            ? new DebeziumChange(operation.GetString()!, Part("before"), Part("after"), Part("source")) : null;
+        var hasNotes = record.ValueWithSchema is not null
+            || record.Headers.Any(header => header.Key is ChangeReader.UnchangedHeader or ChangeReader.VerbatimHeader);
+        if (!hasNotes || value.Kind is not (DecodedKind.Json or DecodedKind.Debezium)
+            || !value.Text.Contains("\"op\"", StringComparison.Ordinal))
+            return value;
+        var change = Change(record.ValueWithSchema?.Invoke() ?? record.ValueJson ?? record.Value!, record);
+        return value with { Kind = change is null ? DecodedKind.Json : DecodedKind.Debezium, Debezium = change };
+    }
 
-        string? Part(string name) => value.TryGetProperty(name, out var part) && part.ValueKind != JsonValueKind.Null
-            ? part.GetRawText() : null;
+    private static DebeziumChange? Change(byte[] json, ReadRecord? record)
+    {
+        if (json.AsSpan().IndexOf("\"op\""u8) < 0 || JsonChanges.EventOf(Marked(JsonChanges.Read(json), record))
+            is not { } change)
+            return null;
+        return new DebeziumChange(change.Code!, Part(change.Before),
+            Part(change.Row) ?? (change.Document.IsNull ? null : Encoding.UTF8.GetString(change.Document.ToJson())),
+            Part(change.Source));
+
+        static string? Part(Struct? part) => part is null ? null : JsonChanges.Readable(part);
+    }
+
+    private static Value Marked(Value value, ReadRecord? record)
+    {
+        try
+        {
+            return ChangeReader.MarkVerbatim(
+                ChangeReader.Default.MarkUnchanged(value, record?.Header(ChangeReader.UnchangedHeader)),
+                record?.Header(ChangeReader.VerbatimHeader));
+        }
+        catch (FormatException)
+        {
+            return value; // Another producer has written the header.
+        }
     }
 
     /// <summary>Returns whether the bytes contain control characters other than tabs and line breaks.</summary>

@@ -11,6 +11,9 @@ public sealed record ReadRecord(
     /// <summary>The value as JSON, if it was written with a schema of a registry.</summary>
     public byte[]? ValueJson { get; init; }
 
+    /// <summary>Decodes such a value to Kafka Connect's JSON with its schema, which has the logical types.</summary>
+    public Func<byte[]?>? ValueWithSchema { get; init; }
+
     /// <summary>The format and id of the schema that made <see cref="KeyJson"/>, such as "Avro, schema 4".</summary>
     public string? KeySchema { get; init; }
 

@@ -2,10 +2,13 @@ using System.Globalization;
 using Millrace.Connect.Config;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Stored;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.BigQuery;
 
-/// <summary>Reads rows back for verify. BigQuery compares the values, since it alone knows their stored form.</summary>
+/// <summary>Reads rows back for verify. Only the search for a row uses the writer's conversions.</summary>
 internal sealed class BigQueryReader : ISinkReader
 {
     private const int MaxBytes = 2 << 20;
@@ -19,18 +22,17 @@ internal sealed class BigQueryReader : ISinkReader
         _tables = new Tables(_settings, _api, _ => { });
     }
 
-    public async Task<IReadOnlyList<IReadOnlyDictionary<string, string?>?>> ReadAsync(
+    public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
         IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
-        var found = new IReadOnlyDictionary<string, string?>?[records.Count];
+        var found = new IReadOnlyDictionary<string, StoredValue>?[records.Count];
         if (records.Count == 0 || await _tables.FindAsync(_tables.NameOf(records[0].Topic), cancellation)
             is not { } encoder)
             return found;
         var (rows, bytes) = (new List<byte[]>(), 0);
         for (var i = 0; i < records.Count; i++)
         {
-            // A record that the table refuses is looked up by its key, and differs from the row that is there.
-            if ((Encode(i, records[i].Kind == ChangeKind.Delete) ?? Encode(i, isKeyOnly: true)) is { } row)
+            if (Encode(i) is { } row)
             {
                 rows.Add(row);
                 bytes += row.Length;
@@ -38,24 +40,22 @@ internal sealed class BigQueryReader : ISinkReader
             if (bytes < MaxBytes && i + 1 < records.Count)
                 continue;
             var script =
-                new Script().Compare(_tables.NameOf(records[0].Topic), encoder.Table, _settings.KeyColumn, rows);
+                new Script().Lookup(_tables.NameOf(records[0].Topic), encoder.Table, _settings.KeyColumn, rows);
             foreach (var cells in await _api.QueryAsync(script, cancellation))
             {
                 var at = int.Parse(cells[0]!, CultureInfo.InvariantCulture);
-                found[at] = Stored(records[at], encoder.Table, cells);
+                found[at] = Fields(records[at], encoder.Table, cells);
             }
             (rows, bytes) = ([], 0);
         }
         return found;
 
-        byte[]? Encode(int i, bool isKeyOnly)
+        byte[]? Encode(int i)
         {
             try
             {
                 encoder.KeyOf(records[i]);
-                return encoder.Encode(records[i], $"{i}", isKeyOnly, keepsStored: true)
-                    is { Length: <= 2 * MaxBytes } row
-                    && (isKeyOnly || encoder.Unknown is null || _settings.IgnoresUnknown) ? row : null;
+                return encoder.Encode(records[i], $"{i}", isKeyOnly: true, keepsStored: false);
             }
             catch (Exception e) when (Cells.IsRefusal(e))
             {
@@ -81,8 +81,25 @@ internal sealed class BigQueryReader : ISinkReader
         return ValueTask.CompletedTask;
     }
 
-    private Dictionary<string, string?> Stored(SinkRecord record, Column table, string?[] differences) =>
-        (record.Kind == ChangeKind.Delete ? null : ((ISinkReader)this).Expected(record))?.ToDictionary(
-            field => field.Key, field => table.IndexOf(_settings.ColumnOf(field.Key)) is var at and >= 0
-                ? differences[at + 1] ?? field.Value : _settings.IgnoresUnknown ? field.Value : null) ?? [];
+    /// <summary>A GEOGRAPHY is not compared, because BigQuery rounds and reorders its points.</summary>
+    private static StoredValue StoredOf(Column column, string json)
+    {
+        var kind = column.IsRepeated ? LogicalKind.Other : column.Type switch
+        {
+            "BOOL" => LogicalKind.Boolean,
+            "INT64" or "NUMERIC" or "BIGNUMERIC" => LogicalKind.Decimal,
+            "FLOAT64" => LogicalKind.Float,
+            "DATE" or "TIME" or "DATETIME" or "TIMESTAMP" => LogicalKind.Timestamp,
+            "JSON" => LogicalKind.Json,
+            _ => LogicalKind.Other,
+        };
+        return column.Type == "GEOGRAPHY" ? StoredValue.NotWritten : new(new DataType(kind), Value.OfJson(json));
+    }
+
+    /// <param name="cells">The record's index, and then each column as JSON.</param>
+    private Dictionary<string, StoredValue> Fields(SinkRecord record, Column table, string?[] cells) =>
+        (record.Row?.Schema.Fields ?? []).ToDictionary(field => field.Name, field =>
+            table.IndexOf(_settings.ColumnOf(field.Name)) is var at and >= 0
+                ? StoredOf(table.Fields[at], cells[at + 1] ?? "null")
+                : _settings.IgnoresUnknown ? StoredValue.NotWritten : StoredValue.Of(default));
 }

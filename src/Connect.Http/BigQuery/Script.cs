@@ -36,9 +36,9 @@ internal sealed class Script
                 + $"IF(SUBSTR(_s.kept, {i + 1}, 1) = '1', _t.{Quote(column.Name)}, _s.c{i})")
             + $" WHEN NOT MATCHED AND _s.op != 'd' THEN INSERT ({Names(table)}) VALUES ({Values(table)})");
 
-    /// <summary>For each row whose key is stored, selects its op and the stored values that differ, as JSON.</summary>
-    public Script Compare(TableName name, Column table, string key, IEnumerable<byte[]> rows) => Add("SELECT _s.op, "
-        + List(table, (column, i) => $"NULLIF(TO_JSON_STRING(_t.{Quote(column.Name)}), TO_JSON_STRING(_s.c{i}))")
+    /// <summary>For each row whose key is stored, selects its op and the stored values as JSON.</summary>
+    public Script Lookup(TableName name, Column table, string key, IEnumerable<byte[]> rows) => Add("SELECT _s.op, "
+        + List(table, (column, _) => $"TO_JSON_STRING(_t.{Quote(column.Name)})")
         + $" FROM {Source(table, rows)} JOIN {Quote(name)} AS _t ON {SameKey(table, key)}");
 
     /// <summary>Fails the script, and so its transaction, unless the owner still has all of the partitions.</summary>

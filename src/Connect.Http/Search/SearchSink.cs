@@ -1,7 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
-using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.Search;
 
@@ -51,35 +50,5 @@ public sealed class SearchSink : ISink
     }
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
-        Task.FromResult<ISinkReader?>(IsKeyed(config) ? new Reader(new SearchSettings(config)) : null);
-
-    private sealed class Reader(SearchSettings settings) : ISinkReader
-    {
-        private readonly SearchClient _client = new(settings);
-
-        public Value KeyOf(SinkRecord record) => settings.Skips(record) ? default : Value.Of(settings.IdOf(record));
-
-        public IReadOnlyDictionary<string, string?> Expected(SinkRecord record) => Documents.Texts(record);
-
-        public async Task<IReadOnlyList<IReadOnlyDictionary<string, string?>?>> ReadAsync(
-            IReadOnlyList<SinkRecord> records, CancellationToken cancellation) =>
-            (await _client.GetAsync(settings.IndexOf(records[0].Topic), records.Select(settings.IdOf), cancellation))
-                .ConvertAll(stored => stored is null ? null : Documents.Texts(stored.Members));
-
-        public async Task<long?> CountAsync(string topic, CancellationToken cancellation)
-        {
-            var index = settings.IndexOf(topic);
-            if (!settings.OwnsIndex(topic) || await _client.UuidsAsync(index, cancellation) is [])
-                return null;
-            await _client.QueryAsync($"{Uri.EscapeDataString(index)}/_refresh", null, cancellation);
-            return (await _client.QueryAsync($"{Uri.EscapeDataString(index)}/_count", null, cancellation))
-                .GetProperty("count").GetInt64();
-        }
-
-        public ValueTask DisposeAsync()
-        {
-            _client.Dispose();
-            return default;
-        }
-    }
+        Task.FromResult<ISinkReader?>(IsKeyed(config) ? new SearchReader(new SearchSettings(config)) : null);
 }

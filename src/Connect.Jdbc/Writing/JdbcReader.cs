@@ -3,14 +3,12 @@ using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
-using Millrace.Schemas.Converters;
+using Millrace.Connect.Sinks.Stored;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Writing;
 
-/// <summary>
-/// Reads tables back for <c>connector verify</c>. The database compares each column with the value that the sink would
-/// write, so no type needs a normal form here: an equal column is reported with the record's own text.
+/// <summary>Reads tables back for <c>connector verify</c>. Only the search for a row uses the writer's conversions.
 /// </summary>
 internal sealed class JdbcReader(Database database) : ISinkReader
 {
@@ -34,37 +32,44 @@ internal sealed class JdbcReader(Database database) : ISinkReader
         }
     }
 
-    public IReadOnlyDictionary<string, string?>? Expected(SinkRecord record) => record.Row is null ? null
-        : RecordField.AllOf(_settings, record).Where(field => !record.IsUnavailable(field.Read(record)))
-            .ToDictionary(field => field.Name, field => Logical.Text(field.Schema, field.Read(record)));
+    /// <summary>Without deletes, a flattened row with __deleted is written like any other.</summary>
+    public bool LeavesRow(SinkRecord record) => BatchPlanner.OperationOf(_settings, record) != Operation.Delete;
 
-    public async Task<IReadOnlyList<IReadOnlyDictionary<string, string?>?>> ReadAsync(
+    public IEnumerable<ExpectedField> FieldsOf(SinkRecord record) =>
+        RecordField.AllOf(_settings, record).Select(it => new ExpectedField(it.Name, it.Schema, it.Read(record)));
+
+    public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
         IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
-        var found = new IReadOnlyDictionary<string, string?>?[records.Count];
-        var queries = new List<(int Index, Row Row, string Sql)>();
+        var found = new IReadOnlyDictionary<string, StoredValue>?[records.Count];
+        var lookups = new List<Lookup>();
         foreach (var (index, record) in records.Index())
         {
             try
             {
                 var operation = BatchPlanner.OperationOf(_settings, record) ?? Operation.Delete;
                 if (await _tables.BindAsync(record, operation, cancellation) is { } layout
-                    && new Row(record, layout.Available(record)) is var row)
-                    queries.Add((index, row, Select(index, row)));
+                    && new Row(record, layout) is var row)
+                    lookups.Add(new Lookup($"{index}", row, database.Dialect.HasKey(row)));
             }
             catch (SinkRecordException)
             {
                 // The table cannot have a row with this key.
             }
         }
-        foreach (var some in queries.GroupBy(query => (query.Row.Layout.Table.Name, query.Row.Layout.Signature))
+        foreach (var some in lookups.GroupBy(lookup => (lookup.Row.Layout.Table.Name, lookup.Row.Layout.Signature))
             .SelectMany(same => same.Chunk(RowsAtOnce)))
         {
-            foreach (var result in await QueryAsync([.. some.Select(query => query.Sql)], cancellation))
-            {
-                var (index, row, _) = Array.Find(some, query => $"{query.Index}" == result[0]);
-                found[index] = Fields(row, result);
-            }
+            var layout = some[0].Row.Layout;
+            StoredColumn[] columns =
+                [.. layout.Columns.Select(it => new StoredColumn(_settings.Url.Product, it.Declared))];
+            var select = string.Join(", ", columns.Zip(layout.Columns,
+                (stored, column) => stored.Expression(database.Dialect.Quote(column.Name))))
+                + $" FROM {database.Dialect.Quote(layout.Table.Name)}";
+            foreach (var result in await QueryAsync(
+                [.. some.Select(lookup => $"SELECT {lookup.Id}, {select} WHERE {lookup.Condition}")], cancellation))
+                found[int.Parse(result[0]!, CultureInfo.InvariantCulture)] =
+                    Fields(some.First(lookup => lookup.Id == result[0]).Row, columns, result[1..]);
         }
         return found;
     }
@@ -81,14 +86,15 @@ internal sealed class JdbcReader(Database database) : ISinkReader
 
     public ValueTask DisposeAsync() => database.DisposeAsync();
 
-    /// <summary>
-    /// A value that the database cannot parse fails its statement. Its record then counts as missing.
-    /// </summary>
+    /// <summary>A key that the database cannot parse fails its statement. Its record then counts as missing.</summary>
     private async Task<List<string?[]>> QueryAsync(string[] selects, CancellationToken cancellation)
     {
         try
         {
-            return await database.QueryAsync(string.Join(" UNION ALL ", selects), cancellation);
+            var sql = string.Join(" UNION ALL ", selects);
+            return StoredColumn.SettingsOf(_settings.Url.Product) is { } settings
+                ? (await database.QueryAsync($"{settings}; {sql}", cancellation))[1..]
+                : await database.QueryAsync(sql, cancellation);
         }
         catch (ConnectorException e) when (database.IsAboutValues(e))
         {
@@ -97,41 +103,22 @@ internal sealed class JdbcReader(Database database) : ISinkReader
         }
     }
 
-    /// <summary>
-    /// For each column: NULL if it is null, '=' if it holds the record's value, else '!' and its text.
-    /// </summary>
-    private string Select(int index, Row row)
+    private Dictionary<string, StoredValue> Fields(Row row, StoredColumn[] columns, string?[] texts)
     {
-        var dialect = database.Dialect;
-        var columns =
-            row.Layout.Columns.Select((column, i) => $"CASE WHEN {dialect.Quote(column.Name)} IS NULL THEN NULL "
-            + (Constant(i) is var constant and not "NULL" ? $"WHEN {dialect.Holds(column, constant)} THEN '=' " : "")
-            + $"ELSE {dialect.Shown(column)} END");
-        return $"SELECT {index}, {string.Join(", ", columns)} FROM {dialect.Quote(row.Layout.Table.Name)} "
-            + $"WHERE {dialect.HasKey(row)}";
-
-        string Constant(int i)
-        {
-            try
-            {
-                return row.ConstantAt(i, dialect);
-            }
-            catch (SinkRecordException)
-            {
-                return "NULL";
-            }
-        }
-    }
-
-    private Dictionary<string, string?> Fields(Row row, string?[] result)
-    {
-        // A computed column is not compared, and a field without a column is null.
-        var fields = Expected(row.Record)?.ToDictionary() ?? [];
-        foreach (var field in row.Layout.Untyped)
-            fields[field.Name] = null;
+        // The layout lacks the computed columns, and a field without a column is null.
+        var fields = !LeavesRow(row.Record) ? []
+            : FieldsOf(row.Record).ToDictionary(field => field.Name, _ => StoredValue.NotWritten);
+        foreach (var field in row.Layout.Untyped.Concat(row.Layout.Fields))
+            fields.Remove(field.Name);
         foreach (var (i, field) in row.Layout.Fields.Index())
-            fields[field.Name] = result[i + 1] is "=" ? Logical.Text(field.Schema, field.Read(row.Record))
-                : result[i + 1]?[1..];
+        {
+            if (texts[i] is { } text)
+                fields[field.Name] = columns[i].Read(text) with { Zone = _settings.Zone };
+        }
         return fields;
     }
+
+    /// <param name="Id">The record's index, which the query returns with the row.</param>
+    /// <param name="Condition">Selects the row of the record's key.</param>
+    private sealed record Lookup(string Id, Row Row, string Condition);
 }

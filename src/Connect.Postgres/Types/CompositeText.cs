@@ -16,7 +16,8 @@ internal static class CompositeText
             Fields = [.. attributes.Select(a => new Field(a.Name, a.Type.Schema.AsOptional()))],
         };
         var names = attributes.Select(a => Encoding.UTF8.GetBytes(Member(a.Name))).ToArray();
-        return new ColumnType(schema, (text, output) => Write(text, names, attributes, output), "null",
+        var zero = new Struct(schema, new Value[attributes.Count]).ToString();
+        return new ColumnType(schema, (text, output) => Write(text, names, attributes, output), zero,
             Placeholder(attributes), HasDefaults: false)
         {
             Attributes = attributes.Count,

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Millrace.Connect.Cdc;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
@@ -43,20 +44,29 @@ internal static class GeometryTypes
 
     public static ColumnType? TypeOf(string name) => name switch
     {
-        "point" => Type(PointSchema, (text, output) => WritePoint(Numbers(text), output)),
-        "line" => Type(LineSchema, WriteLine),
-        "circle" => Type(CircleSchema, WriteCircle),
-        "lseg" => Type(GeometrySchema, (text, output) => WriteGeometry(output, "lseg", LineString(Numbers(text)))),
-        "box" => Type(GeometrySchema, (text, output) => WriteGeometry(output, "box", Polygon(Corners(Numbers(text))))),
-        "polygon" => Type(GeometrySchema,
+        "point" => Type(PointSchema, "(0,0)"u8, (text, output) => WritePoint(Numbers(text), output)),
+        "line" => Type(LineSchema, "{0,1,0}"u8, WriteLine),
+        "circle" => Type(CircleSchema, "<(0,0),0>"u8, WriteCircle),
+        "lseg" => Type(GeometrySchema, "[(0,0),(0,0)]"u8,
+            (text, output) => WriteGeometry(output, "lseg", LineString(Numbers(text)))),
+        "box" => Type(GeometrySchema, "(0,0),(0,0)"u8,
+            (text, output) => WriteGeometry(output, "box", Polygon(Corners(Numbers(text))))),
+        "polygon" => Type(GeometrySchema, "((0,0))"u8,
             (text, output) => WriteGeometry(output, "polygon", Polygon(Closed(Numbers(text))))),
-        "path" => Type(GeometrySchema, (text, output) => WriteGeometry(output, "path", LineString(Numbers(text)),
-            text is [(byte)'(', ..] ? "true" : "false")),
+        "path" => Type(GeometrySchema, "[(0,0)]"u8, (text, output) => WriteGeometry(
+            output, "path", LineString(Numbers(text)), text is [(byte)'(', ..] ? "true" : "false")),
         _ => null,
     };
 
-    private static ColumnType Type(Schema schema, ValueWriter writer) =>
-        new(schema, writer, "null", NoPlaceholder, HasDefaults: false);
+    /// <param name="schema">The type's schema.</param>
+    /// <param name="zero">Stands in an old row for a NOT NULL column that the server has not sent.</param>
+    /// <param name="writer">Writes a value from its text.</param>
+    private static ColumnType Type(Schema schema, ReadOnlySpan<byte> zero, ValueWriter writer)
+    {
+        var output = new JsonOutput();
+        writer(zero, output);
+        return new(schema, writer, Encoding.UTF8.GetString(output.Written), NoPlaceholder, HasDefaults: false);
+    }
 
     private static void WritePoint(double[] xy, JsonOutput output)
     {

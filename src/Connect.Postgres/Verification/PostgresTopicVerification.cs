@@ -1,7 +1,5 @@
-using Millrace.Client;
 using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Capture.Verification;
-using Millrace.Connect.Cdc;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Snapshots.Io;
@@ -10,42 +8,32 @@ using Millrace.Connect.Postgres.Verification.Io;
 namespace Millrace.Connect.Postgres.Verification;
 
 /// <summary>Scans PostgreSQL's tables. Each query's snapshot says exactly which events it has seen.</summary>
-internal sealed class PostgresTopicVerification(
-    IReadOnlyList<ComparedTable> tables, TableSession session, TopicAccess access, ISourceBlock source)
-    : TopicVerification(tables, access, source)
+internal sealed class PostgresTopicVerification(IReadOnlyList<ComparedTable> tables, PostgresScanner scanner)
+    : TopicVerification(tables, scanner.Access, scanner.Source)
 {
-    /// <summary>The row filter of each published table, as pg_publication_tables has it.</summary>
-    public required IReadOnlyDictionary<string, string?> RowFilters { get; init; }
-
-    public static bool ConcernsOneTable(Exception error) => error is Npgsql.PostgresException
-        or not (OperationCanceledException or TimeoutException or IOException or Npgsql.NpgsqlException
-        or ClusterException);
-
-    protected override bool IsOfOneTable(Exception error) => ConcernsOneTable(error);
+    protected override bool IsOfOneTable(Exception error) => scanner.IsOfOneTable(error);
 
     protected override async Task<(IVisibleTransactions Seen, LogPosition End)> PositionAsync(
         CancellationToken cancellation)
     {
-        var (seen, end) = await session.PositionAsync(cancellation);
+        var (seen, end) = await scanner.Session.PositionAsync(cancellation);
         return (seen, new LsnPosition(end));
     }
 
-    protected override async Task ScanAsync(
+    protected override Task ScanAsync(
         ComparedTable table, TopicFold topic, TopicRows rows, CancellationToken cancellation) =>
-        _ = await session.ReadAsync(table.Name, null, async view =>
+        scanner.ReadAsync(table.Name, async view =>
         {
             await topic.ReadToAsync(new LsnPosition(view.High), Timeout, rows.Apply, cancellation);
             await ScanAsync(table, view, rows, cancellation);
             rows.Forget(view.Seen);
-            return view;
-        }, cancellation) ?? throw new UnreadableTableException(
-            "UNKNOWN_SCHEMA", $"{table.Name} was dropped", "verify the other tables");
+        }, cancellation);
 
     private async Task ScanAsync(ComparedTable table, TableView view, TopicRows rows, CancellationToken cancellation)
     {
-        var read = view.Read with { RowFilter = RowFilters.GetValueOrDefault(table.Name, view.Read.RowFilter) };
-        var money = await MoneyCheck.OfAsync(session.Sql, read, cancellation);
-        await session.CopyAsync(read.Query(read.Columns + money.Columns), line =>
+        var read = view.Read;
+        var money = await MoneyCheck.OfAsync(scanner.Session.Sql, read, cancellation);
+        await scanner.Session.CopyAsync(read.Query(read.Columns + money.Columns), line =>
         {
             CopyText.Parse(line, Change.After);
             table.Rows++;

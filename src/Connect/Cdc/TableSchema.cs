@@ -188,6 +188,13 @@ internal sealed class TableSchema
     /// <summary>Whether a captured column or the key changed.</summary>
     public bool RowDiffers(Row before, Row after) => Differ(_columns, before, after) || Differ(_keys, before, after);
 
+    /// <summary>Returns the schema without defaults, so that no transform or converter can replace a NULL.</summary>
+    public TableSchema WithoutDefaults() => new(Names, [.. _columns.Select(column => column with { Default = null })],
+        _keys, _settings, _source, _keyFields.ElementAtOrDefault(_keys.Length), _ownEnvelope)
+    {
+        Row = Row,
+    };
+
     private TableSchema WithOptional(List<int> columns)
     {
         if (_variants.Count > MaxVariants)

@@ -30,6 +30,10 @@ public sealed class ConnectorConfig
     /// <summary>The source of <see cref="Login"/>.</summary>
     private ConnectorLogin? Logins { get; init; }
 
+    /// <summary>Returns the source connectors of the same cluster, as far as they are known.</summary>
+    internal Func<CancellationToken, Task<IReadOnlyList<NearbySource>>> Sources { get; private set; } =
+        _ => Task.FromResult<IReadOnlyList<NearbySource>>([]);
+
     /// <summary>The connector's own bootstrap.servers; null if it is not set.</summary>
     public string? BootstrapServers => String("bootstrap.servers") is { Length: > 0 } own ? own : null;
 
@@ -132,6 +136,14 @@ public sealed class ConnectorConfig
     /// <summary>The properties whose names start with the prefix, sorted by name.</summary>
     public IEnumerable<KeyValuePair<string, string>> Family(string prefix) => _values
         .Where(p => p.Key.StartsWith(prefix, StringComparison.Ordinal)).OrderBy(p => p.Key, StringComparer.Ordinal);
+
+    /// <summary>Returns a copy whose preflight knows the source connectors of its cluster.</summary>
+    public ConnectorConfig Beside(Func<CancellationToken, Task<IReadOnlyList<NearbySource>>> sources)
+    {
+        var copy = With(_values);
+        copy.Sources = sources;
+        return copy;
+    }
 
     /// <summary>Returns a copy with other values.</summary>
     internal ConnectorConfig With(Dictionary<string, string> values)

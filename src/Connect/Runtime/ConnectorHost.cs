@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime;
@@ -13,6 +14,9 @@ public sealed record ConnectorHost(ConnectorPlugins Plugins, string BootstrapSer
 
     /// <summary>Whether all workers run the connectors' tasks, so that this one only says which should run.</summary>
     internal bool SharesTasks { get; init; }
+
+    /// <summary>Returns the source connectors of all workers.</summary>
+    internal Func<IReadOnlyList<NearbySource>> Sources { get; init; } = () => [];
 
     /// <summary>Receives the problems that the node reports for its connectors.</summary>
     public Action<Notice> NodeLog { get; init; } = _ => { };

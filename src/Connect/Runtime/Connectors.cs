@@ -32,9 +32,10 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
     public Connectors(
         IEnumerable<ConnectorConfig> configs, ConnectorHost host, ConfigProviders providers, IConnectorStore store)
     {
-        (_host, _providers, _store, _log) = (host, providers, store, host.Log);
+        (_providers, _store, _log) = (providers, store, host.Log);
+        _host = host with { Sources = () => [.. this.Sources().UnionBy(host.Sources(), it => it.Name)] };
         _all = configs.ToImmutableSortedDictionary(config => config.Name,
-            config => new HostedConnector(config.Name, config.Given, host), StringComparer.Ordinal);
+            config => new HostedConnector(config.Name, config.Given, _host), StringComparer.Ordinal);
     }
 
     public ConnectorPlugins Plugins => _host.Plugins;
@@ -249,10 +250,13 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         return new(result, refusal);
     }
 
-    public Task<long> VerifyAsync(string connector, Action<string> report, CancellationToken cancellation)
+    public Task<long> VerifyAsync(
+        string connector, IReadOnlyList<string> sources, Action<string> report, CancellationToken cancellation)
     {
         var config = _all[connector].Config();
-        return Plugins.Of(config.Given).VerifyAsync(config, _host.BootstrapServers, report, cancellation);
+        return Plugins.Of(config.Given).VerifyAsync(config,
+            [.. sources.Select(source => VerifiedSource.Of(this, _all[source].Config()))],
+            _host.BootstrapServers, report, cancellation);
     }
 
     public async ValueTask DisposeAsync()

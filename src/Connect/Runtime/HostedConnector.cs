@@ -170,7 +170,7 @@ internal sealed class HostedConnector(
 
     private IConnector New()
     {
-        var config = Config();
+        var config = Config().Beside(_ => Task.FromResult(host.Sources()));
         return host.Plugins.Of(config.Given).Create(config, host.BootstrapServers, host.Lease, LogRedacted);
     }
 

@@ -32,6 +32,12 @@ public interface IConnectorPlugin
     Task<long> VerifyAsync(
         ConnectorConfig config, string bootstrapServers, Action<string> report, CancellationToken cancellation);
 
+    /// <summary>Compares a sink's target with the tables of these sources; with none, it compares the topics.</summary>
+    Task<long> VerifyAsync(ConnectorConfig config, IReadOnlyList<VerifiedSource> sources, string bootstrapServers,
+        Action<string> report, CancellationToken cancellation) => sources.Count == 0
+        ? VerifyAsync(config, bootstrapServers, report, cancellation)
+        : throw new NotSupportedException("only the target of a sink can be compared with a source database");
+
     /// <summary>The hosts, without ports, that the connector reaches besides Kafka.</summary>
     IEnumerable<string> Hosts(ConnectorConfig config) => [];
 

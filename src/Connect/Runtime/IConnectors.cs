@@ -81,10 +81,12 @@ public interface IConnectors
     /// run.
     /// </summary>
     /// <param name="connector">The connector's name.</param>
+    /// <param name="sources">The connectors with whose tables a sink's target is compared instead; or none.</param>
     /// <param name="report">Receives a line for each key that differs and for each table.</param>
     /// <param name="cancellation">Cancels the comparison.</param>
     /// <returns>The number of keys that differ plus the number of tables that could not be compared.</returns>
-    Task<long> VerifyAsync(string connector, Action<string> report, CancellationToken cancellation);
+    Task<long> VerifyAsync(
+        string connector, IReadOnlyList<string> sources, Action<string> report, CancellationToken cancellation);
 }
 
 /// <summary>

@@ -79,15 +79,4 @@ public static class Documents
             return null;
         }
     }
-
-    /// <summary>The members of a record's document as comparable text.</summary>
-    public static Dictionary<string, string?> Texts(SinkRecord record)
-    {
-        var output = new JsonOutput();
-        Write(record, output);
-        return Texts(Members(output.ToArray()));
-    }
-
-    public static Dictionary<string, string?> Texts(IReadOnlyDictionary<string, Value>? members) =>
-        members?.ToDictionary(member => member.Key, member => member.Value.Text) ?? [];
 }

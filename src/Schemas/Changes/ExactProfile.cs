@@ -1,5 +1,14 @@
 namespace Millrace.Schemas.Changes;
 
+/// <summary>A setting that a source lacks, so that a copy of its topics can differ from its tables.</summary>
+/// <param name="Value">The value that avoids the difference; null if the property must be removed.</param>
+/// <param name="Effect">What happens without that.</param>
+public sealed record ExactSetting(string Property, string? Value, string Effect)
+{
+    public override string ToString() =>
+        Value is null ? $"{Effect}, because of {Property}" : $"{Effect} without {Property}={Value}";
+}
+
 /// <summary>
 /// event.profile=exact: the defaults under which a source's events equal its tables. A property that is given overrides
 /// the profile.
@@ -8,12 +17,13 @@ public static class ExactProfile
 {
     public const string Property = "event.profile";
     public const string Name = "exact";
+    public const string ReplacesNull = "value.converter.replace.null.with.default";
 
     /// <summary>The defaults that the profile changes. Each source takes those that it has.</summary>
     private static readonly Dictionary<string, string> Defaults = new()
     {
         ["key.converter.replace.null.with.default"] = "false",
-        ["value.converter.replace.null.with.default"] = "false",
+        [ReplacesNull] = "false",
         ["skipped.operations"] = "none",
         ["provide.transaction.metadata"] = "true",
         ["interval.handling.mode"] = "string",
@@ -22,6 +32,16 @@ public static class ExactProfile
         ["column.propagate.source.type"] = ".*",
     };
 
+    private static readonly ExactSetting[] Filters =
+    [
+        new("column.include.list", null, "columns are left out"),
+        new("column.exclude.list", null, "columns are left out"),
+        new("field.exclude.list", null, "fields are left out"),
+        new("column.mask.*", null, "values are masked"),
+        new("column.truncate.*", null, "values are truncated"),
+        new("snapshot.select.statement.overrides", null, "the snapshot can leave rows out"),
+    ];
+
     public static bool IsOn(IReadOnlyDictionary<string, string> properties) =>
         string.Equals(properties.GetValueOrDefault(Property)?.Trim(), Name, StringComparison.OrdinalIgnoreCase);
 
@@ -29,4 +49,67 @@ public static class ExactProfile
     /// </summary>
     public static string? Effective(IReadOnlyDictionary<string, string> properties, string name) =>
         properties.GetValueOrDefault(name)?.Trim() ?? (IsOn(properties) ? Defaults.GetValueOrDefault(name) : null);
+
+    /// <summary>Lists the settings of a CDC source under which a copy of its topics can differ from its tables.
+    /// </summary>
+    /// <param name="properties">As they were given, without defaults.</param>
+    public static IReadOnlyList<ExactSetting> Differences(IReadOnlyDictionary<string, string> properties)
+    {
+        var source = new SourceSettings(properties);
+        return [.. OfChanges(source), .. source.IsOf("mongodb") ? [] : OfValues(source), .. OfFilters(properties)];
+    }
+
+    private static IEnumerable<ExactSetting> OfChanges(SourceSettings source)
+    {
+        var hasTruncates = !source.IsOf("mongodb") && !source.IsOf("sqlserver");
+        var skipped = (source["skipped.operations"] ?? "t").Split(',', StringSplitOptions.TrimEntries);
+        if (skipped.Any(operation => operation is "c" or "u" or "d"))
+            yield return new("skipped.operations", "none", "some changes are not sent");
+        else if (hasTruncates && skipped.Contains("t"))
+            yield return new("skipped.operations", "none", "truncates are not sent");
+        if (source["provide.transaction.metadata"] != "true")
+            yield return new("provide.transaction.metadata", "true", "a view can show part of a transaction");
+        if (source["snapshot.mode"] is "no_data" or "never" or "schema_only")
+            yield return new("snapshot.mode", "initial", "rows from before the first start are missing");
+        if (source["snapshot.mode"] == "initial_only")
+            yield return new("snapshot.mode", "initial", "changes after the snapshot are missing");
+        if (source["event.processing.failure.handling.mode"] is not (null or "fail"))
+            yield return new("event.processing.failure.handling.mode", "fail", "unconvertible changes are skipped");
+        if (source["errors.tolerance"] == "all")
+            yield return new("errors.tolerance", "none", "changes on which a transform fails are skipped");
+    }
+
+    private static IEnumerable<ExactSetting> OfValues(SourceSettings source)
+    {
+        if (source[ReplacesNull] != "false" && source["value.converter.ignore.default.for.nullables"] != "true")
+            yield return new(ReplacesNull, "false", "NULL becomes the column's default");
+        if (source["decimal.handling.mode"] == "double")
+            yield return new("decimal.handling.mode", "precise", "decimals are rounded to doubles");
+        if (source["time.precision.mode"] == "connect")
+            yield return new("time.precision.mode", "microseconds", "times are cut to milliseconds");
+        if (source.IsOf("postgres") && source["interval.handling.mode"] != "string")
+            yield return new("interval.handling.mode", "string", "months and days of intervals become hours");
+        var isMySql = source.IsOf("mysql") || source.IsOf("mariadb");
+        if (isMySql && source["bigint.unsigned.handling.mode"] != "precise")
+            yield return new("bigint.unsigned.handling.mode", "precise", "a large bigint unsigned becomes negative");
+        if (isMySql && source["enable.time.adjuster"] != "false")
+            yield return new("enable.time.adjuster", "false", "the years 0 to 99 become 1970 to 2069");
+        if (source[Property] != Name)
+            yield return new(Property, Name, "values that no event type holds, such as NaN, are replaced");
+    }
+
+    /// <summary>The name of a rule can hold a salt, so only its family is reported.</summary>
+    private static IEnumerable<ExactSetting> OfFilters(IReadOnlyDictionary<string, string> properties) =>
+        Filters.Where(filter => properties.Any(given => given.Value.Trim().Length > 0
+            && given.Key.StartsWith(filter.Property.TrimEnd('*'), StringComparison.Ordinal)));
+
+    /// <summary>A source's effective values, in lower case.</summary>
+    private sealed class SourceSettings(IReadOnlyDictionary<string, string> properties)
+    {
+        public string? this[string name] => Effective(properties, name)?.ToLowerInvariant();
+
+        /// <summary>A connector without a class is PostgreSQL's.</summary>
+        public bool IsOf(string product) =>
+            (this["connector.class"] ?? "postgres").Contains(product, StringComparison.Ordinal);
+    }
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Formats;
 using Millrace.Schemas.Lookup;
 using Millrace.Schemas.Serdes;
@@ -32,6 +33,8 @@ internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properti
 
     /// <summary>By subject too, because that selects the context, and each context has its own ids.</summary>
     private readonly ConcurrentDictionary<(WireFrame Frame, string Subject), Known> _known = new();
+    private readonly Dictionary<(ParsedSchema Schema, string Message), Codec> _codecs = [];
+    private readonly JsonConverter _json = new(withSchemas: true, replaceNull: false);
     private readonly SemaphoreSlim _mutex = new(1);
     private ISchemaRegistry? _client;
     private Known? _outage;
@@ -68,6 +71,31 @@ internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properti
         catch (Exception malformed) when (!cancellation.IsCancellationRequested)
         {
             return (null, null, $"does not fit its schema {read}: {malformed.Message}");
+        }
+    }
+
+    /// <summary>Returns a value that <see cref="OpenAsync"/> has decoded as a converter reads it, in Kafka Connect's
+    /// JSON with its schema; null if a converter would refuse it.</summary>
+    public byte[]? WithSchema(string subject, byte[] bytes, byte[]? header)
+    {
+        var frame = WireFrame.Read(header ?? bytes);
+        if (Find(frame, subject) is not { Parsed: { } parsed } known)
+            return null;
+        var (payload, indexes) = frame.Split(bytes, header, known.Format == "Protobuf");
+        try
+        {
+            lock (_codecs)
+            {
+                var key = (parsed, string.Join(',', indexes));
+                if (!_codecs.TryGetValue(key, out var codec))
+                    _codecs[key] = codec = Codec.Of(parsed, indexes);
+                var (schema, value) = codec.Read(payload);
+                return _json.Write(schema, value);
+            }
+        }
+        catch (Exception e) when (e is FormatException or OverflowException or JsonException)
+        {
+            return null;
         }
     }
 
@@ -122,16 +150,32 @@ internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properti
             : client.GetByIdAsync(frame.Id, subject, cancellation)) is not { } found)
             return Failed(_isOwn ? NoRegistry : $"needs schema {frame} of the registry: Schema not found");
         if (found.Schema.Type is not (SchemaText.Avro or SchemaText.Protobuf))
-            return new Known("JSON Schema", WriteJson);
+            return new Known("JSON Schema", WriteJson) { Parsed = await TryParseAsync(client, found, cancellation) };
         var parsed = await client.ParseAsync(found, cancellation);
         return parsed is AvroSchema avro && new AvroDisplay(avro) is var display
-            ? new Known("Avro", (json, payload, _) => display.Write(json, payload))
-            : new Known("Protobuf", new ProtobufDisplay((ProtobufSchema)parsed).Write);
+            ? new Known("Avro", (json, payload, _) => display.Write(json, payload)) { Parsed = parsed }
+            : new Known("Protobuf", new ProtobufDisplay((ProtobufSchema)parsed).Write) { Parsed = parsed };
+    }
+
+    /// <summary>JSON can be shown without its schema.</summary>
+    private static async Task<ParsedSchema?> TryParseAsync(
+        ISchemaRegistry client, RegistrySchema schema, CancellationToken cancellation)
+    {
+        try
+        {
+            return await client.ParseAsync(schema, cancellation);
+        }
+        catch (Exception e) when (e is InvalidSchemaException or RegistryException)
+        {
+            return null;
+        }
     }
 
     /// <summary>A cache entry: a schema, or a lookup error that expires.</summary>
     private sealed record Known(string Format, PayloadWriter? Write, string? Problem = null, long Until = long.MaxValue)
     {
+        public ParsedSchema? Parsed { get; init; }
+
         public bool IsValid => Environment.TickCount64 < Until;
     }
 }

@@ -73,10 +73,12 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
     public Task<ConnectorRefusal?> SendAsync(string connector, string signal) =>
         ChangeAsync("SignalConnector", connector, Steering(Alter, connector), () => all.SendAsync(connector, signal));
 
-    public Task<long> VerifyAsync(string connector, Action<string> report, CancellationToken cancellation) =>
-        Refusal("VerifyConnector", [.. Steering(Read, connector), .. Reading(TopicsOfSink(connector))]) is { } refusal
+    public Task<long> VerifyAsync(
+        string connector, IReadOnlyList<string> sources, Action<string> report, CancellationToken cancellation) =>
+        Refusal("VerifyConnector", [.. sources.Prepend(connector).SelectMany(name => Steering(Read, name)),
+            .. Reading(TopicsOfSink(connector))]) is { } refusal
             ? Task.FromException<long>(new UnauthorizedAccessException(refusal.Message))
-            : all.VerifyAsync(connector, report, cancellation);
+            : all.VerifyAsync(connector, sources, report, cancellation);
 
     public Task<ConnectorRefusal?> RestartTaskAsync(string connector, int task) => ChangeAsync(
         "RestartConnector", connector, Needs(Alter, connector), () => all.RestartTaskAsync(connector, task),

@@ -34,8 +34,8 @@ internal static class DataRoutes
                 : Refused((400, $"max: must be a number from 1 to {MaxDeadLetters}")));
         routes.MapPost("/connectors/{name}/replay", async (string name, string? topic) =>
             Show(await connectors.ReplayAsync(name, topic), result => result));
-        routes.MapPost("/connectors/{name}/verify", (string name, CancellationToken aborted) =>
-            VerifyAsync(connectors, name, aborted));
+        routes.MapPost("/connectors/{name}/verify", (string name, HttpRequest request, CancellationToken aborted) =>
+            VerifyAsync(connectors, name, request.Query, aborted));
     }
 
     private static IResult Show<T>(Outcome<T> outcome, Func<T, object> view)
@@ -88,14 +88,22 @@ internal static class DataRoutes
                     + "system that the connector uses.",
         });
 
-    private static async Task<IResult> VerifyAsync(IConnectors connectors, string name, CancellationToken aborted)
+    private static async Task<IResult> VerifyAsync(
+        IConnectors connectors, string name, IQueryCollection query, CancellationToken aborted)
     {
-        if (ConnectRest.Find(connectors, name) is null)
-            return ConnectRest.NotFound(name);
+        IReadOnlyList<string> sources = [.. query["source_connector"].OfType<string>().Distinct()];
+        if (sources.Prepend(name).FirstOrDefault(it => ConnectRest.Find(connectors, it) is null) is { } unknown)
+            return ConnectRest.NotFound(unknown);
+        if (!bool.TryParse((string?)query["source"] ?? "false", out var withSource))
+            return Refused((400, "source: must be true or false"));
+        if ((withSource || sources.Count > 0) && ConnectRest.Find(connectors, name)?.Report.Type != ConnectorType.Sink)
+            return Refused((400, $"Connector {name} is a source, and is always compared with its database"));
         var (lines, omitted) = (new Queue<string>(), 0L);
         try
         {
-            var differences = await connectors.VerifyAsync(name, Add, aborted);
+            if (withSource && sources.Count == 0)
+                sources = connectors.SourcesOf(name);
+            var differences = await connectors.VerifyAsync(name, sources, Add, aborted);
             return Json(new { name, differences, report = lines, omitted_lines = omitted });
         }
         catch (UnauthorizedAccessException denied)

@@ -52,6 +52,22 @@ public sealed class ExactProfileTests(Servers servers)
         Assert.Equal(["delete"], await PoliciesAsync("public.t"));
     }
 
+    [Fact]
+    public async Task TheOldRowOfADeleteHasNoNullInARequiredField()
+    {
+        string[] types = ["point", "line", "circle", "lseg", "box", "polygon", "path", "keyless"];
+        var records = await CaptureAsync(
+            string.Concat(types.Select(type => $"ALTER TABLE t ADD of_{type} {type} NOT NULL;")) + """
+            INSERT INTO t VALUES (1, 1, 1, NULL, NULL,
+              '1,2', '{1,2,3}', '1,2,3', '1,2,3,4', '1,2,3,4', '1,2', '1,2', '(1)');
+            DELETE FROM t
+            """);
+
+        var before = JsonNode.Parse(records[1].Value!)!["payload"]!["before"]!;
+        Assert.All(types, type => Assert.IsType<JsonObject>(before[$"of_{type}"]));
+        Assert.Equal((0, 0), ((double)before["of_point"]!["x"]!, (double)before["of_point"]!["y"]!));
+    }
+
     /// <summary>Returns the records of the table t after some changes.</summary>
     private async Task<List<TopicRecord>> CaptureAsync(string changes, params string[] more)
     {

@@ -42,32 +42,54 @@ public sealed class RecordTextTests
         Assert.Equal(line, ChangeText.Of(new DebeziumChange(operation, before, after, null),
             new DecodedValue(DecodedKind.Json, """{"id":4}""")));
 
-    /// <summary>As connectors write it with default properties: decimals are bytes, and the schema says so.</summary>
+    /// <summary>As connectors write it with default properties: decimals are bytes, and times are numbers.</summary>
     [Fact]
-    public void DecimalsAreNumbersWhereTheSchemaSaysSo()
+    public void AChangeIsShownByItsLogicalTypesAndHeaders()
     {
         const string Columns = """
-            "fields":[{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"},
-            "field":"total"},{"type":"struct","name":"io.debezium.data.VariableScaleDecimal","field":"rate"},
-            {"type":"array","items":{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal",
-            "parameters":{"scale":"0"}},"field":"parts"},{"type":"bytes","field":"photo"}]
+            "type":"struct","fields":[{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal","optional":true,
+            "parameters":{"scale":"2"},"field":"total"},{"type":"struct","name":"io.debezium.data.VariableScaleDecimal",
+            "fields":[{"type":"int32","field":"scale"},{"type":"bytes","field":"value"}],"optional":true,
+            "field":"rate"},
+            {"type":"array","items":{"type":"bytes","name":"org.apache.kafka.connect.data.Decimal","optional":true,
+            "parameters":{"scale":"0"}},"optional":true,"field":"parts"},
+            {"type":"bytes","optional":true,"field":"photo"},
+            {"type":"int32","name":"io.debezium.time.Date","optional":true,"field":"day"},
+            {"type":"string","optional":true,"field":"body"}]
             """;
-        const string Row =
-            """{"total":"B8Y=","rate":{"scale":3,"value":"+w=="},"parts":["AQ==",null],"photo":"B8Y="}""";
+        const string Row = """
+            {"total":"B8Y=","rate":{"scale":3,"value":"+w=="},"parts":["AQ==",null],"photo":"B8Y=","day":-1,
+            "body":"__debezium_unavailable_value"}
+            """;
         var json = $$$"""
-            {"schema":{"type":"struct","fields":[{"type":"struct",{{{Columns}}},"field":"after"}]},
-            "payload":{"before":null,"after":{{{Row}}},"source":{},"op":"c"}}
+            {"schema":{"type":"struct","name":"t.Envelope","fields":[{{{{Columns}}},"field":"after"},
+            {"type":"string","field":"op"}]},"payload":{"after":{{{Row}}},"op":"u"}}
             """;
-        var value = Encoding.UTF8.GetBytes(json);
-        var change = RecordText.Decode(value, "t", isKey: false).Debezium!;
-        Assert.Equal("""+ total=19.90 rate=-0.005 parts=[1,null] photo="B8Y=" """.TrimEnd(),
-            ChangeText.Of(change, new DecodedValue(DecodedKind.Null, "null")));
-        var record = new ReadRecord(0, 0, DateTimeOffset.UnixEpoch, null, value, []);
-        Assert.True(RecordFilter.Parse("value.after.total < 20").Matches(record, "t"));
+        var record = new ReadRecord(0, 0, DateTimeOffset.UnixEpoch, null, Encoding.UTF8.GetBytes(json), []);
+        var (noKey, value) = RecordText.Decode(record, "t");
+        Assert.Equal("""~ total=19.90 rate=-0.005 parts=[1,null] photo="B8Y=" day="1969-12-31" """.TrimEnd(),
+            ChangeText.Of(value.Debezium!, noKey));
+        Assert.True(RecordFilter.Parse("value.after.total < 20 && value.after.day == -1").Matches(record, "t"));
 
-        var key = new DecodedValue(DecodedKind.Json, $$$"""{"schema":{{{{Columns}}}},"payload":{"total":"B8Y="}}""");
-        Assert.Equal("- total=19.90", ChangeText.Of(change with { Operation = "d" }, key));
+        KeyValuePair<string, byte[]?>[] notes =
+        [
+            new("__millrace.unchanged", """["parts","photo","day"]"""u8.ToArray()),
+            new("__millrace.verbatim", """{"rate":"NaN"}"""u8.ToArray()),
+        ];
+        Assert.Equal("~ total=19.90 rate=\"NaN\"",
+            ChangeText.Of(RecordText.Decode(record with { Headers = notes }, "t").Value.Debezium!, noKey));
+
+        var key = """
+            {"schema":{"type":"struct","fields":[{"type":"int32","name":"io.debezium.time.Date","field":"day"}]},
+            "payload":{"day":1}}
+            """;
+        Assert.Equal("- day=\"1970-01-02\"",
+            ChangeText.Of(value.Debezium! with { Operation = "d" }, new DecodedValue(DecodedKind.Json, key)));
     }
+
+    [Fact]
+    public void ARowWithTheNamesOfAnEventIsNoEvent() => Assert.Equal(DecodedKind.Json, RecordText.Decode(
+        """{"op":"d","source":"scanner","before":"old","after":"new"}"""u8.ToArray(), "t", isKey: false).Kind);
 
     [Fact]
     public void ATemplateHasKcatsLetters()

@@ -11,8 +11,13 @@ internal static class CopyQuery
     /// <param name="query">A SELECT.</param>
     /// <param name="take">Receives each line, which is valid and writable during the call.</param>
     /// <param name="cancellation">Cancels the read.</param>
-    public static async Task ReadAsync(
-        NpgsqlConnection sql, string query, Action<Memory<byte>> take, CancellationToken cancellation)
+    public static Task ReadAsync(
+        NpgsqlConnection sql, string query, Action<Memory<byte>> take, CancellationToken cancellation) =>
+        ReadAsync(sql, query, take, null, cancellation);
+
+    /// <summary>Also waits for <paramref name="pause"/> after each block of lines.</summary>
+    public static async Task ReadAsync(NpgsqlConnection sql, string query, Action<Memory<byte>> take,
+        Func<Task>? pause, CancellationToken cancellation)
     {
         var encoding = SqlSession.EncodingOf(sql);
         var converter = TextConverter.For(encoding);
@@ -23,6 +28,8 @@ internal static class CopyQuery
         {
             while (lines.TryRead(out var line))
                 take(converter is null ? line : MemoryMarshal.AsMemory(converter.Convert(line)));
+            if (pause is not null)
+                await pause();
         }
         while (await lines.FillAsync(cancellation));
     }

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Schemas.Converters;
 
@@ -53,18 +52,18 @@ public abstract class CaptureVerification(ConnectorConfig config)
         return wrong;
     }
 
+    internal abstract ITableScanner NewScanner();
+
     private protected ConnectorConfig Config { get; } = config;
 
     private protected abstract IAsyncEnumerable<VerifiedTable> CompareAsync(
         IReadOnlyList<string> only, int chunkSize, CancellationToken cancellation);
 
-    private protected abstract bool IsOfOneTable(Exception error);
-
     private protected async IAsyncEnumerable<VerifiedTable> CompareAsync(
         Comparison comparison, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var refused = new List<VerifiedTable>();
-        var tables = await DescribeAsync(comparison, refused);
+        var tables = await DescribeAsync(comparison, refused, cancellation);
         foreach (var topic in tables.GroupBy(t => (t.Layout.Topic, t.Layout.IsFlat)).Select(same => same.ToList()))
         {
             await foreach (var table in VerifyAsync(topic, comparison.OfTopic(topic), chunkSize, cancellation))
@@ -75,24 +74,26 @@ public abstract class CaptureVerification(ConnectorConfig config)
             yield return table;
     }
 
-    private async Task<List<ComparedTable>> DescribeAsync(Comparison comparison, List<VerifiedTable> refused)
+    private async Task<List<ComparedTable>> DescribeAsync(
+        Comparison comparison, List<VerifiedTable> refused, CancellationToken cancellation)
     {
-        var renderer = new RecordRenderer(Config, comparison.Source);
+        var scanner = comparison.Scanner;
+        var renderer = new RecordRenderer(Config, scanner.Source);
         var requested = comparison.Requested.ToHashSet();
         var tables = new List<ComparedTable>();
         // After transforms, the rows of any table may be in the topic of a requested one.
-        foreach (var name in comparison.Requested.Union(Config.ChangesRecords() ? comparison.All : []))
+        foreach (var name in comparison.Requested.Union(Config.ChangesRecords() ? scanner.Tables : []))
         {
             try
             {
-                var schema = await comparison.Describe(name) ?? throw new UnreadableTableException(
+                var schema = await scanner.DescribeAsync(name, cancellation) ?? throw new UnreadableTableException(
                     "UNKNOWN_SCHEMA", $"there is no table {name}", "name another");
                 tables.Add(new ComparedTable(schema, RecordLayout.Of(schema, Config, renderer))
                 {
                     IsRequested = requested.Contains(name),
                 });
             }
-            catch (Exception e) when (IsOfOneTable(e))
+            catch (Exception e) when (scanner.IsOfOneTable(e))
             {
                 if (requested.Contains(name))
                     refused.Add(new VerifiedTable(name, 0, 0, e.Message));
@@ -136,13 +137,10 @@ public abstract class CaptureVerification(ConnectorConfig config)
         }
     }
 
-    /// <param name="All">The captured tables.</param>
+    /// <param name="Scanner">An open connection to the source.</param>
     /// <param name="Requested">The tables to report on.</param>
-    /// <param name="Source">Writes the source block of rendered rows.</param>
-    /// <param name="Describe">Gives a table's schema; null if there is no such table.</param>
     /// <param name="OfTopic">Creates the comparison of the tables that share a topic.</param>
-    private protected sealed record Comparison(IEnumerable<string> All, IEnumerable<string> Requested,
-        ISourceBlock Source, Func<string, Task<TableSchema?>> Describe,
+    private protected sealed record Comparison(ITableScanner Scanner, IEnumerable<string> Requested,
         Func<IReadOnlyList<ComparedTable>, TopicVerification> OfTopic);
 }
 

@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Capture.Verification;
 
@@ -41,8 +42,8 @@ internal sealed record RecordLayout(string Topic, IReadOnlyList<string> Fields)
         if (read.Topic != update.Topic || !read.Key.AsSpan().SequenceEqual(update.Key))
             throw Incomparable(table, "the topic or key of its records depends on the event, not only on the row");
         var columns = table.Columns.Select(c => c.FieldName).ToHashSet();
-        if (value["after"] is JsonObject after && !columns.Contains("after"))
-            return new RecordLayout(read.Topic, [.. after.Select(member => member.Key)]);
+        if (JsonChanges.EventOf(read.Record.Value)?.Row is { } after)
+            return new RecordLayout(read.Topic, [.. after.Schema.Fields!.Select(field => field.Name)]);
 
         var constant = value.Where(m => JsonNode.DeepEquals(m.Value, other[m.Key])).Select(m => m.Key).ToList();
         var delete = renderer.OfProbe(table, Operation.Delete);
@@ -72,7 +73,7 @@ internal sealed record RecordLayout(string Topic, IReadOnlyList<string> Fields)
     public ReadOnlySpan<byte> RowOf(ReadOnlySpan<byte> value)
     {
         if (!IsFlat)
-            return ChangeEvent.Parse(value).After;
+            return ChangeEvent.AfterOf(value);
         var row = ChangeEvent.PayloadOf(value);
         if (DeleteMarker is not var (field, json))
             return row;

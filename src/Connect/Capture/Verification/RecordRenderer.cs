@@ -9,8 +9,24 @@ using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Capture.Verification;
 
-/// <summary>A record after transforms and converters; key and value are without their schemas.</summary>
-internal sealed record RenderedRecord(string Topic, byte[]? Key, byte[]? Value);
+/// <summary>A record after transforms and converters.</summary>
+/// <param name="Record">The record before the converters.</param>
+/// <param name="WrittenKey">The key in the form of <see cref="ComparableRecords"/>.</param>
+/// <param name="WrittenValue">The value in that form.</param>
+internal sealed record RenderedRecord(ConnectRecord Record, byte[]? WrittenKey, byte[]? WrittenValue)
+{
+    public string Topic => Record.Topic;
+
+    /// <summary>The key without its schema.</summary>
+    public byte[]? Key => field ??= Bare(WrittenKey);
+
+    /// <summary>The value without its schema.</summary>
+    public byte[]? Value => field ??= Bare(WrittenValue);
+
+    private static byte[]? Bare(byte[]? json) =>
+        json is null || ChangeEvent.PayloadOf(json) is var payload && payload.SequenceEqual("null"u8) ? null
+            : payload.ToArray();
+}
 
 /// <summary>Renders a row as the connector's transforms and converters would. Owned by one task.</summary>
 internal sealed class RecordRenderer(ConnectorConfig config, ISourceBlock source)
@@ -23,6 +39,9 @@ internal sealed class RecordRenderer(ConnectorConfig config, ISourceBlock source
     private readonly JsonOutput _output = new();
     private readonly Envelope _envelope = source.NewEnvelope();
 
+    /// <summary>Adds the headers of values that their types do not hold; null for none.</summary>
+    public FieldNotes? Notes { get; init; }
+
     /// <summary>The record of a row that is read from its table; null if a transform drops it.</summary>
     public RenderedRecord? OfRow(TableSchema table, RowChange row)
     {
@@ -31,7 +50,9 @@ internal sealed class RecordRenderer(ConnectorConfig config, ISourceBlock source
         var key = _output.ToArray();
         _output.Clear();
         _envelope.Write(table, row, Operation.Read, new SourcePosition { Snapshot = "true" }, _output);
-        return Render(table, key, _output.ToArray(), applyFilters: true);
+        var headers = _envelope.AddHeaders([]);
+        headers = Notes?.AddTo(headers, table, row, _output.IsInexact) ?? headers;
+        return Render(table, key, _output.ToArray(), applyFilters: true, headers);
     }
 
     /// <summary>
@@ -85,7 +106,8 @@ internal sealed class RecordRenderer(ConnectorConfig config, ISourceBlock source
         return _output.ToArray();
     }
 
-    private RenderedRecord? Render(TableSchema table, byte[] key, ReadOnlyMemory<byte> value, bool applyFilters)
+    private RenderedRecord? Render(
+        TableSchema table, byte[] key, ReadOnlyMemory<byte> value, bool applyFilters, params RecordHeader[] headers)
     {
         ConnectRecord? record = new(table.Topic)
         {
@@ -93,14 +115,10 @@ internal sealed class RecordRenderer(ConnectorConfig config, ISourceBlock source
             Key = table.Keys.Count == 0 ? default : JsonPayload.Open(table.KeySchema, key),
             ValueSchema = value.IsEmpty ? null : table.ValueSchema,
             Value = value.IsEmpty ? default : JsonPayload.Open(table.ValueSchema, value),
+            Headers = headers,
         };
         if (_transforms is not null)
             record = applyFilters ? _transforms.Apply(record) : _transforms.ApplyWithoutFilters(record);
-        return record is null ? null
-            : new RenderedRecord(record.Topic, Bare(_records.Key(record)), Bare(_records.Value(record)));
+        return record is null ? null : new RenderedRecord(record, _records.Key(record), _records.Value(record));
     }
-
-    private static byte[]? Bare(byte[]? json) =>
-        json is null || ChangeEvent.PayloadOf(json) is var payload && payload.SequenceEqual("null"u8) ? null
-            : payload.ToArray();
 }

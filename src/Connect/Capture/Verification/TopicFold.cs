@@ -18,14 +18,16 @@ internal sealed class TopicFold : IDisposable
     private readonly RequestRouter _router;
     private readonly PartitionFetches _fetches;
     private readonly ComparableRecords _records;
-    private readonly string _topic;
+    private readonly string? _topic;
     private readonly string _positions;
     private readonly byte[] _connector;
     private readonly HashSet<TopicPartition> _assigned = [];
     private readonly Func<byte[], LogPosition> _parse;
     private LogPosition? _position;
 
-    public TopicFold(TopicAccess access, string topic)
+    /// <param name="access">The connector.</param>
+    /// <param name="topic">Null to wait only for positions.</param>
+    public TopicFold(TopicAccess access, string? topic)
     {
         (var bootstrapServers, var config, _connector, _parse) = access;
         _topic = topic;
@@ -43,7 +45,8 @@ internal sealed class TopicFold : IDisposable
     public async Task ReadToAsync(
         LogPosition position, TimeSpan timeout, Action<ReadRecord> apply, CancellationToken cancellation)
     {
-        await AssignAsync(_topic, cancellation);
+        if (_topic is not null)
+            await AssignAsync(_topic, cancellation);
         await AssignAsync(_positions, cancellation);
         var (limit, askAt) = (DateTime.UtcNow + timeout, DateTime.UtcNow + StallInterval);
         while (_position?.Covers(position) != true)
@@ -64,11 +67,19 @@ internal sealed class TopicFold : IDisposable
             askAt = DateTime.UtcNow + StallInterval;
         }
 
-        // The position can be visible before the rows of its transaction are, so the target is the high watermark.
-        limit = DateTime.UtcNow + timeout;
-        foreach (var (partition, range) in await AssignAsync(_topic, cancellation))
+        if (_topic is not null)
+            await ReadToEndAsync(_topic, timeout, apply, cancellation);
+    }
+
+    /// <summary>A position can be visible before the rows of its transaction are, so this reads to the high watermark.
+    /// </summary>
+    private async Task ReadToEndAsync(
+        string topic, TimeSpan timeout, Action<ReadRecord> apply, CancellationToken cancellation)
+    {
+        var limit = DateTime.UtcNow + timeout;
+        foreach (var (partition, range) in await AssignAsync(topic, cancellation))
         {
-            var id = new TopicPartition(_topic, partition);
+            var id = new TopicPartition(topic, partition);
             while (_fetches.PositionOf(id) is var before && before < range.End)
             {
                 await ConsumeAsync(apply, cancellation);
@@ -86,7 +97,7 @@ internal sealed class TopicFold : IDisposable
     {
         var keys = new Dictionary<(int, long), byte[]>();
         using var fetches = new PartitionFetches(_router, IsolationLevel.ReadUncommitted);
-        fetches.Add(_topic, places.GroupBy(place => place.Partition, place => place.Offset)
+        fetches.Add(_topic!, places.GroupBy(place => place.Partition, place => place.Offset)
             .ToDictionary(offsets => offsets.Key, offsets => new OffsetRange(offsets.Min(), offsets.Max() + 1)));
         while (await fetches.NextAsync(cancellation) is { } fetched)
         {
@@ -100,7 +111,7 @@ internal sealed class TopicFold : IDisposable
     }
 
     /// <summary>Returns a key of <see cref="KeysAtAsync"/> in the form that the applied records have.</summary>
-    public byte[]? Comparable(byte[]? key) => _records.Key(_topic, key);
+    public byte[]? Comparable(byte[]? key) => _records.Key(_topic!, key);
 
     public void Dispose()
     {

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Millrace.Client.Consuming;
 using Millrace.Connect.Cdc.Verification;
+using Millrace.Schemas.Changes;
 using static Millrace.Connect.Capture.Verification.TopicState;
 
 namespace Millrace.Connect.Capture.Verification;
@@ -98,15 +99,16 @@ internal sealed class TopicRows(string server, IReadOnlyList<ComparedTable> tabl
         else if (value is not null)
         {
             var change = ChangeEvent.Parse(value);
+            var after = ChangeEvent.AfterOf(value);
             var table = TableOf(change);
-            if (change.Operation == (byte)'t' && table is not null)
+            if (change.Operation == ChangeOperation.Truncate && table is not null)
                 _state.Truncate(change.Transaction, table.Value);
             if (table is not null) // Otherwise another table's row takes the key from ours.
-                version = VersionOf(change.After) with { Table = table.Value };
-            if (table is not null && change.Operation == (byte)'u' && change.After.IsEmpty
+                version = VersionOf(after) with { Table = table.Value };
+            if (table is not null && change.Operation == ChangeOperation.Update && after.IsEmpty
                 && tables[0].Schema.HasOwnEnvelope)
                 version = version with { Shape = UnknownRow };
-            version = version with { Transaction = change.Operation == (byte)'r' ? 0 : change.Transaction };
+            version = version with { Transaction = change.Operation == ChangeOperation.Read ? 0 : change.Transaction };
         }
         if (key is not null)
             Apply(RowDigests.Of(ChangeEvent.PayloadOf(key)),
@@ -126,7 +128,7 @@ internal sealed class TopicRows(string server, IReadOnlyList<ComparedTable> tabl
             ? new RowVersion(digest, shape, 0) : RowVersion.None;
 
     /// <summary>The index of the event's table; -1 if the event does not name it; null if it is not compared.</summary>
-    private int? TableOf(in ChangeEvent change) => change.Source("name"u8) is { } name && name != server ? null
+    private int? TableOf(in ChangeEvent change) => change.Source("name") is { } name && name != server ? null
         : change.Table is not var (schema, table) ? -1
         : _indexes.TryGetValue((schema, table), out var index) ? index : null;
 }

@@ -1,6 +1,6 @@
 using System.Text;
-using System.Text.Json;
 using Millrace.Client.Consuming;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Cdc.Verification;
 
@@ -17,30 +17,13 @@ internal sealed record RecordOrigin(string Server, TableNames Table, string Topi
     /// <summary>Whether a non-tombstone record holds a row of the table; null if that cannot be determined.</summary>
     public bool? IsRow(ReadRecord record)
     {
-        var change = Parse(record.Value);
-        if (Member(change, "source") is var source && Text(source, "connector").Length > 0)
-            return Text(change, "op") != "d" && Text(source, "name") == Server
-                && ChangeEvent.Parse(record.Value).Table == (Table.Schema, Table.Table);
+        var change = ChangeEvent.Parse(record.Value);
+        if (change.Source("connector") is not null)
+            return change.Operation != ChangeOperation.Delete && change.Source("name") == Server
+                && change.Table == (Table.Schema, Table.Table);
         var server = record.Header("__debezium.context.connectorLogicalName") is { } name
             ? Encoding.UTF8.GetString(ChangeEvent.PayloadOf(name)).Trim('"')
             : Topic == Table.Topic ? Server : null;
         return server is null || (server == Server && IsShared) ? null : server == Server;
     }
-
-    private static JsonElement Parse(byte[]? value)
-    {
-        try
-        {
-            return value is [(byte)'{', ..] ? JsonElement.Parse(ChangeEvent.PayloadOf(value)) : default;
-        }
-        catch (JsonException)
-        {
-            return default; // Written by another converter.
-        }
-    }
-
-    private static JsonElement Member(JsonElement owner, string name) =>
-        owner.ValueKind == JsonValueKind.Object && owner.TryGetProperty(name, out var member) ? member : default;
-
-    private static string Text(JsonElement owner, string name) => Member(owner, name).ToString();
 }

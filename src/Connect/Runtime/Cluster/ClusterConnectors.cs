@@ -118,12 +118,18 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     public Task<Outcome<IReadOnlyList<DeadLetter>>> DeadLettersAsync(string connector, int max) => ReadAsync(
         connector, (plugin, config, timeout) => plugin.DeadLettersAsync(config, _host.BootstrapServers, max, timeout));
 
-    public async Task<long> VerifyAsync(string connector, Action<string> report, CancellationToken cancellation)
+    public async Task<long> VerifyAsync(
+        string connector, IReadOnlyList<string> sources, Action<string> report, CancellationToken cancellation)
     {
-        var config = (await FindAsync(connector, cancellation))?.Config()
-            ?? throw new ConnectorException($"this node does not have the file of connector {connector}",
+        var config = await ConfigAsync(connector);
+        var found = new List<VerifiedSource>();
+        foreach (var source in sources)
+            found.Add(VerifiedSource.Of(this, await ConfigAsync(source)));
+        return await Plugins.Of(config.Given).VerifyAsync(config, found, _host.BootstrapServers, report, cancellation);
+
+        async Task<ConnectorConfig> ConfigAsync(string name) => (await FindAsync(name, cancellation))?.Config()
+            ?? throw new ConnectorException($"this node does not have the file of connector {name}",
                 "start the comparison on a node that has it");
-        return await Plugins.Of(config.Given).VerifyAsync(config, _host.BootstrapServers, report, cancellation);
     }
 
     public async ValueTask DisposeAsync()
@@ -230,7 +236,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 
     private async Task<Connectors?> StartAsync(string unit, IConnectorLease lease)
     {
-        var host = _host with { Lease = lease, SharesTasks = unit == Stored };
+        var host = _host with { Lease = lease, SharesTasks = unit == Stored, Sources = this.Sources };
         var connectors = new Connectors(unit == Stored ? [] : [_files[unit]], host, _providers, _store)
         {
             IsInAnotherFile = IsInFile,

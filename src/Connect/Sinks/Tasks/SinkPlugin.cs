@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
 using Millrace.Protocol.Config;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -48,14 +49,32 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         return found;
     }
 
-    public async Task<long> VerifyAsync(
-        ConnectorConfig config, string bootstrapServers, Action<string> report, CancellationToken cancellation)
+    public Task<long> VerifyAsync(
+        ConnectorConfig config, string bootstrapServers, Action<string> report, CancellationToken cancellation) =>
+        VerifyAsync(config, [], bootstrapServers, report, cancellation);
+
+    public async Task<long> VerifyAsync(ConnectorConfig config, IReadOnlyList<VerifiedSource> sources,
+        string bootstrapServers, Action<string> report, CancellationToken cancellation)
     {
         await using var reader = await sink.OpenReaderAsync(config, cancellation) ?? throw new ConnectorException(
             $"the target of connector {config.Name} cannot be read back by key",
                 "compare it with the target's own tools");
         using var router = new RequestRouter(ContextOf(config, bootstrapServers).Cluster);
-        return await new SinkVerification(sink, reader, router, config, report).RunAsync(cancellation);
+        var tables = new List<SourceComparison>();
+        try
+        {
+            foreach (var source in sources)
+            {
+                tables.Add(new SourceComparison(source, sink, config, bootstrapServers, report));
+                await tables[^1].OpenAsync(cancellation);
+            }
+            return await new SinkVerification(sink, reader, router, config, report).RunAsync(tables, cancellation);
+        }
+        finally
+        {
+            foreach (var opened in tables)
+                await opened.DisposeAsync();
+        }
     }
 
     public async Task<IReadOnlyList<ConnectorOffset>> OffsetsAsync(
@@ -113,16 +132,32 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
     private static async Task<IReadOnlyList<Finding>> CheckTopicsAsync(
         ConnectorConfig config, string bootstrapServers, CancellationToken cancellation)
     {
-        using var router = new RequestRouter(ContextOf(config, bootstrapServers).Cluster);
-        var topics = await new Subscription(router, config).ReadAsync(cancellation);
-        var missing = config.List("topics").Except(topics.Select(topic => topic.Name)).ToList();
-        return topics.Count > 0 && missing.Count == 0 ? [] :
-        [
-            new Finding("topic_missing",
+        var cluster = ContextOf(config, bootstrapServers).Cluster;
+        using var router = new RequestRouter(cluster);
+        var topics = (await new Subscription(router, config).ReadAsync(cancellation)).ConvertAll(topic => topic.Name);
+        var missing = config.List("topics").Except(topics).ToList();
+        var sources = cluster.BootstrapServers == bootstrapServers ? await config.Sources(cancellation) : [];
+        var found = sources.Where(source => topics.Concat(missing).Any(source.Writes)).SelectMany(Inexact).ToList();
+        if (topics.Count == 0 || missing.Count > 0)
+            found.Add(new Finding("topic_missing",
                 missing.Count > 0 ? $"there is no topic {string.Join(", ", missing)} yet"
                     : "no topic matches topics.regex yet",
-                "check the name; the sink reads a topic as soon as it exists") { Severity = Severity.Wait },
-        ];
+                "check the name; the sink reads a topic as soon as it exists") { Severity = Severity.Wait });
+        return found;
+    }
+
+    /// <summary>Names each setting of a source under which the target can differ from the source's tables.</summary>
+    private static IEnumerable<Finding> Inexact(NearbySource source)
+    {
+        var settings = source.Differences.ToList();
+        if (settings.Count == 0)
+            yield break;
+        var profile =
+            ExactProfile.IsOn(source.Properties) ? "" : $"set {ExactProfile.Property}={ExactProfile.Name}, or ";
+        yield return new Finding("source_not_exact",
+            $"the target can differ from the tables of connector {source.Name}: {string.Join("; ", settings)}",
+            $"in connector {source.Name}, {profile}change the settings whose effect is not intended")
+        { Severity = Severity.Hint };
     }
 
     /// <summary>Runs a check, and turns its failure into a finding.</summary>

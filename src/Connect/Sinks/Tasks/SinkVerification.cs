@@ -4,52 +4,66 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Groups;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>
-/// Compares a keyed target with its topics while both are live. A first pass finds each key's last record, so that only
-/// keys are held in memory. A second pass compares those records with the target. A key that has changed since is
-/// neither right nor wrong. Differences name keys and fields, but no values.
+/// Compares a keyed target with its topics, or with the tables that those come from, while all are live. A first pass
+/// finds each key's last record, so that only keys are held in memory. A second pass compares those records, or a scan
+/// the tables' rows, with the target. A key that has changed since is neither right nor wrong. Differences name keys
+/// and fields, but no values.
 /// </summary>
 internal sealed class SinkVerification(
     ISink sink, ISinkReader reader, RequestRouter router, ConnectorConfig config, Action<string> report)
 {
-    private const int ChunkSize = 500;
     private const int MaxShown = 100;
     private const int MaxIdlePolls = 50;
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
     private readonly SinkPipeline _pipeline = new(config, _ => { }, sink);
-    private readonly Dictionary<string, Fold> _topics = [];
+    private readonly RowComparison _rows =
+        new(reader, new ChangeReader(config.String("unavailable.value.placeholder")));
+
     private long _unreadable;
 
-    /// <summary>Returns the number of keys that differ plus the number of partitions that the sink has not caught up
-    /// on.
+    /// <summary>Returns the number of keys that differ plus the number of partitions and tables that are not judged.
     /// </summary>
-    public async Task<long> RunAsync(CancellationToken cancellation)
+    /// <param name="sources">The connectors whose tables are compared; none to compare the topics.</param>
+    /// <param name="cancellation">Cancels the comparison.</param>
+    public async Task<long> RunAsync(IReadOnlyList<SourceComparison> sources, CancellationToken cancellation)
     {
-        var partitions = await new Subscription(router, config).PartitionsAsync(cancellation);
+        foreach (var source in sources)
+            await source.AwaitTopicsAsync(cancellation);
+        var subscription = new Subscription(router, config);
+        var partitions = await subscription.PartitionsAsync(cancellation);
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
-        var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
+        var ends = await EndsAsync(partitions, sources.Count > 0, cancellation);
         var wrong = await CatchUpAsync(firsts, ends, cancellation);
         await foreach (var (record, key) in ChangesAsync(firsts, ends, cancellation))
-            Of(record.Topic).Apply(record, key);
-        var unreadable = _unreadable;
-        await CompareAsync(firsts, ends, cancellation);
-        foreach (var (topic, fold) in _topics)
-            fold.Counted = await reader.CountAsync(topic, cancellation);
-        var now = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
-        await foreach (var (record, key) in ChangesAsync(ends, now, cancellation))
-            Of(record.Topic).Excuse(key);
-        if (unreadable > 0)
-            report($"{unreadable} records cannot be converted or have no key, and are not compared");
-        if (_topics.Count == 0)
-            report("the topics have no records to compare");
-        return wrong + _topics.OrderBy(topic => topic.Key, StringComparer.Ordinal)
-            .Sum(topic => Report(topic.Key, topic.Value));
+            _rows.Of(record.Topic).Apply(record, key, key is not null && reader.LeavesRow(record));
+        if (_unreadable > 0 && sources.Count == 0)
+            report($"{_unreadable} records cannot be converted or have no key, and are not compared");
+        foreach (var source in sources)
+            await source.ScanAsync(reader, _rows, cancellation);
+        var scanned = sources.Count == 0 ? null : sources.SelectMany(source => source.Scanned)
+            .Except(sources.SelectMany(source => source.Failed)).ToHashSet();
+        await CompareAsync(firsts, ends, scanned, cancellation);
+        foreach (var (name, topic) in _rows.Topics)
+        {
+            if (scanned is null || topic.Keys.Values.All(last => scanned.Contains(last.Partition.Topic)))
+                topic.Counted = await reader.CountAsync(name, cancellation);
+        }
+        foreach (var source in sources)
+            await source.AwaitTopicsAsync(cancellation);
+        var now = await EndsAsync(await subscription.PartitionsAsync(cancellation), sources.Count > 0, cancellation);
+        var compared = now.Keys.ToDictionary(id => id, id => ends.GetValueOrDefault(id));
+        await foreach (var (record, key) in ChangesAsync(compared, now, cancellation))
+            _rows.Of(record.Topic).Excuse(key);
+        if (_rows.Topics.Count == 0)
+            report(scanned is null ? "the topics have no records to compare" : "the tables have no rows to compare");
+        return wrong + ReportTopicsWithoutTable(sources) + sources.Sum(source => source.Unjudged)
+            + _rows.Topics.Sum(topic => Report(topic.Key, topic.Value, isOfSource: scanned is not null));
     }
-
-    private Fold Of(string topic) => _topics.TryGetValue(topic, out var fold) ? fold : _topics[topic] = new Fold();
 
     /// <summary>
     /// Waits while the sink makes progress. The ends that it does not reach are lowered and reported.
@@ -86,136 +100,72 @@ internal sealed class SinkVerification(
             var item = _pipeline.Convert(id, raw);
             if (item.Record is { Kind: ChangeKind.Truncate })
                 yield return (item.Record, null);
-            else if (item.Record is { Kind: not ChangeKind.Skip } && KeyOf(item.Record) is { } key)
+            else if (item.Record is not null && _rows.KeyOf(item.Record) is { } key)
                 yield return (item.Record, key);
             else if (item.Failure is not null || item.Record?.Kind == ChangeKind.Upsert)
                 _unreadable++;
         }
     }
 
-    private string? KeyOf(SinkRecord record)
+    /// <summary>Compares each key's last record. After a scan, only the keys that no table has are left.</summary>
+    /// <param name="scanned">The topics of which all tables were scanned; null without a source.</param>
+    private async Task CompareAsync(Dictionary<TopicPartition, long> firsts, Dictionary<TopicPartition, long> ends,
+        HashSet<string>? scanned, CancellationToken cancellation)
     {
-        try
-        {
-            return reader.KeyOf(record).Text;
-        }
-        catch (Exception e) when (RecordFailure.IsOfRecord(e))
-        {
-            return null;
-        }
-    }
-
-    private async Task CompareAsync(
-        Dictionary<TopicPartition, long> firsts, Dictionary<TopicPartition, long> ends, CancellationToken cancellation)
-    {
-        var chunk = new List<(SinkRecord Record, string Key)>();
         await foreach (var (record, key) in ChangesAsync(firsts, ends, cancellation))
         {
-            if (key is null || Of(record.Topic).Last(record, key) is not { } last)
+            var topic = _rows.Of(record.Topic);
+            if (key is null || topic.Scanned.Contains(key) || scanned?.Contains(record.Partition.Topic) == false
+                || topic.Last(record, key) is not { } last)
                 continue;
-            if (chunk.Count == ChunkSize || (chunk.Count > 0 && chunk[0].Record.Topic != record.Topic))
-                await CompareAsync(chunk, cancellation);
-            chunk.Add((last, key));
+            var row = new ExpectedRow(last, key, topic.Keys[key].HasRow ? () => reader.FieldsOf(last) : null);
+            var isSoftDelete = row.Fields is not null
+                && ChangeReader.Read(last.Value).Operation == ChangeOperation.Delete;
+            _rows.Add(scanned is null || isSoftDelete ? row
+                : row with { Fields = null, IfPresent = "is not in the source, but the target has it" });
+            await _rows.CompareIfFullAsync(cancellation);
         }
-        if (chunk.Count > 0)
-            await CompareAsync(chunk, cancellation);
+        await _rows.CompareAsync(cancellation);
     }
 
-    /// <summary>Compares the records of one topic, and empties the list.</summary>
-    private async Task CompareAsync(List<(SinkRecord Record, string Key)> chunk, CancellationToken cancellation)
+    /// <summary>Returns the last stable offsets.</summary>
+    /// <param name="partitions">The sink's partitions.</param>
+    /// <param name="awaitsCommits">A source's position can be visible before its transaction's records are.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    private async Task<Dictionary<TopicPartition, long>> EndsAsync(
+        List<TopicPartition> partitions, bool awaitsCommits, CancellationToken cancellation)
     {
-        var fold = Of(chunk[0].Record.Topic);
-        try
+        var written = awaitsCommits ? await router.AllOffsetsAsync(partitions, OffsetSpec.Latest, cancellation) : [];
+        for (var polls = 0; ; polls++, await Task.Delay(Poll, cancellation))
         {
-            var rows = await reader.ReadAsync(chunk.ConvertAll(one => one.Record), cancellation);
-            var expected = chunk.ConvertAll(one => fold.Keys[one.Key].Exists ? reader.Expected(one.Record) : null);
-            for (var i = 0; i < chunk.Count; i++)
-            {
-                fold.Rows += rows[i] is null ? 0 : 1;
-                if (Difference(expected[i], rows[i]) is { } difference)
-                    fold.Differences[chunk[i].Key] = difference;
-            }
+            var stable = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
+            if (polls == MaxIdlePolls || written.All(end => stable[end.Key] >= end.Value))
+                return stable;
         }
-        catch (Exception e) when (RecordFailure.IsOfRecord(e))
-        {
-            if (chunk is [var only])
-                fold.Differences[only.Key] = $"its last record does not fit the target: {e.Message}";
-            foreach (var half in chunk.Count == 1 ? [] : chunk.Chunk((chunk.Count + 1) / 2))
-                await CompareAsync([.. half], cancellation);
-        }
-        chunk.Clear();
     }
 
-    private static string? Difference(
-        IReadOnlyDictionary<string, string?>? expected, IReadOnlyDictionary<string, string?>? found) =>
-        expected is null ? found is null ? null : "is deleted in the topic, but the target has it"
-        : found is null ? "is missing in the target"
-        : expected.Where(field => found.GetValueOrDefault(field.Key) != field.Value).Select(field => field.Key).ToList()
-            is [_, ..] fields ? $"differs in {string.Join(", ", fields)}" : null;
-
-    private long Report(string topic, Fold fold)
+    private int ReportTopicsWithoutTable(IReadOnlyList<SourceComparison> sources)
     {
-        foreach (var (key, difference) in fold.Differences.Take(MaxShown))
-            report($"{topic}: key {key} {difference}");
-        var extra = fold.HasChanged ? 0 : Math.Max(0, fold.Counted - fold.Rows ?? 0);
-        report($"{topic}: {fold.Keys.Count} keys, {fold.Differences.Count} differ"
-            + (extra > 0 ? $"; the target has {extra} rows that are not in the topic" : "")
-            + (fold.Excused > 0 ? $"; {fold.Excused} changed during the comparison" : ""));
-        return fold.Differences.Count + extra;
+        List<string> topics = sources.Count == 0 ? [] : [.. _rows.Topics.Values
+            .SelectMany(topic => topic.Keys.Values, (_, last) => last.Partition.Topic)
+            .Except(sources.SelectMany(source => source.Scanned.Concat(source.Failed)))];
+        foreach (var topic in topics)
+            report($"{topic}: not compared: it comes from no table of connector "
+                + string.Join(" or ", sources.Select(source => source.Name)));
+        return topics.Count;
     }
 
-    /// <summary>What is known of one topic, by its name after transforms.</summary>
-    private sealed class Fold
+    private long Report(string name, ComparedTopic topic, bool isOfSource)
     {
-        /// <summary>The merged records so far of the keys whose last record lacks a TOAST value.</summary>
-        private readonly Dictionary<string, SinkRecord> _partial = [];
-
-        public Dictionary<string, (TopicPartition Partition, long Offset, bool Exists, bool IsPartial)> Keys { get; } =
-            [];
-
-        public Dictionary<string, string> Differences { get; } = [];
-
-        /// <summary>The target's rows that have a key of the topic.</summary>
-        public long Rows { get; set; }
-
-        public long? Counted { get; set; }
-
-        public bool HasChanged { get; private set; }
-
-        public int Excused { get; private set; }
-
-        public void Apply(SinkRecord record, string? key)
-        {
-            if (key is not null)
-                Keys[key] = (record.Partition, record.Offset, record.Kind == ChangeKind.Upsert,
-                    record.Row?.Values.Any(record.IsUnavailable) == true);
-            foreach (var truncated in key is null ? Keys.Keys.ToList() : [])
-                Keys[truncated] = Keys[truncated] with { Exists = false };
-        }
-
-        /// <summary>Returns the key's whole last record if this is it; otherwise null.</summary>
-        public SinkRecord? Last(SinkRecord record, string key)
-        {
-            if (!Keys.TryGetValue(key, out var last))
-                return null;
-            if (last.IsPartial && _partial.Remove(key, out var previous))
-                record = record.After(previous);
-            if ((last.Partition, last.Offset) == (record.Partition, record.Offset))
-                return record;
-            if (last.IsPartial)
-                _partial[key] = record;
-            return null;
-        }
-
-        /// <summary>Forgets the difference of a key that has a newer record; all of them after a truncate.</summary>
-        public void Excuse(string? key)
-        {
-            var before = Differences.Count;
-            if (key is null)
-                Differences.Clear();
-            else
-                Differences.Remove(key);
-            (HasChanged, Excused) = (true, Excused + before - Differences.Count);
-        }
+        foreach (var (key, difference) in topic.Differences.Take(MaxShown))
+            report($"{name}: key {key} {difference}");
+        var compared = isOfSource ? $"{topic.Scanned.Count} rows of the source" : $"{topic.Keys.Count} keys";
+        report($"{name}: {compared}, {topic.Differences.Count} differ"
+            + (topic.Extra == 0 ? ""
+                : $"; the target has {topic.Extra} rows that are not in the {(isOfSource ? "source" : "topic")}")
+            + (topic.Excused == 0 ? "" : $"; {topic.Excused} changed during the comparison")
+            + (topic.Unknown == 0 ? ""
+                : $"; {topic.Unknown} unchanged values are in no record, so only --source can compare them"));
+        return topic.Differences.Count + topic.Extra;
     }
 }

@@ -22,6 +22,11 @@ internal sealed class Subscription(RequestRouter router, ConnectorConfig config)
     /// <summary>How often to look for changes. A pattern needs the metadata of all topics.</summary>
     public TimeSpan Interval => TimeSpan.FromSeconds(_pattern is null ? 1 : 2);
 
+    /// <summary>Returns a test of whether a sink's properties select a topic's name.</summary>
+    public static Func<string, bool> Selector(ConnectorConfig config) =>
+        config.String("topics.regex") is { Length: > 0 } text ? new UserPattern("topics.regex", text).IsMatch
+            : config.List("topics").ToHashSet().Contains;
+
     /// <summary>Returns the selected topics that exist, by name.</summary>
     public async Task<List<SubscribedTopic>> ReadAsync(CancellationToken cancellation)
     {

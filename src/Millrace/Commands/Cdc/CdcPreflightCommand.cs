@@ -34,8 +34,8 @@ internal static class CdcPreflightCommand
             var config = options.Config(result, result.GetValue(connector) is { } given
                 ? await GivenConnector.PropertiesAsync(result, given, cancelled)
                 : CdcCommand.Defaults);
-            var findings =
-                await Plugins.All.Of(config.Given).PreflightAsync(config, config.BootstrapServers!, cancelled);
+            var findings = await Plugins.All.Of(config.Given).PreflightAsync(
+                GivenConnector.BesideStoredSources(result, config), config.BootstrapServers!, cancelled);
             var isReady = findings.All(f => f.Severity == Severity.Hint);
             var answer = new Answer(result.GetValue(output), Console.Out);
             if (result.GetValue(output) == AnswerForm.Name)

@@ -49,6 +49,26 @@ internal static class GivenConnector
         return new(Resolved(stored, server));
     }
 
+    /// <summary>Returns a configuration whose preflight knows the sources that its cluster has stored.</summary>
+    public static ConnectorConfig BesideStoredSources(ParseResult result, ConnectorConfig config) =>
+        config.Beside(async cancelled =>
+        {
+            using var cluster = ClusterOptions.Connect(result);
+            if (cluster.BootstrapServers != (config.BootstrapServers ?? cluster.BootstrapServers))
+                return [];
+            try
+            {
+                return [.. (await new ConnectorConfigs(cluster).ReadAsync(cancelled))
+                    .Where(stored => Plugins.All.TypeOf(stored.Value.Properties) == ConnectorType.Source)
+                    .Select(stored => new NearbySource(stored.Key, stored.Value.Properties))];
+            }
+            catch (ClusterException hidden)
+                when (hidden.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.TopicAuthorizationFailed)
+            {
+                return [];
+            }
+        });
+
     /// <summary>Anyone with access to the server can store a connector, so its allow-list holds here too.</summary>
     private static IReadOnlyDictionary<string, string> Resolved(StoredConnector stored, IEnumerable<GivenValue> server)
     {

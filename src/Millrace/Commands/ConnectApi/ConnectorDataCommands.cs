@@ -44,13 +44,25 @@ internal static class ConnectorDataCommands
 
     public static Command Verify()
     {
+        var source = new Option<bool>("--source")
+        {
+            Description = "Compare a sink's target with the source database instead of the topics.",
+        };
+        var named = new Option<string[]>("--source-connector")
+        {
+            Description = "Like --source, with the tables of this connector. May be repeated.",
+            HelpName = "NAME",
+        };
         var command = new RestCommand("verify",
             "Compare a sink's target, or a source's tables, with the topics. The exit code is 1 if they differ.",
-            "millrace connector verify cache");
+            "millrace connector verify cache", "millrace connector verify cache --source") { source, named };
         var name = command.AddName();
         return command.Does(async call =>
         {
-            var result = await call.SendAsync(HttpMethod.Post, $"{RestCall.PathOf(call.Value(name)!)}/verify");
+            var query = (call.Value(named) ?? []).Select(it => $"source_connector={Uri.EscapeDataString(it)}")
+                .Concat(call.Value(source) ? ["source=true"] : []);
+            var result = await call.SendAsync(
+                HttpMethod.Post, $"{RestCall.PathOf(call.Value(name)!)}/verify?{string.Join('&', query)}".TrimEnd('?'));
             call.Answer.Show(result, text =>
             {
                 if (result["omitted_lines"]!.GetValue<long>() is > 0 and var omitted)

@@ -40,7 +40,8 @@ internal static class DoctorCommand
                 var config = Plugins.All.Validate(
                     await GivenConnector.PropertiesAsync(run.Arguments, given, run.Cancelled));
                 findings.AddRange(await Plugins.All.Of(config.Given).PreflightAsync(
-                    config, config.BootstrapServers ?? run.Cluster.BootstrapServers, run.Cancelled));
+                    GivenConnector.BesideStoredSources(run.Arguments, config),
+                    config.BootstrapServers ?? run.Cluster.BootstrapServers, run.Cancelled));
             }
 
             var errors = findings.Count(finding => finding.Severity != Severity.Hint);

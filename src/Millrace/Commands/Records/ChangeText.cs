@@ -1,6 +1,7 @@
+using System.Text;
 using System.Text.Json;
 using Millrace.Admin.Records;
-using Millrace.Schemas.Serdes;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Commands.Records;
 
@@ -14,7 +15,8 @@ internal static class ChangeText
     {
         var before = Fields(change.Before);
         var after = Fields(change.After);
-        var keys = Fields(key.Kind == DecodedKind.Json ? key.Text : null);
+        var keys = Fields(key.Kind == DecodedKind.Json
+            && JsonChanges.Read(Encoding.UTF8.GetBytes(key.Text)).Struct is { } row ? JsonChanges.Readable(row) : null);
         var fields = change.Operation switch
         {
             "u" => after.Where(field => keys.ContainsKey(field.Key) || before.Count == 0
@@ -35,13 +37,13 @@ internal static class ChangeText
         }));
     }
 
-    /// <summary>A row's fields as raw JSON, so that no number is rounded. A schema envelope is removed.</summary>
+    /// <summary>A row's fields as raw JSON, so that no number is rounded.</summary>
     private static Dictionary<string, string> Fields(string? json)
     {
         if (json is null)
             return [];
         using var document = JsonDocument.Parse(json);
-        var row = ConnectJson.Payload(document.RootElement);
+        var row = document.RootElement;
         return row.ValueKind != JsonValueKind.Object ? []
             : row.EnumerateObject().ToDictionary(field => field.Name, field => field.Value.GetRawText());
     }

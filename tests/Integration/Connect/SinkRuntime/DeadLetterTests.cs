@@ -92,14 +92,14 @@ public sealed class DeadLetterTests
         await rig.WrittenAsync(9);
         await rig.CaughtUpAsync();
         var lines = new List<string>();
-        Assert.Equal(0, await rig.Worker.VerifyAsync(Name, lines.Add, Cancellation));
+        Assert.Equal(0, await rig.Worker.VerifyAsync(Name, [], lines.Add, Cancellation));
         Assert.Equal([1, 1, 7], rig.Target.Batches);
 
         var rows = rig.Target.Rows;
         rows.Remove("missing");
         rows["changed"]["t"] = rows["toast"]["t"] = "y";
         rows["deleted"] = rows["truncated"] = rows["extra"] = [];
-        Assert.Equal(6, await rig.Worker.VerifyAsync(Name, lines.Add, Cancellation));
+        Assert.Equal(6, await rig.Worker.VerifyAsync(Name, [], lines.Add, Cancellation));
         Assert.Equal(
         [
             "orders: 5 keys, 0 differ", "orders: key truncated is deleted in the topic, but the target has it",

@@ -2,8 +2,10 @@ using Millrace.Client;
 using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.Sinks.Stored;
 using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Integration.Connect.SinkRuntime;
 
@@ -107,11 +109,11 @@ internal sealed class MemorySink : ISink
             return Task.CompletedTask;
         }
 
-        public Task<IReadOnlyList<IReadOnlyDictionary<string, string?>?>> ReadAsync(
+        public Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
             IReadOnlyList<SinkRecord> records, CancellationToken cancellation) =>
-            Task.FromResult<IReadOnlyList<IReadOnlyDictionary<string, string?>?>>(
-                target.Locked(
-                    () => records.Select(record => target._rows.GetValueOrDefault($"{record.Key}")).ToList()));
+            Task.FromResult<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>>(target.Locked(() => records
+                .Select(record => target._rows.GetValueOrDefault($"{record.Key}")
+                    ?.ToDictionary(field => field.Key, field => StoredValue.Of(Value.Of(field.Value)))).ToList()));
 
         public Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
             Task.FromResult<long?>(target._rows.Count);

@@ -9,6 +9,7 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Writing;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Integration.Sinks.Jdbc;
 
@@ -99,7 +100,7 @@ internal sealed class JdbcRig : IAsyncDisposable
     {
         await using ISinkReader reader = new JdbcReader(await Connect());
         return await reader.ReadAsync([record], Cancellation) is not [{ } row] ? ["(missing)"]
-            : [.. reader.Expected(record)!.Where(field => row[field.Key] != field.Value).Select(field => field.Key)];
+            : [.. reader.FieldsOf(record).Where(field => !field.IsIn(row, ChangeReader.Default)).Select(it => it.Name)];
     }
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync()

@@ -78,6 +78,12 @@ public sealed class WritingTests(Databases databases) : IClassFixture<Databases>
         Assert.Empty(await rig.DifferencesAsync(record));
         await target.QueryAsync($"UPDATE {rig.Table} SET big = big - 1, words = UPPER(words), nothing = 7, day = NULL");
         Assert.Equal(["big", "words", "day", "nothing"], await rig.DifferencesAsync(record));
+
+        // A cast to these types gives what they store, but that is not the record's value.
+        await target.QueryAsync($"ALTER TABLE {rig.Table} " + (isPostgres
+            ? "ALTER wide TYPE numeric(9,2), ALTER clock TYPE time(3), ALTER micro TYPE timestamp(0)"
+            : "MODIFY wide decimal(9,2), MODIFY clock time(3), MODIFY micro datetime(0)"));
+        Assert.Equal(["big", "wide", "words", "day", "clock", "micro", "nothing"], await rig.DifferencesAsync(record));
     }
 
     [Theory]

@@ -72,10 +72,10 @@ internal sealed class FakeGoogleSql
         }
     }
 
-    private static IEnumerable<string?[]> Compare(Table table, string sql, Dictionary<string, string> parameters) =>
+    private static IEnumerable<string?[]> Lookup(Table table, string sql, Dictionary<string, string> parameters) =>
         Source(table, sql, parameters).Join(table.Rows, given => KeyOf(sql, given.Row), row => KeyOf(sql, row),
-            (given, row) => given.Row.Select(cell => JsonNode.DeepEquals(cell.Value, row[cell.Key]) ? null
-                : row[cell.Key]?.ToJsonString() ?? "null").Prepend(given.Op).ToArray());
+            (given, row) => given.Row.Select(cell => row[cell.Key]?.ToJsonString() ?? "null")
+                .Prepend(given.Op).ToArray());
 
     private IEnumerable<string?[]> Execute(string sql, Dictionary<string, string> parameters)
     {
@@ -105,7 +105,7 @@ internal sealed class FakeGoogleSql
                     .Select(same =>
                         new[] { same.Key, same.MaxBy(n => long.Parse(n ?? "-1", CultureInfo.InvariantCulture)) });
             case ["SELECT", "_s.op,", ..]:
-                return Compare(table, sql, parameters);
+                return Lookup(table, sql, parameters);
             case ["SELECT", "COUNT(*)", ..]:
                 return [[$"{table.Rows.Count}"]];
             case ["SELECT", "TO_JSON_STRING(t)", ..]:

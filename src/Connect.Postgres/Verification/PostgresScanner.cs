@@ -1,0 +1,95 @@
+using Millrace.Client;
+using Millrace.Client.Routing;
+using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Capture.Verification;
+using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Publications;
+using Millrace.Connect.Postgres.Replication;
+using Millrace.Connect.Postgres.Sessions;
+using Millrace.Connect.Postgres.Sessions.Io;
+using Millrace.Connect.Postgres.Snapshots.Io;
+using Millrace.Connect.Postgres.Tables;
+using Millrace.Connect.Postgres.Verification.Io;
+
+namespace Millrace.Connect.Postgres.Verification;
+
+/// <summary>Scans the published rows of PostgreSQL's tables.</summary>
+internal sealed class PostgresScanner : ITableScanner
+{
+    private readonly ConnectorConfig _config;
+
+    /// <summary>The row filter of each published table, as pg_publication_tables has it.</summary>
+    private Dictionary<string, string?> _rowFilters = [];
+
+    public PostgresScanner(ConnectorConfig config, string bootstrapServers)
+    {
+        _config = config;
+        Filter = new TableFilter(config);
+        Session = new TableSession(PostgresEndpoint.Of(config), "millrace verify", Filter,
+            new TableSchemas(Filter, config), config.String("publication.name"));
+        Source = new Events.SourceBlock(
+            "0", config.String("topic.prefix"), config.String("database.dbname"), replaceNull: false);
+        Access = LsnPosition.Access(config, bootstrapServers);
+    }
+
+    public TableFilter Filter { get; }
+
+    public TableSession Session { get; }
+
+    public IReadOnlyCollection<string> Tables { get; private set; } = [];
+
+    public ISourceBlock Source { get; }
+
+    public TopicAccess Access { get; }
+
+    public async Task OpenAsync(CancellationToken cancellation)
+    {
+        using var router = new RequestRouter(_config.ClientSettings(Access.BootstrapServers));
+        var stored = await StoredState.PeekAsync(router, _config, cancellation);
+        foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
+            Filter.Add(added);
+        await Session.OpenAsync(cancellation);
+        Tables = await MatchAsync([".*"], cancellation);
+        _rowFilters =
+            await new SourceFacts(Session.Sql).RowFiltersAsync(_config.String("publication.name"), cancellation);
+    }
+
+    public async Task<IReadOnlyCollection<string>> MatchAsync(
+        IReadOnlyList<string> expressions, CancellationToken cancellation) =>
+        [.. await new CapturedTables(Session.Sql, _config, Filter).MatchAsync(expressions, cancellation)];
+
+    public bool IsOfOneTable(Exception error) => error is Npgsql.PostgresException
+        or not (OperationCanceledException or TimeoutException or IOException or Npgsql.NpgsqlException
+        or ClusterException);
+
+    public async Task<LogPosition> EndAsync(CancellationToken cancellation) =>
+        new LsnPosition((await Session.PositionAsync(cancellation)).High);
+
+    public Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation) =>
+        Session.ReadAsync(table, null, view => Task.FromResult(view.Read.Schema), cancellation);
+
+    public Task ScanAsync(
+        string table, Action<TableSchema, RowChange> take, Func<Task> pause, CancellationToken cancellation)
+    {
+        var change = new RowChange { Operation = Operation.Read };
+        return ReadAsync(table, view => CopyQuery.ReadAsync(Session.Sql, view.Read.Query(view.Read.Columns), line =>
+        {
+            CopyText.Parse(line, change.After);
+            take(view.Read.Schema, change);
+        }, pause, cancellation), cancellation);
+    }
+
+    /// <summary>Runs <paramref name="read"/> in a transaction, for the rows that the publication has.</summary>
+    public async Task ReadAsync(string table, Func<TableView, Task> read, CancellationToken cancellation) =>
+        _ = await Session.ReadAsync(table, null, async view =>
+        {
+            var filter = _rowFilters.GetValueOrDefault(table, view.Read.RowFilter);
+            await read(view with { Read = view.Read with { RowFilter = filter } });
+            return view;
+        }, cancellation) ?? throw new UnreadableTableException(
+            "UNKNOWN_SCHEMA", $"{table} was dropped", "verify the other tables");
+
+    public ValueTask DisposeAsync() => Session.DisposeAsync();
+}

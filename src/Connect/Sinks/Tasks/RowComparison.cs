@@ -1,0 +1,87 @@
+using Millrace.Connect.Sinks.Stored;
+using Millrace.Schemas.Changes;
+
+namespace Millrace.Connect.Sinks.Tasks;
+
+/// <summary>What a target must have for a key.</summary>
+/// <param name="Record">Names the row.</param>
+/// <param name="Fields">Null if there must be no row.</param>
+internal sealed record ExpectedRow(SinkRecord Record, string Key, Func<IEnumerable<ExpectedField>>? Fields)
+{
+    /// <summary>The difference if the target has a row that it must not have.</summary>
+    public string IfPresent { get; init; } = "is deleted in the topic, but the target has it";
+}
+
+/// <summary>Compares rows with a target in chunks, and keeps the results by topic. Owned by one task.</summary>
+internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholders)
+{
+    private const int ChunkSize = 500;
+    private readonly List<ExpectedRow> _waiting = [];
+
+    public SortedDictionary<string, ComparedTopic> Topics { get; } = new(StringComparer.Ordinal);
+
+    public ComparedTopic Of(string topic) =>
+        Topics.TryGetValue(topic, out var compared) ? compared : Topics[topic] = new ComparedTopic();
+
+    /// <summary>A record's key as text; null if it has no row in the target.</summary>
+    public string? KeyOf(SinkRecord record)
+    {
+        try
+        {
+            return record.Kind == ChangeKind.Skip ? null : reader.KeyOf(record).Text;
+        }
+        catch (Exception e) when (RecordFailure.IsOfRecord(e))
+        {
+            return null;
+        }
+    }
+
+    public void Add(ExpectedRow row) => _waiting.Add(row);
+
+    public Task CompareIfFullAsync(CancellationToken cancellation) =>
+        _waiting.Count < ChunkSize ? Task.CompletedTask : CompareAsync(cancellation);
+
+    /// <summary>Compares the rows that were added.</summary>
+    public async Task CompareAsync(CancellationToken cancellation)
+    {
+        var chunks = _waiting.GroupBy(row => row.Record.Topic).SelectMany(same => same.Chunk(ChunkSize)).ToList();
+        _waiting.Clear();
+        foreach (var chunk in chunks)
+            await CompareAsync(chunk, cancellation);
+    }
+
+    private async Task CompareAsync(ExpectedRow[] chunk, CancellationToken cancellation)
+    {
+        var topic = Of(chunk[0].Record.Topic);
+        try
+        {
+            var found = await reader.ReadAsync(Array.ConvertAll(chunk, row => row.Record), cancellation);
+            var expected = Array.ConvertAll(chunk, row => row.Fields?.Invoke().ToList());
+            for (var i = 0; i < chunk.Length; i++)
+            {
+                topic.Found += found[i] is null ? 0 : 1;
+                topic.Unknown += expected[i]?.Count(field => field.Value.IsUnchanged) ?? 0;
+                if (Difference(chunk[i], expected[i], found[i]) is { } difference)
+                    topic.Differences[chunk[i].Key] = difference;
+            }
+        }
+        catch (Exception e) when (RecordFailure.IsOfRecord(e))
+        {
+            if (chunk is [var only])
+                topic.Differences[only.Key] = $"its last record does not fit the target: {e.Message}";
+            foreach (var half in chunk.Length == 1 ? [] : chunk.Chunk((chunk.Length + 1) / 2))
+                await CompareAsync(half, cancellation);
+        }
+    }
+
+    private string? Difference(
+        ExpectedRow row, List<ExpectedField>? expected, IReadOnlyDictionary<string, StoredValue>? found)
+    {
+        if (expected is null)
+            return found is null ? null : row.IfPresent;
+        if (found is null)
+            return reader.RowsExpire ? null : "is missing in the target";
+        var names = expected.Where(field => !field.IsIn(found, placeholders)).Select(field => field.Name).ToList();
+        return names.Count == 0 ? null : $"differs in {string.Join(", ", names)}";
+    }
+}
