@@ -2,6 +2,7 @@ using System.Globalization;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
 using Millrace.Protocol.Config;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Transforms;
@@ -87,9 +88,9 @@ internal sealed class TransformOptions(
     public bool Flag(string name, bool standard) =>
         Choice(name, standard ? "true" : "false", "true", "false") == "true";
 
-    /// <summary>Whether a null field takes its default. A sink keeps null, so that its target equals the topic.
-    /// </summary>
-    public bool ReplacesNull() => Flag("replace.null.with.default", !IsInSink);
+    /// <summary>Whether a null field takes its default. A sink keeps null, so that its target equals the topic,
+    /// and so does a source with event.profile=exact.</summary>
+    public bool ReplacesNull() => Flag("replace.null.with.default", !IsInSink && !ExactProfile.IsOn(values));
 
     public string Choice(string name, string standard, params string[] choices)
     {

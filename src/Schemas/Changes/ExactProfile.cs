@@ -18,6 +18,7 @@ public static class ExactProfile
     public const string Property = "event.profile";
     public const string Name = "exact";
     public const string ReplacesNull = "value.converter.replace.null.with.default";
+    public const string Flatten = "ExtractNewRecordState";
 
     /// <summary>The defaults that the profile changes. Each source takes those that it has.</summary>
     private static readonly Dictionary<string, string> Defaults = new()
@@ -83,6 +84,12 @@ public static class ExactProfile
     {
         if (source[ReplacesNull] != "false" && source["value.converter.ignore.default.for.nullables"] != "true")
             yield return new(ReplacesNull, "false", "NULL becomes the column's default");
+        foreach (var transform in TransformsOfRows(source))
+        {
+            var property = $"transforms.{transform}.replace.null.with.default";
+            if ((source[property] ?? (source[Property] == Name ? "false" : "true")) != "false")
+                yield return new(property, "false", "NULL becomes the column's default");
+        }
         if (source["decimal.handling.mode"] == "double")
             yield return new("decimal.handling.mode", "precise", "decimals are rounded to doubles");
         if (source["time.precision.mode"] == "connect")
@@ -98,6 +105,16 @@ public static class ExactProfile
             yield return new(Property, Name, "values that no event type holds, such as NaN, are replaced");
     }
 
+    /// <summary>The transform that flattens events, and Kafka's transforms of values after it.</summary>
+    private static IEnumerable<string> TransformsOfRows(SourceSettings source)
+    {
+        return source.Transforms.SkipWhile(name => !Is(name, Flatten))
+            .Where(name => Is(name, Flatten) || Is(name, "$Value"));
+
+        bool Is(string name, string type) =>
+            source[$"transforms.{name}.type"]?.EndsWith(type, StringComparison.OrdinalIgnoreCase) == true;
+    }
+
     /// <summary>The name of a rule can hold a salt, so only its family is reported.</summary>
     private static IEnumerable<ExactSetting> OfFilters(IReadOnlyDictionary<string, string> properties) =>
         Filters.Where(filter => properties.Any(given => given.Value.Trim().Length > 0
@@ -107,6 +124,9 @@ public static class ExactProfile
     private sealed class SourceSettings(IReadOnlyDictionary<string, string> properties)
     {
         public string? this[string name] => Effective(properties, name)?.ToLowerInvariant();
+
+        public string[] Transforms =>
+            properties.GetValueOrDefault("transforms", "").Split(',', StringSplitOptions.TrimEntries);
 
         /// <summary>A connector without a class is PostgreSQL's.</summary>
         public bool IsOf(string product) =>

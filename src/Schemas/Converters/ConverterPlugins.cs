@@ -26,7 +26,11 @@ public static class ConverterPlugins
 
     public static IReadOnlyList<ConverterPlugin> All { get; } =
     [
-        new(Json, OfJson, NewJson) { Aliases = ["json"] },
+        new(Json, [.. OfJson, DeclaredJson.Definition],
+            options => options[DeclaredJson.Property] is [_, ..] schema ? new DeclaredJson(schema) : NewJson(options))
+        {
+            Aliases = ["json"],
+        },
         new(String, [new("encoding", ConfigType.String, "UTF-8", "Encoding of the text", Among("UTF-8", "UTF8"))],
             _ => new StringConverter()),
         new(Bytes, OfJson, options => new BytesConverter(NewJson(options)))

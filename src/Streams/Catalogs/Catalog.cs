@@ -24,9 +24,16 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     /// <inheritdoc cref="Relation.Registry"/>
     internal IReadOnlyDictionary<string, string> Registry { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>Returns the server's connector that writes a topic; null if there is none.</summary>
+    internal Func<string, TopicSource?> SourceOf { get; init; } = _ => null;
+
     /// <param name="entry">Null to remove the object.</param>
     public Catalog With(string name, CatalogEntry? entry) =>
-        new(entry is null ? entries.Remove(name) : entries.SetItem(name, entry)) { Registry = Registry };
+        new(entry is null ? entries.Remove(name) : entries.SetItem(name, entry))
+        {
+            Registry = Registry,
+            SourceOf = SourceOf,
+        };
 
     /// <exception cref="SqlException">The object does not exist.</exception>
     public CatalogEntry Require(Name name) => entries.GetValueOrDefault($"{name}")
@@ -64,7 +71,9 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     private Relation Load(CatalogEntry entry, BindContext context)
     {
         var statement = Parser.Parse(entry.Sql)[0];
-        return statement is InsertStatement insert ? Definitions.OfInsert(insert, entry, context)
-            : Definitions.Of((CreateStatement)statement, entry, context) with { Registry = Registry };
+        if (statement is InsertStatement insert)
+            return Definitions.OfInsert(insert, entry, context);
+        var relation = Definitions.Of((CreateStatement)statement, entry, context) with { Registry = Registry };
+        return relation.HasChangeEvents ? relation with { Connector = () => SourceOf(relation.Topic!) } : relation;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 
 namespace Millrace.Streams.Catalogs;
@@ -10,11 +11,20 @@ public sealed record CatalogEntry(
     string Name, [property: JsonConverter(typeof(JsonStringEnumConverter<ObjectKind>))] ObjectKind Kind, string Sql,
     string Id)
 {
+    /// <summary>The rules since release 0.3.0, which check keys and refuse conversions that round.</summary>
+    public const int ExactRules = 1;
+
+    /// <summary>The rules under which the object was created, and which it keeps; 0 for those of 0.2.0.</summary>
+    public int Rules { get; init; }
+
     /// <summary>The user as whom a view reads its inputs; null for the server.</summary>
     public string? Owner { get; init; }
 
     /// <summary>The columns that came from the schema registry, which later versions do not change.</summary>
     public IReadOnlyList<StoredColumn>? Columns { get; init; }
+
+    /// <inheritdoc cref="Relation.Modes"/>
+    public SourceModes? Modes { get; init; }
 
     public bool IsPaused { get; init; }
 

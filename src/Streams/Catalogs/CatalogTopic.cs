@@ -14,7 +14,8 @@ namespace Millrace.Streams.Catalogs;
 /// The catalog in its compacted topic. All nodes write with one transactional id, which serves as a lock: a change
 /// opens the producer, reads to the end and commits, and fails if another node has opened it meanwhile. Thread-safe.
 /// </summary>
-public sealed class CatalogTopic(RequestRouter router, IReadOnlyDictionary<string, string> registry, Action<Notice> log)
+public sealed class CatalogTopic(RequestRouter router, IReadOnlyDictionary<string, string> registry,
+    Func<string, Planning.TopicSource?> sourceOf, Action<Notice> log)
     : IDisposable
 {
     public const string Name = "millrace-sql-catalog";
@@ -28,7 +29,8 @@ public sealed class CatalogTopic(RequestRouter router, IReadOnlyDictionary<strin
     private long? _next;
 
     /// <summary>The catalog as it was last read.</summary>
-    public Catalog Current { get; private set; } = new(Catalog.Empty.Entries) { Registry = registry };
+    public Catalog Current { get; private set; } =
+        new(Catalog.Empty.Entries) { Registry = registry, SourceOf = sourceOf };
 
     public bool IsLoaded => _next is not null;
 

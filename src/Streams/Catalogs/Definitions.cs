@@ -1,4 +1,6 @@
+using Millrace.Schemas.Types;
 using Millrace.Streams.Expressions;
+using Millrace.Streams.Formats;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -18,10 +20,18 @@ internal static class Definitions
         ["json-schema"] = Encoding.JsonSchema,
     };
 
+    private static readonly Dictionary<string, Loss> Losses = new()
+    {
+        ["rounding"] = Loss.Rounding,
+        ["truncation"] = Loss.Truncation,
+        ["time_zone"] = Loss.TimeZone,
+        ["guess"] = Loss.Guess,
+    };
+
     public static Relation Of(CreateStatement statement, CatalogEntry entry, BindContext context) => statement switch
     {
         CreateView view => OfView(view, entry, context),
-        CreateRelation relation => WithColumns(OfOptions(relation), relation, entry.Columns, context),
+        CreateRelation relation => WithColumns(WithRules(OfOptions(relation), entry), relation, entry.Columns, context),
         _ => new Relation(entry.Name, entry.Kind, []),
     };
 
@@ -39,8 +49,8 @@ internal static class Definitions
     /// <summary>Returns the relation without its columns.</summary>
     public static Relation OfOptions(CreateRelation statement)
     {
-        var options = new Options(statement.Options,
-            "topic", "format", "idle_timeout", "decimal_handling", "transaction_topic", "collection");
+        var options = new Options(statement.Options, "topic", "format", "key_format", "idle_timeout",
+            "decimal_handling", "transaction_topic", "collection", "allowed_losses");
         var format =
             options.Choice("format", [.. Encodings.Keys.SelectMany(it => new[] { it, $"debezium-{it}" }), "raw"])
             ?? "json";
@@ -58,13 +68,29 @@ internal static class Definitions
             Topic = TopicOf(statement, options),
             Encoding = Encodings.GetValueOrDefault(isDebezium ? format["debezium-".Length..] : format, Encoding.Raw),
             IsDebezium = isDebezium,
-            HasBinaryDecimals = isDebezium
-                && options.Choice("decimal_handling", "precise", "string", "double") is null or "precise",
+            DecimalHandling = options.Choice("decimal_handling", "precise", "string", "double"),
+            HasKafkaKey = options.Choice("key_format", "kafka") is not null,
+            AllowedLosses = LossesOf(options),
             TransactionTopic = options.Text("transaction_topic"),
             Collection = options.Text("collection"),
         };
         return relation with { IdleTimeout = idle ?? relation.IdleTimeout };
     }
+
+    private static Loss LossesOf(Options options)
+    {
+        var allowed = Loss.None;
+        foreach (var name in (options.Text("allowed_losses") ?? "").Split(
+            [',', ' '], StringSplitOptions.RemoveEmptyEntries))
+            allowed |= Losses.TryGetValue(name.ToLowerInvariant(), out var loss) ? loss
+                : throw options.Invalid("allowed_losses", $"can list only {string.Join(", ", Losses.Keys)}");
+        return allowed;
+    }
+
+    /// <summary>A declaration cannot be altered, so one of release 0.2.0 keeps the losses that it had.</summary>
+    private static Relation WithRules(Relation relation, CatalogEntry entry) => entry.Rules >= CatalogEntry.ExactRules
+        ? relation with { Modes = entry.Modes }
+        : relation with { IsLenient = true, AllowedLosses = Losses.Values.Aggregate((all, loss) => all | loss) };
 
     private static string TopicOf(CreateStatement statement, Options options) =>
         (options.Text("topic") ?? statement.Name.Text) is { Length: > 0 and <= MaxTopicLength } and not ("." or "..")
@@ -108,6 +134,9 @@ internal static class Definitions
             {
                 Hint = "A TABLE has the latest record of each key, and a STREAM has every record.",
             };
+        if (relation.HasKafkaKey && !(key is [var only] && KafkaKeys.Supports(columns[only].Type)))
+            throw new SqlException(SqlState.InvalidDefinition, "key_format 'kafka' needs a PRIMARY KEY of one column "
+                + "of an integer type, double precision, text, uuid or bytea", at);
         relation = relation with { Columns = columns, Key = key.Count > 0 ? key : null };
         return statement.Watermark is null ? relation
             : relation with { Watermark = WatermarkOf(statement.Watermark, relation, context) };
@@ -134,7 +163,7 @@ internal static class Definitions
     private static Relation OfView(CreateView view, CatalogEntry entry, BindContext context)
     {
         var isMaterialized = view.Kind == ObjectKind.MaterializedView;
-        var options = new Options(view.Options, isMaterialized ? ["topic"] : []);
+        var options = new Options(view.Options, isMaterialized ? ["topic", "format", "allow_partial"] : []);
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
         var plan = Binder.Plan(view.Query, view.Emit, context with { IsBatch = !isMaterialized });
@@ -145,8 +174,17 @@ internal static class Definitions
         CheckNames(names, view.Name.At);
         var columns = plan.Columns.Zip(names, (column, name) => new Column(name.Text, column.Type)).ToList();
         var relation = new Relation(entry.Name, view.Kind, columns) { View = view, Uses = plan.Uses };
+        var format = options.Choice("format", [.. Encodings.Keys, "json-with-schema"]) ?? "json";
+        if (format is "avro" or "protobuf" && names.Find(name => !IsFieldName(name.Text)) is { } odd)
+            throw new SqlException(SqlState.InvalidName, $"\"{odd.Text}\" cannot be a field's name in {format}", odd.At)
+            {
+                Hint = "Use AS to give it a name of letters, digits and underscores.",
+            };
         return !isMaterialized ? relation : relation with
         {
+            Encoding = Encodings.GetValueOrDefault(format, Encoding.Json),
+            EmbedsSchemas = format == "json-with-schema",
+            AllowsPartial = options.Flag("allow_partial") ?? false,
             Topic = TopicOf(view, options),
             Plan = plan,
             Key = plan.Root.IsAppendOnly ? null : plan.Key ?? [.. Enumerable.Range(0, columns.Count)],
@@ -155,11 +193,14 @@ internal static class Definitions
         };
     }
 
+    private static bool IsFieldName(string name) =>
+        !char.IsAsciiDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
+
     private static void CheckNames(List<Name> names, Position at)
     {
         if (names.Count is 0 or > Limits.Columns)
             throw new SqlException(SqlState.InvalidDefinition, $"there must be 1 to {Limits.Columns} columns", at);
-        var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase) { Relation.CopyField };
+        var seen = new HashSet<string>(StringComparer.Ordinal) { Relation.CopyField };
         if (names.Find(name => !seen.Add(name.Text)) is { } twice)
             throw new SqlException(SqlState.DuplicateColumn, $"column \"{twice.Text}\" specified more than once",
                 twice.At)

@@ -43,8 +43,16 @@ public static class Coercions
     public static Expr Typed(this Expr value) => value.Type.Kind == TypeKind.Unknown ? value.Cast(SqlType.Text) : value;
 
     /// <summary>Makes equal values have equal encodings: 1.5 and 1.50 are one key.</summary>
-    public static Expr AsKey(this Expr value) => value.Type is { Kind: TypeKind.Numeric, Precision: null }
-        ? Functions.Call("trim_scale", value) : value.Typed();
+    public static Expr AsKey(this Expr value) => value.Type switch
+    {
+        { Kind: TypeKind.Numeric, Precision: null } => Functions.Call("trim_scale", value),
+        { IsPadded: true, Precision: null } => value.Cast(SqlType.Text).Cast(value.Type),
+        _ => value.Typed(),
+    };
+
+    /// <summary>Makes character(n) text with its padding, for the few functions that see it.</summary>
+    internal static Expr WithPadding(this Expr value) =>
+        value.Type.IsPadded ? Expr.Call("padded", SqlType.Text, [value], all => all[0]) : value;
 
     /// <summary>The type to which all values convert implicitly.</summary>
     public static SqlType CommonType(IEnumerable<SqlType> types, string what) => types.Aggregate(

@@ -7,7 +7,7 @@ public static partial class Functions
     private static IEnumerable<string> GenericNames =>
     [
         "coalesce", "nullif", "greatest", "least", "concat", "concat_ws", "cardinality", "array_length", "to_jsonb",
-        "jsonb_build_object", "jsonb_build_array", "array_to_string",
+        "jsonb_build_object", "jsonb_build_array", "array_to_string", "string_to_array",
     ];
 
     /// <summary>Binds the calls that accept any type or do not return NULL for NULL; null if it is none.</summary>
@@ -33,6 +33,10 @@ public static partial class Functions
         ("row", > 0) => Row(Array.ConvertAll(args, arg => arg.Typed())),
         ("[]", 2) => Subscript(args[0], args[1]),
         ("cardinality", 1) or ("array_length", 2) when args[0].Type.Kind == TypeKind.Array => Length(name, args),
+        ("string_to_array", 2) => Expr.Call(name, SqlType.ArrayOf(SqlType.Text),
+            Array.ConvertAll(args, arg => arg.Type.Kind == TypeKind.Text ? arg.Widen(SqlType.Text)
+                : arg.Expect(SqlType.Text, $"argument of {name}")),
+            all => row => StringToArray(all[0](row), all[1](row))),
         ("array_to_string", 2) when args[0].Type.Kind == TypeKind.Array => Expr.Call(name, SqlType.Text,
             [args[0].Cast(SqlType.ArrayOf(SqlType.Text)), args[1].Expect(SqlType.Text, "the delimiter")],
             all => Strict(all, a => Join(a[1], a[0].Items))),
@@ -57,7 +61,7 @@ public static partial class Functions
 
     /// <summary>A value as a client shows it, which differs from its cast to text for a boolean.</summary>
     private static Expr AsOutput(Expr arg) => arg.Type.Kind == TypeKind.Boolean
-        ? arg.Cast(SqlType.Text with { Precision = 1 }) : arg.Widen(SqlType.Text);
+        ? arg.Cast(SqlType.Text with { Precision = 1 }) : arg.WithPadding().Widen(SqlType.Text);
 
     private static Expr Test(string name, Expr arg, Func<Datum, bool> test) =>
         Expr.Call(name, SqlType.Boolean, [arg], all => row => Datum.Of(test(all[0](row))));
@@ -85,12 +89,23 @@ public static partial class Functions
         if (Array.Find(args, arg => !Casts.IsImplicit(arg.Type, args[0].Type)
             && !Casts.IsImplicit(args[0].Type, arg.Type)) is { } odd)
             throw Undefined(name, [args[0], odd]);
+        if (args.Any(arg => arg.Type.IsPadded))
+            return ComparablePadded(args);
         var type = Coercions.CommonType(args.Select(arg => arg.Type), name).Plain;
         if (type.Kind == TypeKind.Json && name is not ("=" or "<>"))
             throw SqlException.Unsupported("ordering jsonb values", hint: "Cast the value to its type.");
         if (type.Kind == TypeKind.Real && args.Any(arg => arg.Type.IsNumber && !arg.Type.IsFloat))
             type = SqlType.Double;
         return Array.ConvertAll(args, arg => arg.Widen(type));
+    }
+
+    /// <summary>Beside character(n), the trailing spaces of a literal or a varchar do not count either.</summary>
+    private static Expr[] ComparablePadded(Expr[] args)
+    {
+        if (args[0].Type.Precision is not null && args.All(arg => arg.Type == args[0].Type))
+            return args;
+        var padded = SqlType.Text with { IsPadded = true };
+        return Array.ConvertAll(args, arg => arg.Type == SqlType.Text ? arg : arg.Widen(padded).Cast(SqlType.Text));
     }
 
     private static Expr Comparison(string name, Expr[] args) => Expr.Call(name, SqlType.Boolean, args, all =>
@@ -130,6 +145,8 @@ public static partial class Functions
         if (array.Type.Kind is not (TypeKind.Array or TypeKind.Unknown))
             throw new SqlException(SqlState.WrongObjectType, "ANY requires an array or a subquery");
         var type = Coercions.CommonType([value.Type, array.Type.Element ?? SqlType.Unknown], "ANY").Plain;
+        if (type.IsPadded)
+            return Any(value.Cast(SqlType.Text), array.Cast(SqlType.ArrayOf(type)).Cast(SqlType.ArrayOf(SqlType.Text)));
         return Expr.Call("any", SqlType.Boolean, [value.Widen(type), array.Cast(SqlType.ArrayOf(type))],
             all => row => all[1](row) is { IsNull: false } items ? Contains(items.Items, all[0](row)) : default);
     }
@@ -183,6 +200,16 @@ public static partial class Functions
         name, SqlType.Integer, [args[0], .. args.Skip(1).Select(arg => arg.Expect(SqlType.Integer, "the dimension"))],
         all => Strict(all, a => a.Length > 1 && (a[1].Long != 1 || a[0].Items.Length == 0)
             ? default : Datum.Of(a[0].Items.Length)));
+
+    /// <summary>Without a delimiter, each character is an element.</summary>
+    private static Datum StringToArray(Datum text, Datum delimiter)
+    {
+        if (text.IsNull)
+            return default;
+        if (text.Bytes.IsEmpty || delimiter.IsNull)
+            return Datum.Of([.. text.Text.EnumerateRunes().Select(character => Datum.Of(character.ToString()))]);
+        return Datum.Of(Split(text, delimiter));
+    }
 
     private static Expr Subscript(Expr container, Expr index) => container.Type.Kind switch
     {

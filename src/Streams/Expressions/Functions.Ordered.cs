@@ -27,6 +27,9 @@ public static partial class Functions
         return Row([sortKey, value]);
     }
 
+    internal static bool IsKeyed(Expr value) => value.Is("row") && value.Args[0] is { Kind: ExprKind.Call } key
+        && key.Name.StartsWith("sort_", StringComparison.Ordinal);
+
     /// <param name="pairs">A result of <see cref="Keyed"/>, or an array of them.</param>
     internal static Expr Unkeyed(Expr pairs) => pairs.Type.Element is { } pair
         ? Expr.Call("unkeyed", SqlType.ArrayOf(pair.Fields[1].Type), [pairs],

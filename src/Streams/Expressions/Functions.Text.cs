@@ -50,8 +50,6 @@ public static partial class Functions
                 : Part(a[0], a[1], a[2].Long > 0 ? a[2].Long - 1 : Split(a[0], a[1]).Length + a[2].Long)
                     is { IsNull: false } part ? part : Datum.Of(""u8)),
             Of("split_index", [text, text, number], text, a => Part(a[0], a[1], a[2].Long)),
-            Of("string_to_array", text, text, SqlType.ArrayOf(text),
-                (a, b) => Datum.Of(a.Bytes.IsEmpty ? Array.Empty<Datum>() : Split(a, b))),
             Of("ascii", text, number, a => Datum.Of(a.Text.EnumerateRunes().FirstOrDefault().Value)),
             Of("chr", number, text, a => a.Long > 0 && Rune.TryCreate((int)a.Long, out var rune)
                 ? Datum.Of(rune.ToString()) : throw Invalid("the code is not a character")),

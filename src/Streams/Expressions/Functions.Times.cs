@@ -42,16 +42,15 @@ public static partial class Functions
             Prepared("to_date", SqlType.Text, date, text => new DatePattern(text),
                 (pattern, a) => Datum.Of(Times.Floor(pattern.Parse(a.Text), Times.Day) / Times.Day)),
             ByName("timezone", SqlType.TimestampTz, SqlType.Timestamp, Local),
-            ByName("timezone", SqlType.Timestamp, SqlType.TimestampTz, (zone, micros) => Moment(micros
-                - (ZoneOf(zone).GetUtcOffset(new DateTime(Times.ToDateTime(micros).Ticks)).Ticks / 10))),
+            ByName("timezone", SqlType.Timestamp, SqlType.TimestampTz,
+                (zone, micros) => Moment(TimeZones.InstantOf(zone, micros))),
 
             // PostgreSQL converts a date to timestamptz, where the nearest type would be timestamp.
             ByName("timezone", date, SqlType.Timestamp, (zone, days) => Local(zone, days * Times.Day)),
             ByName("date_trunc", date, SqlType.TimestampTz, (unit, days) => Truncate(Unit(unit), days * Times.Day)),
         ]);
 
-        static Datum Local(string zone, long micros) =>
-            Moment(micros + (ZoneOf(zone).GetUtcOffset(Times.ToDateTime(micros)).Ticks / 10));
+        static Datum Local(string zone, long micros) => Moment(micros + TimeZones.OffsetAt(zone, micros));
 
         static Datum TimeOfDay(long micros) => Datum.Of(micros - Times.Floor(micros, Times.Day));
 
@@ -111,15 +110,6 @@ public static partial class Functions
 
     private static Datum AddMonths(DateTime time, long months) => (time.Year * 12) + time.Month - 1 + months
         is >= 12 and < 10_000 * 12 ? Datum.Of(Times.Of(time.AddMonths((int)months))) : Moment(Int128.MaxValue);
-
-    /// <summary>The name becomes a path below the system's zone directory, so only a zone's characters pass.</summary>
-    private static TimeZoneInfo ZoneOf(string id) =>
-        id.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '_' or '-' or '+')
-        && TimeZoneInfo.TryFindSystemTimeZoneById(id, out var zone) ? zone
-        : throw new SqlException(SqlState.InvalidParameter, $"time zone \"{id}\" not recognized")
-        {
-            Hint = "Use a name such as 'UTC' or 'America/New_York', with its capitals.",
-        };
 
     private static Datum Truncate(string unit, long micros)
     {

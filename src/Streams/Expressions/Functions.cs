@@ -30,6 +30,8 @@ public static partial class Functions
     {
         if (Generic(name, args) is { } generic)
             return generic;
+        if (args.Length > 0 && name is "like" or "ilike" or "~" or "~*" or "!~" or "!~*" or "octet_length")
+            args = [args[0].WithPadding(), .. args[1..]];
         var best = Table[name].Where(overload => overload.Parameters.Length == args.Length)
             .Select(overload => (Overload: overload, Cost: Cost(overload, args)))
             .Where(it => it.Cost < NoMatch).OrderBy(it => it.Cost).FirstOrDefault().Overload;

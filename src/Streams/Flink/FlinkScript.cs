@@ -40,6 +40,11 @@ public sealed partial class FlinkScript
     /// <exception cref="SqlException">Flink lacks something that the view uses, or computes it differently.</exception>
     public static IReadOnlyList<string> Of(Relation view, FlinkTarget target)
     {
+        if (view.Encoding != Encoding.Json || view.EmbedsSchemas)
+            throw Refused("a view's format other than json");
+        if (view.Plan!.Root.Nodes.SelectMany(node => node.Columns).FirstOrDefault(it => it.Type.IsPadded) is { } padded)
+            throw Refused($"the type {padded.Type}, in column \"{padded.Name}\",");
+
         // The first pass collects the fields of each input, so that the second declares it once for all its uses.
         var first = new FlinkScript(view, target, [], []);
         first.Insert();

@@ -26,6 +26,8 @@ internal sealed class RecordFields
     public RecordFields(Relation relation, string? registry, Func<int, FlinkTerm> numericOfView)
     {
         (_relation, _numericOfView) = (relation, numericOfView);
+        if (relation.EmbedsSchemas)
+            throw Refused($"the format json-with-schema of \"{relation.Name}\"");
         Format = relation.Encoding switch
         {
             Encoding.Json => [("value.format", "json")],
@@ -41,10 +43,9 @@ internal sealed class RecordFields
         };
         if (relation.Encoding != Encoding.Avro)
             return;
-        _schema = new RegistryJson(relation, relation.Topic!).Latest(isKey: false) ?? throw new SqlException(
+        var latest = new RegistryRecords(relation, relation.Topic!, isKey: false).Latest;
+        _schema = LogicalMapping.RowOf(relation, latest) ?? throw new SqlException(
             SqlState.UndefinedObject, $"the schema registry has no subject {relation.Topic}-value");
-        if (relation.IsDebezium && _schema.IndexOf("after") is >= 0 and var after)
-            _schema = _schema.Fields![after].Schema;
     }
 
     /// <summary>The table's options that name the format.</summary>

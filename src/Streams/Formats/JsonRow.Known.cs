@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Unicode;
+using Millrace.Schemas.Data;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Formats;
@@ -20,10 +21,12 @@ internal sealed partial class JsonRow
     /// </summary>
     public bool TryReadKnown(ReadOnlySpan<byte> json, Datum[] row)
     {
+        if (_listsJsonNulls || fields.AreChangeEvents || fields.Overrides.Count > 0)
+            return false;
         try
         {
             var separator = (byte)'{';
-            foreach (var (name, column) in _fields)
+            foreach (var (name, column) in _members)
             {
                 if (json.IsEmpty || json[0] != separator)
                     break;
@@ -38,7 +41,7 @@ internal sealed partial class JsonRow
             }
             return separator == ',' && json is [(byte)'}'];
         }
-        catch (Exception e) when (e is JsonException or SqlException or InvalidOperationException)
+        catch (Exception e) when (e is JsonException or SqlException or InvalidOperationException or FormatException)
         {
             return false;
         }
@@ -54,11 +57,14 @@ internal sealed partial class JsonRow
             return 0;
         if (found < 0)
             return length + 2;
-        var (index, type) = (_columns[found].Index, _columns[found].Column.Type);
+        var (index, type) = (fields.Columns[found].Index, fields.Columns[found].Column.Type);
         var text = json.Slice(1, length);
+        if (_schemas[found] is not null
+            || (fields.Placeholders is not null && fields.IsPlaceholder(Value.OfUtf8(Buffered(text)))))
+            return 0;
         if (type.Kind == TypeKind.Text && Utf8.IsValid(text))
             row[index] = Casts.Fit(Datum.Of(text), type);
-        else if (type.IsTimestamp && !_hints[found].HasBinaryDecimals)
+        else if (type.IsTimestamp)
             row[index] = SqlText.Parse(text, type);
         else
             return 0;
@@ -72,10 +78,10 @@ internal sealed partial class JsonRow
         for (; length < json.Length && length < MaxDigits && char.IsAsciiDigit((char)json[length]); length++)
             value = (value * 10) + json[length] - '0';
         if (length == 0 || (length > 1 && json[0] == '0') || json[length..] is not [(byte)',' or (byte)'}', ..]
-            || (found >= 0 && !_columns[found].Column.Type.IsInteger))
+            || (found >= 0 && !fields.Columns[found].Column.Type.IsInteger))
             return 0;
         if (found >= 0)
-            row[_columns[found].Index] = Casts.Fit(Datum.Of(value), _columns[found].Column.Type);
+            row[fields.Columns[found].Index] = Casts.Fit(Datum.Of(value), fields.Columns[found].Column.Type);
         return length;
     }
 
@@ -87,7 +93,7 @@ internal sealed partial class JsonRow
         if (found < 0)
             reader.Skip();
         else
-            ReadValue(ref reader, found, row);
+            ReadValue(ref reader, found, "", _schemas[found], row);
         return (int)reader.BytesConsumed;
     }
 }

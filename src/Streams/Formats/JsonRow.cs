@@ -1,138 +1,168 @@
 using System.Text.Json;
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Formats;
 
 /// <summary>
-/// Reads the fields of a JSON object into a row, and skips those that are not needed. It also removes the envelope of
-/// Kafka Connect's JsonConverter, whose schema says how times and decimals are encoded.
+/// Reads the members of a JSON object into a row, and skips those that are not needed. A member that has a schema or is
+/// part of a change event is converted by its logical type, and any other by its column's type.
 /// </summary>
-internal sealed partial class JsonRow
+internal sealed partial class JsonRow(RowFields fields)
 {
-    /// <summary>Fields beyond this position are looked up for every record.</summary>
-    private const int MaxRemembered = 2000;
+    private readonly JsonConverter _containers = new(withSchemas: false, replaceNull: false);
+    private readonly Schema?[] _schemas = new Schema?[fields.Columns.Length];
 
-    private readonly (int Index, Column Column)[] _columns;
-    private readonly JsonHints _defaults;
-    private readonly JsonHints[] _hints;
-
-    /// <summary>The fields of the previous record, since the next one nearly always has the same in the same order.
+    /// <summary>The members of the previous object, since the next one nearly always has the same in the same order.
     /// </summary>
-    private readonly List<(byte[] Name, int Column)> _fields = [];
-    private byte[] _envelope = [];
+    private Member[] _members = [];
+    private FieldMatch _match = fields.Match([]);
+    private FieldMatch? _schemaMatch;
+    private Schema? _schema;
+    private bool _listsJsonNulls;
+    private byte[] _buffer = new byte[256];
 
-    public JsonRow(IEnumerable<(int Index, Column Column)> columns, JsonHints defaults)
+    /// <summary>How the last object's schema matches the columns, or else the object itself.</summary>
+    public FieldMatch Match => _schemaMatch ?? _match;
+
+    /// <summary>Sets the schema of the next objects; null if they have none.</summary>
+    public void Use(Schema? schema)
     {
-        (_columns, _defaults) = ([.. columns], defaults);
-        _hints = [.. _columns.Select(_ => defaults)];
-    }
-
-    /// <summary>The value that Debezium sends for a large column that an update did not change.</summary>
-    public Datum Unchanged { get; init; }
-
-    /// <summary>Returns the payload of an envelope, or else the same bytes.</summary>
-    public ReadOnlySpan<byte> Payload(ReadOnlySpan<byte> json)
-    {
-        if (_envelope.Length == 0 || !json.StartsWith(_envelope))
-        {
-            if (_envelope.Length > 0)
-                Array.Fill(_hints, _defaults);
-            _envelope = json[..Math.Min(json.Length, 24)].IndexOf("\"schema\""u8) > 0 ? ReadEnvelope(json) : [];
-        }
-        return _envelope.Length == 0 ? json
-            : json.TrimEnd(" \t\r\n"u8) is [.., (byte)'}'] whole ? whole[_envelope.Length..^1]
-            : throw new JsonException("The envelope is not closed.");
+        if (ReferenceEquals(schema, _schema))
+            return;
+        _schemaMatch = schema?.Fields is null ? null : fields.Match(schema);
+        _schema = schema;
+        Array.Clear(_schemas);
+        foreach (var (position, column) in (_schemaMatch?.Columns ?? []).Index().Where(it => it.Item >= 0))
+            _schemas[column] = schema!.Fields![position].Schema;
     }
 
     /// <summary>Reads the object at the reader.</summary>
-    public void Read(ref Utf8JsonReader reader, Datum[] row)
+    /// <param name="row">Null to learn only its members' names.</param>
+    public void Read(ref Utf8JsonReader reader, Datum[]? row)
     {
         if (reader.TokenType != JsonTokenType.StartObject)
             throw new JsonException("The value is not an object.");
-        for (var position = 0; reader.Read() && reader.TokenType == JsonTokenType.PropertyName; position++)
+        var start = reader;
+        var position = 0;
+        try
         {
-            var found = position < _fields.Count && reader.ValueSpan.SequenceEqual(_fields[position].Name)
-                ? _fields[position].Column : Learn(ref reader, position);
-            reader.Read();
-            if (found < 0)
-                reader.Skip();
-            else
-                ReadValue(ref reader, found, row);
+            if (TryRead(ref reader, row, ref position))
+                return;
         }
+        catch (SqlException)
+        {
+            // A later member may have the column's exact name. If not, the second attempt fails alike.
+        }
+        for (var i = 0; i < position && row is not null; i++)
+        {
+            if (_members[i].Column >= 0)
+                row[fields.Columns[_members[i].Column].Index] = default;
+        }
+        reader = start;
+        position = 0;
+        Learn(start);
+        TryRead(ref reader, row, ref position);
     }
 
     /// <summary>Reads the value at the reader as the only column.</summary>
-    public void ReadScalar(ref Utf8JsonReader reader, Datum[] row) => ReadValue(ref reader, 0, row);
+    public void ReadScalar(ref Utf8JsonReader reader, Datum[] row) => ReadValue(ref reader, 0, "", _schema, row);
 
-    private static bool IsUnchanged(ReadOnlySpan<byte> text) =>
-        text.SequenceEqual("__debezium_unavailable_value"u8)
-            || text.SequenceEqual("X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="u8);
-
-    private static JsonElement? Member(JsonElement? element, string name) =>
-        element is { ValueKind: JsonValueKind.Object } it && it.TryGetProperty(name, out var member) ? member : null;
-
-    private static IEnumerable<JsonElement> FieldsOf(JsonElement? schema) =>
-        Member(schema, "fields") is { ValueKind: JsonValueKind.Array } fields ? fields.EnumerateArray() : [];
-
-    private void ReadValue(ref Utf8JsonReader reader, int found, Datum[] row)
+    /// <summary>Returns false at the first member that the previous object did not have there.</summary>
+    private bool TryRead(ref Utf8JsonReader reader, Datum[]? row, ref int position)
     {
-        var (index, column) = _columns[found];
+        for (; reader.Read() && reader.TokenType == JsonTokenType.PropertyName; position++)
+        {
+            if (position == _members.Length || !reader.ValueSpan.SequenceEqual(_members[position].Name))
+                return false;
+            var column = _members[position].Column;
+            var name = _match.Names[position];
+            reader.Read();
+            if (row is not null && column >= 0)
+                ReadValue(ref reader, column, name, _schemas[column], row);
+            else if (row is not null && _listsJsonNulls && name == Relation.JsonNullsField)
+                JsonNulls.Read(JsonElement.ParseValue(ref reader), fields.Columns, row);
+            else
+                reader.Skip();
+        }
+        return position == _members.Length;
+    }
+
+    private void Learn(Utf8JsonReader ahead)
+    {
+        var match = fields.Match(JsonValues.NamesOf(ahead));
+        var members = new Member[match.Columns.Length];
+        for (var i = 0; i < members.Length && ahead.Read(); i++, ahead.Skip())
+            members[i] = new Member(ahead.ValueSpan.ToArray(), match.Columns[i]);
+        _match = match;
+        _members = members;
+        _listsJsonNulls = match.Names.Contains(Relation.JsonNullsField);
+    }
+
+    private void ReadValue(ref Utf8JsonReader reader, int found, string name, Schema? schema, Datum[] row)
+    {
+        if (schema is not null || fields.HasModes(name) || fields.Overrides.ContainsKey(name) || IsPlaceholder(reader))
+        {
+            fields.Read(found, name, schema, ValueOf(ref reader, schema), row);
+            return;
+        }
+        var (index, column) = fields.Columns[found];
         try
         {
-            row[index] = !Unchanged.IsNull && IsPlaceholder(reader) ? Unchanged
-                : JsonValues.Read(ref reader, column.Type, _hints[found]);
+            row[index] = JsonValues.Read(ref reader, column.Type);
             reader.Skip();
         }
         catch (SqlException e)
         {
-            throw new SqlException(e.State, $"column \"{column.Name}\": {e.Message}");
+            throw RowFields.Failed(column, e);
         }
-
-        static bool IsPlaceholder(Utf8JsonReader ahead) => (ahead.TokenType != JsonTokenType.StartArray || ahead.Read())
-            && ahead.TokenType == JsonTokenType.String && IsUnchanged(ahead.ValueSpan);
     }
 
-    private int Learn(ref Utf8JsonReader reader, int position)
-    {
-        var found = Find(reader.GetString()!);
-        if (position < _fields.Count)
-            _fields[position] = (reader.ValueSpan.ToArray(), found);
-        else if (position < MaxRemembered)
-            _fields.Add((reader.ValueSpan.ToArray(), found));
-        return found;
-    }
+    /// <summary>A transform that flattens change events keeps their placeholders.</summary>
+    private bool IsPlaceholder(Utf8JsonReader ahead) => fields.Placeholders is not null
+        && ahead.TokenType is JsonTokenType.String or JsonTokenType.StartArray
+        && fields.IsPlaceholder(ValueOf(ref ahead, null));
 
-    private int Find(string name) => Array.FindIndex(_columns, it => it.Column.Name == name) is >= 0 and var exact
-        ? exact
-        : Array.FindIndex(_columns, it => it.Column.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
-
-    /// <summary>Takes the hints from an envelope's schema, and returns the bytes before its payload.</summary>
-    private byte[] ReadEnvelope(ReadOnlySpan<byte> json)
+    /// <summary>The value is valid until the next call.</summary>
+    private Value ValueOf(ref Utf8JsonReader reader, Schema? schema)
     {
-        var reader = new Utf8JsonReader(json);
-        if (!reader.Read() || !reader.Read() || reader.TokenType != JsonTokenType.PropertyName
-            || !reader.ValueTextEquals("schema"u8) || !reader.Read())
-            return [];
-        var schema = JsonElement.ParseValue(ref reader);
-        if ((schema.ValueKind != JsonValueKind.Null && Member(schema, "type") is null) || !reader.Read()
-            || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals("payload"u8))
-            return [];
-        var after = FieldsOf(schema).Where(it => _defaults.IsDebezium && $"{Member(it, "field")}" == "after");
-        foreach (var field in FieldsOf(after.FirstOrDefault(schema)))
+        switch (reader.TokenType)
         {
-            if (Find($"{Member(field, "field")}") is not (>= 0 and var found))
-                continue;
-            var type = Member(field, "items") ?? field;
-            var name = $"{Member(type, "name")}".Split('.')[^1];
-            _hints[found] = new JsonHints(_defaults.IsDebezium, HasBinaryDecimals: name == "Decimal")
-            {
-                Scale = int.TryParse($"{Member(Member(type, "parameters"), "scale")}", out var scale) ? scale : null,
-                TimeUnit = name.StartsWith("Nano", StringComparison.Ordinal) ? 1
-                    : name.StartsWith("Micro", StringComparison.Ordinal) ? 1000
-                    : name is "Timestamp" or "Time" ? 1_000_000 : null,
-            };
+            case JsonTokenType.Null:
+                return default;
+            case JsonTokenType.True or JsonTokenType.False:
+                return Value.Of(reader.TokenType == JsonTokenType.True);
+            case JsonTokenType.String when schema?.Logical.Kind == LogicalKind.Bytes
+                && reader.TryGetBytesFromBase64(out var bytes):
+                return Value.OfBytes(bytes);
+            case JsonTokenType.String:
+                var text = Reserve(reader.ValueSpan.Length);
+                return Value.OfUtf8(text[..reader.CopyString(text.Span)]);
+            case JsonTokenType.Number:
+                return Value.OfJson(Buffered(reader.ValueSpan));
+            default:
+                return _containers.Read("", JsonValues.BytesOf(ref reader)).Value;
         }
-        return json[..(int)reader.BytesConsumed].ToArray();
     }
+
+    private Memory<byte> Buffered(ReadOnlySpan<byte> bytes)
+    {
+        var copy = Reserve(bytes.Length);
+        bytes.CopyTo(copy.Span);
+        return copy;
+    }
+
+    private Memory<byte> Reserve(int length)
+    {
+        if (_buffer.Length < length)
+            _buffer = new byte[length];
+        return _buffer.AsMemory(0, length);
+    }
+
+    /// <param name="Name">As it is written, with any escapes.</param>
+    /// <param name="Column">An index into the needed columns; -1 for none.</param>
+    private readonly record struct Member(byte[] Name, int Column);
 }

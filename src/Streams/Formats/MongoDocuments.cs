@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
-using Millrace.Streams.Planning;
+using Millrace.Streams.Operators;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Formats;
@@ -9,11 +10,11 @@ namespace Millrace.Streams.Formats;
 /// Reads the documents and keys of MongoDB's change events, which are Extended JSON inside a string. Wrappers such as
 /// <c>{"$oid": ...}</c> become plain values.
 /// </summary>
-internal sealed class MongoDocuments(IEnumerable<(int Index, Column Column)> fields)
+internal sealed class MongoDocuments(RowFields fields)
 {
     public const string IdField = "_id";
 
-    private readonly JsonRow _row = new(fields, default);
+    private readonly JsonRow _row = new(fields);
     private readonly JsonOutput _json = new();
 
     /// <exception cref="SqlException">The text is no document, or a field does not fit its column.</exception>
@@ -34,15 +35,41 @@ internal sealed class MongoDocuments(IEnumerable<(int Index, Column Column)> fie
         }
     }
 
+    /// <summary>Reads an updateDescription. The columns that it does not name are unchanged.</summary>
+    /// <exception cref="SqlException">It changes a part of a column's value.</exception>
+    public void ReadUpdate(Struct update, Datum[] row)
+    {
+        var updated = update["updatedFields"].Text ?? "{}";
+        List<string> paths =
+        [
+            .. JsonElement.Parse(updated).EnumerateObject().Select(member => member.Name),
+            .. ItemsOf(update["removedFields"]).Select(path => path.Text ?? ""),
+            .. ItemsOf(update["truncatedArrays"]).Select(array => $"{array.Struct?["field"].Text}."),
+        ];
+        var parts = fields.Match([.. paths.Where(path => path.Contains('.')).Select(path => path.Split('.')[0])]);
+        if (Array.FindIndex(parts.Columns, column => column >= 0) is >= 0 and var part)
+            throw new SqlException(SqlState.InvalidText, $"the update changes a part of field \"{parts.Names[part]}\", "
+                + "and has no document; set capture.mode=change_streams_update_full");
+        Read(updated, row);
+        var unchanged = fields.Match(paths).Missing;
+        foreach (var (index, _) in fields.Columns.Where(it => unchanged.Contains(it.Column)))
+            row[index] = Source.Unchanged;
+
+        static IReadOnlyList<Value> ItemsOf(Value list) => list.Kind == DataKind.Array ? list.Items : [];
+    }
+
     /// <summary>Reads a record's key into the column _id. Returns false if the key is not MongoDB's.</summary>
     public bool TryReadKey(ReadOnlySpan<byte> key, Datum[] row)
     {
         if (JsonElement.Parse(key) is not { ValueKind: JsonValueKind.Object } parsed
             || !parsed.TryGetProperty("id", out var id) || id.ValueKind != JsonValueKind.String)
             return false;
-        Read($"{{\"{IdField}\":{id.GetString()}}}", row);
+        ReadId(id.GetString()!, row);
         return true;
     }
+
+    /// <summary>Reads the Extended JSON of a key's field id.</summary>
+    public void ReadId(string id, Datum[] row) => Read($"{{\"{IdField}\":{id}}}", row);
 
     private void Write(JsonElement value)
     {

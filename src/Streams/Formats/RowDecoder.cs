@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Millrace.Protocol.Records;
+using Millrace.Schemas.Changes;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
@@ -8,23 +9,22 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Formats;
 
-/// <summary>Where a change event stands in a transaction of its database.</summary>
-/// <param name="Server">The connector's topic.prefix.</param>
-/// <param name="Order">The event's number in the transaction.</param>
-internal readonly record struct TransactionPlace(string Server, string? Table, string Id, long Order);
-
 /// <summary>Turns the records of one relation into rows. It reads only the columns that the query needs.</summary>
 internal sealed class RowDecoder
 {
+    private static readonly byte[] UnchangedHeader = System.Text.Encoding.UTF8.GetBytes(ChangeReader.UnchangedHeader);
+    private static readonly byte[] VerbatimHeader = System.Text.Encoding.UTF8.GetBytes(ChangeReader.VerbatimHeader);
+
     private readonly Relation _relation;
-    private readonly JsonRow _value, _key;
-    private readonly RegistryJson? _registry;
+    private readonly EventModes? _modes;
+    private readonly RowFields _fields;
+    private readonly RecordValue _value;
+    private readonly KeyDecoder _key;
     private readonly (int Index, Eval Value, int[] Inputs)[] _computed;
-    private readonly MongoDocuments _documents;
     private readonly int[] _required, _keyColumns;
     private readonly int _metadata;
-    private readonly bool _needsKey, _needsHeaders, _readsEnvelopes;
-    private string? _server, _table;
+    private readonly bool _needsKey, _needsHeaders;
+    private (FieldMatch? Fields, Mismatch? Mismatch) _checked;
 
     public RowDecoder(Relation relation, IEnumerable<int> needs)
     {
@@ -37,27 +37,26 @@ internal sealed class RowDecoder
             it => (it.Index, it.Item.Computed!.Compile(), it.Item.Computed.Columns.Distinct().ToArray()))];
         _required = [.. fields.Where(it => it.Item.IsNotNull).Select(it => it.Index)];
         (_needsKey, _needsHeaders) = (needed.Contains(_metadata + 3), needed.Contains(_metadata + 4));
-        _readsEnvelopes = relation.Columns.Any(
-            it => it.Name.ToLowerInvariant() is "before" or "after" or "source" or "op" or "ts_ms");
-        _registry = relation.Encoding is Encoding.Json or Encoding.Raw ? null
-            : new RegistryJson(relation, relation.Topic!);
-        var hints = new JsonHints(relation.IsDebezium, relation.HasBinaryDecimals && _registry is null);
-        _value = new JsonRow(fields, hints)
-        {
-            Unchanged = relation is { IsDebezium: true, Key: not null } ? Source.Unchanged : default,
-        };
-        _documents = new MongoDocuments(fields);
-        _key = new JsonRow(_keyColumns.Select(column => (column, relation.Columns[column])).Concat(relation.HasCopies
-            ? [(Source.WidthOf(relation) - 1, new Column(Relation.CopyField, SqlType.BigInt))] : []), hints);
+        _modes = relation.HasChangeEvents ? new EventModes(relation) : null;
+        _fields = new RowFields(relation, fields, _modes);
+        if (relation.HasChangeEvents || relation.Kind == ObjectKind.Table)
+            _fields.Placeholders = (relation.Connector()?.Modes ?? relation.Modes) is { } modes
+                ? new ChangeReader(modes.Placeholder) : ChangeReader.Default;
+        _value = relation.Encoding is Encoding.Json or Encoding.Raw ? new JsonValue(relation, _fields)
+            : new RegistryValue(relation, _fields);
+        _key = new KeyDecoder(relation, _modes);
     }
 
     /// <summary>The transaction of the last record, also if its row could not be decoded.</summary>
     public TransactionPlace? Transaction { get; private set; }
 
-    /// <summary>PostgreSQL's connector appends each event's own position to the id, so that part is removed.</summary>
-    public static string TransactionId(string id) =>
-        id.IndexOf(':') is > 0 and var colon && !id.AsSpan().ContainsAnyExcept("0123456789:")
-            && colon == id.LastIndexOf(':') ? id[..colon] : id;
+    /// <summary>How the last record differs from the declaration, also if its row could not be decoded.</summary>
+    public Mismatch? Mismatch { get; private set; }
+
+    private RowDecoder KeyOnly => field ??= new RowDecoder(_relation, _keyColumns);
+
+    /// <summary>Announces the records of another fetch, which the connector may have written in other modes.</summary>
+    public void Refresh() => _modes?.Refresh();
 
     /// <exception cref="SqlException">The record cannot be decoded.</exception>
     /// <exception cref="IOException">The schema registry is unavailable.</exception>
@@ -65,6 +64,7 @@ internal sealed class RowDecoder
     {
         Array.Clear(row);
         Transaction = null;
+        Mismatch = _relation.Kind == ObjectKind.Table && record.HasKey ? _key.Check(record.Key) : null;
         (row[_metadata], row[_metadata + 1]) = (Datum.Of(partition), Datum.Of(record.Offset));
         try
         {
@@ -76,12 +76,28 @@ internal sealed class RowDecoder
                 Complete(kind, record, row);
             return kind;
         }
-        catch (Exception e)
-            when (e is JsonException or InvalidOperationException or FormatException or OverflowException)
+        catch (Exception e) when (IsBadData(e))
         {
             throw Invalid(e is JsonException ? $"invalid JSON: {e.Message}" : e.Message);
         }
     }
+
+    /// <summary>Reads the key of a record that cannot be decoded as a whole. Returns whether that was possible.
+    /// </summary>
+    public bool TryReadKey(in Record record, Datum[] row)
+    {
+        try
+        {
+            return KeyOnly.Decode(0, record, row) is ChangeKind.Put or ChangeKind.Delete;
+        }
+        catch (SqlException)
+        {
+            return record.HasKey && record.HasValue && TryReadKey(record with { HasValue = false }, row);
+        }
+    }
+
+    private static bool IsBadData(Exception error) =>
+        error is JsonException or InvalidOperationException or FormatException or OverflowException;
 
     private static SqlException Invalid(string message) => new(SqlState.InvalidText, message);
 
@@ -93,115 +109,69 @@ internal sealed class RowDecoder
                 : Casts.Fit(Datum.Of(System.Text.Encoding.UTF8.GetString(record.Value)), _relation.Columns[0].Type);
             return ChangeKind.Put;
         }
-        var json = _registry is null ? _value.Payload(record.Value) : _registry.ToJson(record.Value, isKey: false);
-        var reader = new Utf8JsonReader(json.StartsWith("\uFEFF"u8) ? json[3..] : json);
-        reader.Read();
-        if (reader.TokenType == JsonTokenType.Null)
-            return ChangeKind.Delete;
-        if (!_relation.IsDebezium)
-        {
-            if (!_readsEnvelopes && json.StartsWith("{\"before\":"u8) && json.IndexOf(",\"source\":{"u8) > 0
-                && json.IndexOf(",\"op\":"u8) > 0)
-                throw Invalid("the value is a Debezium change event; declare a format such as 'debezium-json'");
-            if (_value.TryReadKnown(json, row))
-                return ChangeKind.Put;
-            _value.Read(ref reader, row);
-            reader.Read();
-            return ChangeKind.Put;
-        }
-        try
-        {
-            return ReadEnvelope(reader, row, readsRow: true, hasKey: record.HasKey);
-        }
-        catch (SqlException) when (Transaction is null)
-        {
-            ReadEnvelope(reader, row, readsRow: false, hasKey: true); // Its transaction waits for the event.
-            throw;
-        }
-    }
-
-    private ChangeKind ReadEnvelope(Utf8JsonReader reader, Datum[] row, bool readsRow, bool hasKey)
-    {
-        var (operation, hasRow) = (' ', false);
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
-        {
-            var name = reader.ValueSpan;
-            reader.Read();
-            hasRow |= reader.TokenType is JsonTokenType.StartObject or JsonTokenType.String
-                && name.SequenceEqual("after"u8);
-            if (reader.TokenType == JsonTokenType.String && name.SequenceEqual("op"u8))
-                operation = reader.ValueSpan is [var letter] ? (char)letter : ' ';
-            else if (readsRow && reader.TokenType == JsonTokenType.String && name.SequenceEqual("after"u8))
-                _documents.Read(reader.GetString()!, row);
-            else if (reader.TokenType != JsonTokenType.StartObject)
-                reader.Skip();
-            else if (readsRow && (name.SequenceEqual("after"u8) || (!hasKey && name.SequenceEqual("before"u8))))
-                _value.Read(ref reader, row);
-            else if (name.SequenceEqual("source"u8))
-                ReadSource(ref reader, row);
-            else if (name.SequenceEqual("transaction"u8))
-                ReadTransaction(ref reader);
-            else
-                reader.Skip();
-        }
+        var operation = ReadFields(record, row);
+        if (_value.SourceTime is { } time)
+            row[_metadata + 2] = Datum.Of(Times.Checked((Int128)time * Times.Millisecond));
         return operation switch
         {
-            'c' or 'r' or 'u' when !hasRow =>
-                throw Invalid("the event has no row in its field after; MongoDB needs a capture.mode that ends in "
-                    + "_update_full or _update_full_with_pre_image"),
-            'c' or 'r' => ChangeKind.Put,
-            'm' => ChangeKind.None,
-            'u' or 'd' or 't' when _relation.Key is null =>
-                throw Invalid($"a stream takes only insertions, and this event has op={operation}; use CREATE TABLE"),
-            'u' => ChangeKind.Put,
-            'd' => ChangeKind.Delete,
-            't' => ChangeKind.Truncate,
-            _ => throw Invalid("the value is not a Debezium change event: it has no valid field op"),
+            ChangeOperation.Row or ChangeOperation.Create or ChangeOperation.Read => ChangeKind.Put,
+            ChangeOperation.Control => ChangeKind.None,
+            ChangeOperation.Delete when !_value.IsEvent => ChangeKind.Delete,
+            _ when _relation.Key is null => throw Invalid("a stream takes only insertions, and this event has "
+                + $"op={new Schemas.Changes.Change(operation) { IsEnvelope = true }.Code}; use CREATE TABLE"),
+            ChangeOperation.Update => ChangeKind.Put,
+            ChangeOperation.Delete => ChangeKind.Delete,
+            _ => ChangeKind.Truncate,
         };
     }
 
-    private void ReadSource(ref Utf8JsonReader reader, Datum[] row)
+    private ChangeOperation ReadFields(in Record record, Datum[] row)
     {
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        ReadOverrides(record);
+        var placeholders = _fields.Placeholders;
+        try
         {
-            var name = reader.ValueSpan;
-            reader.Read();
-            if (reader.TokenType == JsonTokenType.Number && name.SequenceEqual("ts_ms"u8))
-                row[_metadata + 2] = Datum.Of(Times.Checked((Int128)reader.GetInt64() * Times.Millisecond));
-            else if (name.SequenceEqual("name"u8) && (_server is null || !reader.ValueTextEquals(_server)))
-                _server = reader.GetString();
-            else if ((name.SequenceEqual("table"u8) || name.SequenceEqual("collection"u8))
-                && (_table is null || !reader.ValueTextEquals(_table)))
-                _table = reader.GetString();
-            else
-                reader.Skip();
+            var operation = _value.Read(record.Value, record.HasKey, row);
+            if (operation == ChangeOperation.Read && Array.Exists(row, Source.IsUnchanged))
+            {
+                // A snapshot reads whole rows, so what looks like a placeholder there is data.
+                _fields.Placeholders = null;
+                _value.Read(record.Value, record.HasKey, row);
+            }
+            if (!ReferenceEquals(_value.Fields, _checked.Fields))
+                _checked = (_value.Fields, _value.Fields is { } fields ? Mismatch.OfValue(_relation, fields) : null);
+            Mismatch = Mismatch is { Stops: true } ? Mismatch : _checked.Mismatch ?? Mismatch;
+            return operation;
+        }
+        finally
+        {
+            _fields.Placeholders = placeholders;
+            Transaction = _value.Transaction;
         }
     }
 
-    private void ReadTransaction(ref Utf8JsonReader reader)
+    /// <summary>Our connectors say in headers what Debezium's format cannot.</summary>
+    private void ReadOverrides(in Record record)
     {
-        var (id, order) = ("", 0L);
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        _fields.Overrides.Clear();
+        foreach (var header in record.Headers)
         {
-            var name = reader.ValueSpan;
-            reader.Read();
-            if (name.SequenceEqual("id"u8))
-                id = TransactionId(reader.GetString() ?? "");
-            else if (name.SequenceEqual("total_order"u8))
-                order = reader.GetInt64();
-            else
-                reader.Skip();
+            if (header.Key.SequenceEqual(UnchangedHeader))
+                Array.ForEach(ChangeReader.UnchangedFields(header.Value), name => _fields.Overrides[name] = null);
+            if (!header.Key.SequenceEqual(VerbatimHeader))
+                continue;
+            foreach (var (name, text) in ChangeReader.VerbatimFields(header.Value))
+                _fields.Overrides[name] = text;
         }
-        Transaction = new TransactionPlace(_server ?? "", _table, id, order);
     }
 
     private void Complete(ChangeKind kind, in Record record, Datum[] row)
     {
         var lacksKey = _relation.HasCopies;
         foreach (var column in _keyColumns)
-            lacksKey |= row[column].IsNull;
+            lacksKey |= row[column].IsNull || Source.IsUnchanged(row[column]);
         if (lacksKey && record.HasKey)
-            ReadKey(record.Key, row);
+            _key.Read(record.Key, row);
         foreach (var column in kind == ChangeKind.Put ? _required : _relation.Kind == ObjectKind.Table ? _keyColumns
             : [])
         {
@@ -213,6 +183,10 @@ internal sealed class RowDecoder
             row[^1] = OtherKey(record, kind == ChangeKind.Put ? "__debezium.oldkey"u8 : "__debezium.newkey"u8);
         if (kind != ChangeKind.Put)
             return;
+        var mayLackValues = _fields.Placeholders is not null || _fields.Overrides.Count > 0;
+        if (_relation.Key is null && mayLackValues && Array.FindIndex(row, Source.IsUnchanged) is >= 0 and var unsent)
+            throw Invalid($"column \"{_relation.Columns[unsent].Name}\" was not sent, and a stream has no earlier "
+                + "value; use CREATE TABLE, or set REPLICA IDENTITY FULL");
         if (_needsKey && record.HasKey)
             row[_metadata + 3] = Datum.Of(record.Key);
         if (_needsHeaders)
@@ -229,29 +203,6 @@ internal sealed class RowDecoder
         }
     }
 
-    /// <summary>
-    /// Reads a JSON object of the key's columns. A key of one column may also be its JSON or its text.
-    /// </summary>
-    private void ReadKey(ReadOnlySpan<byte> key, Datum[] row)
-    {
-        var json = _registry is not null && key is [0, _, _, _, _, ..] ? _registry.ToJson(key, isKey: true)
-            : _relation.Encoding == Encoding.Raw ? default : _key.Payload(key);
-        if (_keyColumns is [var only] && json is not [(byte)'{' or (byte)'"', ..] && (json == key || json.IsEmpty))
-        {
-            row[only] = SqlText.Parse(key, _relation.Columns[only].Type);
-            return;
-        }
-        if (_relation.IsDebezium && _keyColumns is [var id] && _relation.Columns[id].Name == MongoDocuments.IdField
-            && _documents.TryReadKey(json, row))
-            return;
-        var reader = new Utf8JsonReader(json);
-        reader.Read();
-        if (_keyColumns.Length == 1 && reader.TokenType != JsonTokenType.StartObject)
-            _key.ReadScalar(ref reader, row);
-        else
-            _key.Read(ref reader, row);
-    }
-
     /// <summary>A change of key is a deletion and an insertion, each with the other's key in a header.</summary>
     private Datum OtherKey(in Record record, ReadOnlySpan<byte> name)
     {
@@ -262,10 +213,10 @@ internal sealed class RowDecoder
             try
             {
                 var row = new Datum[Source.WidthOf(_relation)];
-                ReadKey(header.Value, row);
+                _key.Read(header.Value, row);
                 return Datum.Of(Array.ConvertAll(_keyColumns, column => row[column]));
             }
-            catch (Exception e) when (e is SqlException or JsonException or InvalidOperationException)
+            catch (Exception e) when (e is SqlException || IsBadData(e))
             {
                 break; // Some header converters write no JSON. The event itself is still valid.
             }

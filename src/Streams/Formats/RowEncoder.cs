@@ -5,16 +5,21 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Formats;
 
 /// <summary>Writes some columns of rows as JSON objects. The result is valid until the next call.</summary>
-public sealed class RowEncoder(IReadOnlyList<Column> columns, IEnumerable<int>? selected = null)
+public sealed class RowEncoder(IReadOnlyList<Column> columns, IEnumerable<int>? selected = null) : IRowEncoder
 {
     private readonly JsonOutput _json = new();
     private readonly (int Index, SqlType Type, byte[] Prefix)[] _fields =
         [.. (selected ?? Enumerable.Range(0, columns.Count)).Select(
             i => (i, columns[i].Type, Prefix(columns[i].Name)))];
 
+    private readonly int[] _withJson =
+        [.. (selected ?? Enumerable.Range(0, columns.Count)).Where(i => columns[i].Type.HasJson)];
+
     public bool OmitsNulls { get; init; }
 
-    /// <param name="copy">If positive, it is added as <see cref="Relation.CopyField"/>.</param>
+    /// <summary>Whether the records are read again as rows, so that they need <see cref="JsonNulls"/>.</summary>
+    public bool ListsJsonNulls { get; init; }
+
     public ReadOnlySpan<byte> Encode(Datum[] row, long copy = 0)
     {
         _json.Clear();
@@ -31,6 +36,8 @@ public sealed class RowEncoder(IReadOnlyList<Column> columns, IEnumerable<int>? 
             _json.Raw($",\"{Relation.CopyField}\":");
             _json.Long(copy);
         }
+        if (ListsJsonNulls)
+            JsonNulls.Write(columns, _withJson, row, _json);
         _json.Raw((byte)'}');
         return _json.Written;
     }

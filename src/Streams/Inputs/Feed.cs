@@ -120,6 +120,8 @@ internal sealed class Feed : IDisposable
         }
         foreach (var transactions in _transactions.Values)
             transactions.Release();
+        foreach (var input in Inputs)
+            input.RequireDeclaration();
     }
 
     /// <summary>

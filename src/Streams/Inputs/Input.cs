@@ -18,6 +18,11 @@ internal readonly record struct Held(long Offset, ChangeKind Kind, Datum[] Row, 
     /// <summary>Reported when the record is released, so that it commits with the record's offset.</summary>
     public DroppedRecord? Dropped { get; init; }
 
+    /// <summary>Whether the row of a dropped record has its key.</summary>
+    public bool HasKey { get; init; }
+
+    public Mismatch? Mismatch { get; init; }
+
     /// <summary>The memory that it takes while it is held.</summary>
     public long Bytes { get; init; }
 }
@@ -74,6 +79,7 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
     private readonly RowDecoder _decoder = new(source.Relation, source.Needs);
     private readonly bool _holds = source.Relation.Kind != ObjectKind.Stream || source.Relation.IsDebezium;
     private readonly int _time = source.Relation.Watermark?.Column ?? -1;
+    private readonly DeclarationCheck _check = new(source, message => feed.Warn(message));
     private Datum[] _row = new Datum[Source.WidthOf(source.Relation)];
     private InputPartition _partition = null!;
     private bool _hasWarned;
@@ -92,6 +98,9 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
 
     public string? TopicId { get; private set; }
 
+    /// <summary>How the newest row that has been processed differs from the declaration.</summary>
+    public Mismatch? NewestMismatch => _check.OfNewest;
+
     /// <summary>
     /// The microseconds for which the topic has been watched. Timeouts use it, because the time that a slow client or
     /// an unavailable broker keeps the query from fetching does not show that no records came.
@@ -103,6 +112,7 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         if (fetched.TopicId is { } id && restored.TopicIds.GetValueOrDefault(Relation.Topic!, id) != id)
             throw Topics.CreatedAgain(Relation.Topic!);
         Clock += fetched.IsFailing ? 0 : Math.Clamp(feed.Now - _takenAt, 0, MaxFetchTime);
+        _decoder.Refresh();
         var isFirst = !IsDescribed;
         (IsDescribed, TopicId, _takenAt) = (true, fetched.TopicId, feed.Now);
         foreach (var (index, end) in fetched.Ends)
@@ -126,6 +136,11 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
             if (partition.Next >= end)
                 Boundary(partition.Next);
         }
+        if (fetched.Data.Count == 0 && Relation is { Watermark: not null, IdleTimeout: > 0 } && IsConnectorBehind())
+        {
+            foreach (var partition in Partitions.Values)
+                partition.ActiveAt = Clock;
+        }
     }
 
     public void Visit(in Record record)
@@ -141,8 +156,11 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
             {
                 Dropped = new DroppedRecord("undecodable", e.Message, record.HasKey ? record.Key.ToArray() : null,
                     record.HasValue ? record.Value.ToArray() : null),
+                HasKey = Relation.Key is not null && _decoder.TryReadKey(record, _row),
             };
         }
+        if (_decoder.Mismatch is { } mismatch)
+            held = held with { Mismatch = mismatch };
         if (!_holds)
         {
             Release(_partition, held);
@@ -184,7 +202,7 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         feed.Current = (partition, held.Offset);
         partition.HeldBytes -= held.Bytes;
         if (held.Dropped is not null)
-            feed.Drop(held.Dropped);
+            Drop(partition, held);
         if (held.Kind == ChangeKind.Truncate && Partitions.Count > 1)
             feed.Warn($"topic {Relation.Topic} has a truncation and several partitions, so rows from just before or "
                 + "after it may be wrong; use one partition for a table that is truncated");
@@ -192,10 +210,33 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
             (partition.MaxTime, partition.ActiveAt) = (Math.Max(partition.MaxTime, held.Row[_time].Long), Clock);
         if (held.Kind != ChangeKind.None)
             source.Apply(held.Kind, held.Row);
+        _check.Add(held, isNew: held.Offset >= partition.FirstEnd);
         if (!_hasWarned && (_hasWarned = source.UnknownColumn is not null))
             feed.Warn($"column \"{source.UnknownColumn}\" is NULL in some rows of {Relation.Name}: an update did not "
                 + "send it, and the topic has no earlier value. Set REPLICA IDENTITY FULL, and take a new snapshot");
         feed.Current = null;
+    }
+
+    /// <exception cref="SqlException">The topic's newest record contradicts the declaration.</exception>
+    public void RequireDeclaration()
+    {
+        if (_check.IsContradicted)
+            _check.Require(isAtEnd: IsDescribed && Partitions.Values.All(it => it.Position >= it.End));
+    }
+
+    /// <summary>While the server's connector is behind, a quiet topic does not show that nothing has happened.
+    /// </summary>
+    private bool IsConnectorBehind() => Relation.Connector() is { } connector
+        && (!connector.IsRunning || connector.LagSeconds * Times.Second > Relation.IdleTimeout / 2.0);
+
+    /// <summary>In a table, a dropped record leaves the row that it should have replaced or deleted.</summary>
+    private void Drop(InputPartition partition, in Held held)
+    {
+        var dropped = held.Dropped!;
+        feed.Drop(dropped);
+        if (held.HasKey || dropped.Key is not null || Relation.IsDebezium)
+            source.MarkStale(held.HasKey ? held.Row : null,
+                $"offset {held.Offset} of {Relation.Topic}-{partition.Index} could not be read: {dropped.Message}");
     }
 
     private InputPartition SkipTo(long offset)
@@ -205,6 +246,7 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         feed.Current = (_partition, _partition.Next);
         feed.Drop(
             new DroppedRecord("deleted", $"the records before offset {offset} were deleted before they were read"));
+        source.MarkStale(null, $"records of topic {Relation.Topic} were deleted before they were read");
         (feed.Current, _partition.Next) = (null, offset);
         return _partition;
     }

@@ -25,6 +25,9 @@ internal sealed record Positions
     /// <summary>The id of an updating view's own topic.</summary>
     public string? OutputId { get; init; }
 
-    /// <summary>The shape of the plan that wrote the state.</summary>
+    /// <summary>The shape of the plan that wrote the state, by which release 0.2.0 guards it.</summary>
     public string? Shape { get; init; }
+
+    /// <summary>While a view is rebuilt after an upgrade, the positions that its topic reflects.</summary>
+    public Positions? Rebuilds { get; init; }
 }

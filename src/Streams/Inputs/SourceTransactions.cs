@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Millrace.Client.Consuming;
 using Millrace.Protocol.Records;
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Values;
 
@@ -48,8 +50,9 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
 
     private readonly Dictionary<string, SourceTransaction> _open = [];
     private readonly Queue<SourceTransaction> _ended = [];
-    private readonly JsonRow _envelope = new([], default);
-    private RegistryJson? _registry;
+    private readonly JsonFrame _frame = new();
+    private readonly JsonConverter _json = new(withSchemas: false, replaceNull: false);
+    private RegistryRecords? _registry;
 
     /// <summary>The id of the previous record if that was an END, which Debezium repeats for MongoDB.</summary>
     private string? _lastEnded;
@@ -107,15 +110,12 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     {
         try
         {
-            var json = record.Value is not [0, ..] ? _envelope.Payload(record.Value)
-                : (_registry ??= new RegistryJson(Members.First().Relation, topic)).ToJson(record.Value, isKey: false);
-            if (json.IndexOf("\"END\""u8) >= 0)
-                End(JsonElement.Parse(json), record.Offset);
+            if (EndIn(record.Value) is { } end)
+                End(end, record.Offset);
             else
                 _lastEnded = null;
         }
-        catch (Exception e)
-            when (e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
             feed.Drop(new DroppedRecord("undecodable", $"{topic}, offset {record.Offset}: {e.Message}"));
         }
@@ -150,23 +150,35 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
         }
     }
 
-    private void End(JsonElement end, long offset)
+    /// <summary>Returns null for a record other than an END.</summary>
+    private Struct? EndIn(ReadOnlySpan<byte> value)
     {
-        var id = RowDecoder.TransactionId(end.GetProperty("id").GetString()!);
+        Value content = default;
+        if (value is [0, ..])
+            content = (_registry ??= new RegistryRecords(Members.First().Relation, topic, isKey: false))
+                .Read(value).Value;
+        else if (_frame.Payload(value) is var json && json.IndexOf("\"END\""u8) >= 0)
+            content = _json.Read(topic, json.ToArray()).Value;
+        return content.Struct is { } record && record["status"].Is("END"u8) ? record : null;
+    }
+
+    private void End(Struct end, long offset)
+    {
+        var id = TransactionPlace.IdOf(end["id"].Text ?? throw new FormatException("the END record has no id"));
         var transaction = _open.GetValueOrDefault(id) ?? new SourceTransaction(id);
-        if (end.GetProperty("status").GetString() != "END" || transaction.Expected is not null || id == _lastEnded)
+        if (transaction.Expected is not null || id == _lastEnded)
             return;
         _lastEnded = id;
         var expected = 0L;
-        foreach (var table in end.GetProperty("data_collections") is { ValueKind: JsonValueKind.Array } all
-            ? all.EnumerateArray().ToList() : [])
+        foreach (var table in end["data_collections"] is { Kind: DataKind.Array } all ? all.Items : [])
         {
-            var name = table.GetProperty("data_collection").GetString();
-            var inputs = feed.Inputs.Where(input => IsOf(input, name!)).ToList();
+            var name = table.Struct?["data_collection"].Text
+                ?? throw new FormatException("an entry of data_collections has no name");
+            var inputs = feed.Inputs.Where(input => IsOf(input, name)).ToList();
             transaction.Inputs.AddRange(inputs.Select(input => (input, input.Clock)));
-            expected += inputs.Count * table.GetProperty("event_count").GetInt64();
+            expected += inputs.Count * table.Struct["event_count"].AsInt64;
         }
-        transaction.Time = end.TryGetProperty("ts_ms", out var time) ? time.GetInt64() * Times.Millisecond : feed.Now;
+        transaction.Time = end["ts_ms"] is { IsNull: false } time ? time.AsInt64 * Times.Millisecond : feed.Now;
         (transaction.Expected, transaction.EndOffset) = (expected, offset);
         (_newest, _activeAt) = (Math.Max(_newest, transaction.Time), feed.Now);
         _ended.Enqueue(_open[id] = transaction);

@@ -81,23 +81,14 @@ internal static class Topics
 
     /// <summary>Whether any of some topics is encrypted on disk.</summary>
     public static async Task<bool> IsAnyEncryptedAsync(
-        this RequestRouter router, IEnumerable<string> topics, CancellationToken cancellation)
-    {
-        var request = new DescribeConfigsRequest
-        {
-            Resources = [.. topics.Distinct().Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
-            {
-                ResourceType = TopicResource,
-                ResourceName = topic,
-                ConfigurationKeys = [Encryption],
-            })],
-        };
-        var response = await router.AnyAsync(
-            new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
-            cancellation);
-        return response.Results.SelectMany(result => result.Configs)
-            .Any(setting => setting.Name == Encryption && bool.TryParse(setting.Value, out var isOn) && isOn);
-    }
+        this RequestRouter router, IEnumerable<string> topics, CancellationToken cancellation) =>
+        (await router.SettingAsync(topics, Encryption, cancellation))
+            .Any(value => bool.TryParse(value, out var isOn) && isOn);
+
+    public static async Task<bool> IsCompactedAsync(
+        this RequestRouter router, string topic, CancellationToken cancellation) =>
+        (await router.SettingAsync([topic], "cleanup.policy", cancellation))
+            .Any(value => value.Contains("compact", StringComparison.Ordinal));
 
     public static SqlException CreatedAgain(string topic) =>
         new(SqlState.NotInPrerequisiteState, $"topic {topic} was deleted and created again")
@@ -240,6 +231,26 @@ internal static class Topics
     /// <summary>Runs a producer's calls, which block, on a thread of their own.</summary>
     public static Task Blocking(Action calls) =>
         Task.Factory.StartNew(calls, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <summary>Returns a setting of each topic that exists.</summary>
+    private static async Task<IEnumerable<string>> SettingAsync(
+        this RequestRouter router, IEnumerable<string> topics, string name, CancellationToken cancellation)
+    {
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [.. topics.Distinct().Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+            {
+                ResourceType = TopicResource,
+                ResourceName = topic,
+                ConfigurationKeys = [name],
+            })],
+        };
+        var response = await router.AnyAsync(
+            new Request<DescribeConfigsResponse>(ApiKey.DescribeConfigs, request, 4, _ => ErrorCode.None),
+            cancellation);
+        return response.Results.SelectMany(result => result.Configs).Where(setting => setting.Name == name)
+            .Select(setting => setting.Value ?? "");
+    }
 
     private sealed class Visitor(RecordHandler handle) : IRecordVisitor
     {

@@ -63,6 +63,10 @@ internal sealed class Accumulators
 
     public int Width { get; private set; }
 
+    /// <summary>Describes the slots after the reserved ones.</summary>
+    public IEnumerable<string> Slots =>
+        _calls.Select(it => $"{it.Call} of {it.Call.Argument.Type} as {it.Method} at slot {it.Slot}");
+
     /// <summary>For each call its filter, and its argument, which is NULL where the filter rejects the row.</summary>
     public static IEnumerable<Expr> Inputs(IEnumerable<AggregateCall> calls) => calls.SelectMany(call => new[]
     {
@@ -70,6 +74,10 @@ internal sealed class Accumulators
         call.Filter == Expr.True || call.Argument.Kind is ExprKind.Column or ExprKind.Literal ? call.Argument
             : Functions.Call("case", call.Filter, call.Argument, Expr.Literal(default, call.Argument.Type)),
     });
+
+    public TableLayout DeclareValues(IEnumerable<string> group) => new(
+        "values of aggregates", [.. group, "call", "value"],
+        [_isAppendOnly ? "copies, or a bit for each DISTINCT call" : "copies, and the value for max"], Version: 1);
 
     /// <param name="inputs">The values of <see cref="Inputs"/>.</param>
     public void Add(Datum[] state, ReadOnlySpan<byte> group, ReadOnlySpan<Datum> inputs, long count)

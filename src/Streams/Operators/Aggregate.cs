@@ -2,6 +2,7 @@ using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
+using static Millrace.Streams.Operators.TableLayout;
 
 namespace Millrace.Streams.Operators;
 
@@ -30,14 +31,16 @@ internal sealed class Aggregate : Operator
 
     public Aggregate(AggregateNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next, _groups) = (node, context, next, context.NewTable());
+        (_node, _context, _next) = (node, context, next);
+        _groups = context.NewTable(node, DeclareGroups);
         _keyColumns = [.. WindowFirst(Enumerable.Range(0, node.Groups.Count), node.Window)];
         _resultColumns = [.. needed.Where(column => column >= node.Groups.Count)];
         var calls = _resultColumns.Select(column => node.Calls[column - node.Groups.Count]).ToList();
         var inputs = _keyColumns.Select(column => node.Groups[column]).Concat(Accumulators.Inputs(calls)).ToList();
         (_inputs, Needs) = (Compile(inputs), inputs.SelectMany(input => input.Columns));
         (_values, _output) = (new Datum[inputs.Count], new Datum[node.Columns.Count]);
-        _accumulators = new Accumulators(calls, node.Input.IsAppendOnly, context.NewTable(), reserved: 1);
+        var values = context.NewTable(node, DeclareValues);
+        _accumulators = new Accumulators(calls, node.Input.IsAppendOnly, values, reserved: 1);
         _cursor = new Cursor(_groups);
         _bound = node.Window < 0 ? null : node.Columns[node.Window].Time;
         _closed = context.Now(_bound);
@@ -75,6 +78,11 @@ internal sealed class Aggregate : Operator
             _cursor.Delete();
         }
     }
+
+    private TableLayout DeclareGroups() =>
+        new("groups", [.. PartsOf(_node.Columns, _keyColumns)], ["rows", .. _accumulators.Slots], Version: 1);
+
+    private TableLayout DeclareValues() => _accumulators.DeclareValues(PartsOf(_node.Columns, _keyColumns));
 
     private Group Touch(ReadOnlySpan<byte> key)
     {

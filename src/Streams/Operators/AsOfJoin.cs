@@ -3,6 +3,7 @@ using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
+using static Millrace.Streams.Operators.TableLayout;
 
 namespace Millrace.Streams.Operators;
 
@@ -41,8 +42,14 @@ internal sealed class AsOfJoin : Operator
         (_leftInputs, _rightKeys, _residual) = (Compile(inputs), Compile(node.RightKeys), Compile([node.Residual]));
         (_leftValues, _rightValues) = (new Datum[inputs.Length], new Datum[_rightKeys.Length]);
         (_both, _isLookup) = (new Datum[node.Columns.Count], time is null);
-        (_waiting, _versions, _timers) =
-            (_isLookup ? context.NewScratch() : context.NewTable(), context.NewTable(), context.NewTable());
+        _waiting = _isLookup ? context.NewScratch() : context.NewTable(node, () => new(
+            "rows that wait for their version", [.. PartsOf(inputs), .. PartsOf(node.Columns, _left)], ["copies"],
+            Version: 1));
+        _versions = context.NewTable(node, () => new(
+            "versions", [.. PartsOf(node.RightKeys), "negated time"], ["present", .. PartsOf(node.Columns, _right)],
+            Version: 1));
+        _timers = context.NewTable(
+            node, () => new("timers of versions", ["time", .. PartsOf(node.RightKeys)], [], Version: 1));
         (_cursor, _closed) = (new Cursor(_versions), context.Now(_bound));
     }
 

@@ -68,7 +68,7 @@ internal sealed class Dataflow
                 Add(model, it.Input, model.Needs, model.Push);
                 break;
             case ValuesNode it:
-                var done = _context.NewTable();
+                var done = _context.NewTable(it, () => new("constant rows that were emitted", [], [], Version: 1));
                 _flushes.Add(() => EmitOnce(it, done, next));
                 break;
             case UnionNode:

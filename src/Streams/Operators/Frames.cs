@@ -20,15 +20,27 @@ internal sealed class Frames
     private readonly RowWriter _key = new(), _value = new();
     private readonly Datum[] _leaving;
 
-    public Frames(OverNode node, Func<StateTable> newTable)
+    public Frames(OverNode node, OperatorContext context)
     {
-        (_node, _frame, _leaving) = (node, newTable(), new Datum[1 + (2 * node.Calls.Count)]);
-        _accumulators = new Accumulators(
-            node.Calls, node.Frame.Preceding is null, newTable(), Earlier + node.Calls.Count);
+        var partition = TableLayout.PartsOf(node.Frame.PartitionBy);
+        _node = node;
+        _leaving = new Datum[1 + (2 * node.Calls.Count)];
+        _frame = NewTable(() => new("rows of frames", [.. partition, "number"],
+            ["copies", "first sort key", .. TableLayout.PartsOf(Accumulators.Inputs(node.Calls))], Version: 1));
+        var values = NewTable(() => _accumulators!.DeclareValues(partition));
+        _accumulators = new Accumulators(node.Calls, node.Frame.Preceding is null, values, Earlier + node.Calls.Count);
         _cursor = new Cursor(_frame);
+
+        // Without a watermark a partition is computed from its start, so nothing outlives the epoch.
+        StateTable NewTable(Func<TableLayout> declare) =>
+            node.Bound is null ? context.NewScratch() : context.NewTable(node, declare);
     }
 
     public int Width => _accumulators.Width;
+
+    /// <summary>Describes the slots of a partition's state.</summary>
+    public IEnumerable<string> Slots =>
+        ["row number", "rank", "dense rank", "rows added", "earlier values of each call", .. _accumulators.Slots];
 
     public void BeginPeers(Datum[] state, ReadOnlySpan<byte> partition)
     {

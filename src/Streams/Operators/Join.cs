@@ -3,6 +3,7 @@ using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
+using static Millrace.Streams.Operators.TableLayout;
 
 namespace Millrace.Streams.Operators;
 
@@ -29,17 +30,19 @@ internal sealed class Join : Operator
         (_node, _context, _next, _residual) = (node, context, next, Compile([node.Residual]));
         var (width, kind, interval) = (node.Left.Columns.Count, node.Kind, node.Interval);
         var stored = needed.Concat(node.Residual.Columns).Distinct().Order().ToList();
-        _left = new Side(node.Left, 0, [.. stored.Where(it => it < width)], node.LeftKeys, interval?.LeftColumn,
-            context)
+        _left = new Side(node.Left, 0, [.. stored.Where(it => it < width)], node.LeftKeys, interval?.LeftColumn)
         {
+            Rows = context.NewTable(node, () => _left!.DeclareRows("left")),
+            Timers = context.NewTable(node, () => _left!.DeclareTimers("left")),
             IsTracked = kind is not (JoinKind.Inner or JoinKind.Right),
             Life = interval?.LeftLife ?? 0,
             Reach = (-interval?.Upper ?? 0, -interval?.Lower ?? 0),
         };
         _right =
-            new Side(node.Right, width, [.. stored.Where(it => it >= width)], node.RightKeys, interval?.RightColumn,
-            context)
+            new Side(node.Right, width, [.. stored.Where(it => it >= width)], node.RightKeys, interval?.RightColumn)
             {
+                Rows = context.NewTable(node, () => _right!.DeclareRows("right")),
+                Timers = context.NewTable(node, () => _right!.DeclareTimers("right")),
                 IsTracked = kind is JoinKind.Right or JoinKind.Full,
                 Life = interval?.RightLife ?? 0,
                 Reach = (interval?.Lower ?? 0, interval?.Upper ?? 0),
@@ -161,8 +164,7 @@ internal sealed class Join : Operator
 
     /// <param name="start">The index of the side's first column in a joined row.</param>
     /// <param name="stored">The columns of a joined row that the side stores.</param>
-    private sealed class Side(
-        PlanNode node, int start, int[] stored, IReadOnlyList<Expr> keys, int? time, OperatorContext context)
+    private sealed class Side(PlanNode node, int start, int[] stored, IReadOnlyList<Expr> keys, int? time)
     {
         public PlanNode Node => node;
 
@@ -176,9 +178,9 @@ internal sealed class Join : Operator
 
         public Datum[] Values { get; } = new Datum[keys.Count];
 
-        public StateTable Rows { get; } = context.NewTable();
+        public required StateTable Rows { get; init; }
 
-        public StateTable Timers { get; } = context.NewTable();
+        public required StateTable Timers { get; init; }
 
         public Cursor Cursor => field ??= new Cursor(Rows);
 
@@ -192,5 +194,16 @@ internal sealed class Join : Operator
 
         public IEnumerable<int> Needs => stored.Select(column => column - start)
             .Concat(keys.SelectMany(key => key.Columns)).Concat(time is { } column ? [column] : []);
+
+        public TableLayout DeclareRows(string side) => new(
+            $"{side} rows of a join",
+            [
+                .. PartsOf(keys), .. PartsOf(node.Columns, time is { } column ? [column] : []),
+                .. PartsOf(node.Columns, stored.Select(it => it - start)),
+            ],
+            IsTracked ? ["copies", "matches"] : ["copies"], Version: 1);
+
+        public TableLayout DeclareTimers(string side) =>
+            new($"{side} timers of a join", ["expiry", .. PartsOf(keys)], [], Version: 1);
     }
 }

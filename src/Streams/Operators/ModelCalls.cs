@@ -21,7 +21,9 @@ internal sealed class ModelCalls(ModelNode node, int[] needed, OperatorContext c
 {
     private const int MaxBatchBytes = 4 << 20;
 
-    private readonly StateTable _kept = context.NewTable();
+    private readonly StateTable _kept = context.NewTable(node, () => new(
+        "predictions", [.. TableLayout.PartsOf([node.Instance])], ["copies", "is refused", "prediction"], Version: 1));
+
     private readonly Eval[] _instance = Compile([node.Instance]);
     private readonly Datum[] _value = new Datum[1];
     private readonly List<(Datum[] Row, long Count, Datum Instance)> _rows = [];

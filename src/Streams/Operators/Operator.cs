@@ -31,7 +31,15 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// </summary>
     public const int MaxPending = 20_000;
 
-    private int _tables = ResultTable;
+    /// <summary>The table of <see cref="StaleRows"/>, far above the operators' numbers.</summary>
+    private const int StaleTable = 1 << 20;
+
+    private readonly List<Func<TableLayout>> _layouts = [];
+
+    /// <summary>The declarations of the logged tables, which are complete once all operators exist.</summary>
+    public IEnumerable<TableLayout> Layouts => _layouts.Select(layout => layout());
+
+    public StaleRows StaleRows => field ??= new StaleRows(store.Table(StaleTable));
 
     /// <summary>The watermark of each relation that has one. They rise only just before a flush.</summary>
     public Dictionary<string, long> Watermarks { get; } = [];
@@ -45,7 +53,14 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     public long ChangeTime { get; set; }
 
     /// <summary>The next logged table. Operators ask in the order of the plan, so the numbers are stable.</summary>
-    public StateTable NewTable() => store.Table(++_tables);
+    /// <param name="step">The step whose rows the table holds; null for a relation's own.</param>
+    /// <param name="declare">Called only for a query whose state is stored.</param>
+    public StateTable NewTable(PlanNode? step, Func<TableLayout> declare)
+    {
+        var id = ResultTable + 1 + _layouts.Count;
+        _layouts.Add(() => declare() with { Id = id, Plan = step is null ? "" : TableLayout.HashOf(step) });
+        return store.Table(id);
+    }
 
     public StateTable NewScratch() => store.Scratch();
 

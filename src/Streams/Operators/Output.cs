@@ -26,7 +26,9 @@ internal sealed class Output
     {
         (_isAppendOnly, _changes) = (plan.Root.IsAppendOnly, context.NewScratch());
         (_key, _columns) = (plan.Key ?? [], [.. Enumerable.Range(0, plan.Columns.Count)]);
-        _copies = plan.Key is null && !_isAppendOnly ? context.NewTable() : null;
+        if (plan.Key is null && !_isAppendOnly)
+            _copies = context.NewTable(plan.Root, () => new(
+                "published rows", [.. TableLayout.PartsOf(plan.Columns, _columns)], ["copies"], Version: 1));
     }
 
     /// <summary>Receives the rows of an append-only result at once; if null, they wait like any others.</summary>

@@ -2,6 +2,7 @@ using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
+using static Millrace.Streams.Operators.TableLayout;
 
 namespace Millrace.Streams.Operators;
 
@@ -29,14 +30,16 @@ internal sealed class Over : Operator
 
     public Over(OverNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next, _rows, _partitions) = (node, context, next, context.NewTable(), context.NewTable());
+        (_node, _context, _next) = (node, context, next);
+        _rows = context.NewTable(node, DeclareRows);
+        _partitions = context.NewTable(node, DeclarePartitions);
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
         _emitted = [.. _stored, .. Enumerable.Range(node.Input.Columns.Count, node.Calls.Count)];
         var (partition, order) = (node.Frame.PartitionBy, node.Frame.OrderBy.Select(key => key.Expr).ToList());
         Expr[] inputs = [.. partition, .. order, order.FirstOrDefault(Expr.True), .. Accumulators.Inputs(node.Calls)];
         (_inputs, Needs) = (Compile(inputs), _stored.Concat(inputs.SelectMany(input => input.Columns)));
         (_values, _output) = (new Datum[inputs.Length], new Datum[node.Columns.Count]);
-        _frames = new Frames(node, node.Bound is null ? context.NewScratch : context.NewTable);
+        _frames = new Frames(node, context);
         (_touched, _difference) = (context.NewScratch(), context.NewScratch());
         (_cursor, _peers, _closed) = (new Cursor(_rows), new Cursor(_rows), context.Now(node.Bound));
     }
@@ -78,6 +81,19 @@ internal sealed class Over : Operator
         for (var touched = new Cursor(_touched).Seek([]); touched.MoveNext(); touched.Delete())
             Recompute(touched.Key);
     }
+
+    private TableLayout DeclareRows() => new(
+        _node.Bound is null ? "rows of windows" : "rows that wait for the watermark, by time",
+        [
+            .. PartsOf(_node.Frame.PartitionBy), .. PartsOf(_node.Frame.OrderBy),
+            .. PartsOf(Accumulators.Inputs(_node.Calls)), .. PartsOf(_node.Columns, _stored),
+        ],
+        ["copies", "start of the partition", "end of the partition", "end of the sort keys"], Version: 1);
+
+    private TableLayout DeclarePartitions() => _node.Bound is null
+        ? new("results of windows", [.. PartsOf(_node.Frame.PartitionBy), .. PartsOf(_node.Columns, _emitted)],
+            ["copies"], Version: 1)
+        : new("partitions of windows", [.. PartsOf(_node.Frame.PartitionBy)], [.. _frames.Slots], Version: 1);
 
     /// <summary>Where the partition is in the key at the cursor, and where the prefix of its peers ends.</summary>
     private (Range Partition, int Peers) Layout()

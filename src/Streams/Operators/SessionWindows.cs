@@ -2,6 +2,7 @@ using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
+using static Millrace.Streams.Operators.TableLayout;
 
 namespace Millrace.Streams.Operators;
 
@@ -24,9 +25,13 @@ internal sealed class SessionWindows : Operator
 
     public SessionWindows(WindowNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next, _rows, _timers) = (node, context, next, context.NewTable(), context.NewTable());
+        (_node, _context, _next) = (node, context, next);
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
         Expr[] inputs = [.. node.PartitionBy, node.CheckedTime];
+        _rows = context.NewTable(node, () => new(
+            "rows of sessions", [.. PartsOf(inputs), .. PartsOf(node.Columns, _stored)], ["copies"], Version: 1));
+        _timers = context.NewTable(
+            node, () => new("timers of sessions", ["end", .. PartsOf(node.PartitionBy)], [], Version: 1));
         (_inputs, Needs) = (Compile(inputs), _stored.Concat(inputs.SelectMany(input => input.Columns)));
         (_values, _output) = (new Datum[inputs.Length], new Datum[node.Columns.Count]);
         (_cursor, _closed) = (new Cursor(_rows), context.Now(node.Bound));

@@ -21,26 +21,38 @@ internal enum ChangeKind
 /// then the number of the copy. A change event has no copies. If it is half of a change of key, it has the other half's
 /// key there.
 /// </summary>
-internal sealed class Source(Relation relation, OperatorContext context)
+internal sealed class Source
 {
     /// <summary>Stands for a column that a change did not touch and the database did not send.</summary>
     public static readonly Datum Unchanged = Datum.Of(new Datum[1]);
 
-    private readonly StateTable _rows = context.NewTable();
+    private readonly OperatorContext _context;
+    private readonly StateTable _rows;
 
     /// <summary>The rows that a change of key has deleted, by their old key, until their new key is inserted.</summary>
-    private readonly StateTable? _moving = relation is { IsDebezium: true, Key: not null } ? context.NewTable() : null;
+    private readonly StateTable? _moving;
     private readonly RowWriter _key = new(), _value = new();
-    private readonly Datum[] _before = new Datum[WidthOf(relation)];
-    private readonly int[]? _keyColumns =
-        relation.Key is null ? null : [.. relation.Key, .. relation.HasCopies ? [WidthOf(relation) - 1] : (int[])[]];
-
-    private readonly int _time = relation.Watermark?.Column ?? -1;
-    private readonly int _recordTime = RecordTimeOf(relation);
+    private readonly Datum[] _before;
+    private readonly int[]? _keyColumns;
+    private readonly int _time, _recordTime;
     private Push? _next;
     private int[] _stored = [];
 
-    public Relation Relation => relation;
+    public Source(Relation relation, OperatorContext context)
+    {
+        Relation = relation;
+        _context = context;
+        _before = new Datum[WidthOf(relation)];
+        _time = relation.Watermark?.Column ?? -1;
+        _recordTime = RecordTimeOf(relation);
+        if (relation.Key is not null)
+            _keyColumns = relation.HasCopies ? [.. relation.Key, WidthOf(relation) - 1] : [.. relation.Key];
+        _rows = context.NewTable(null, () => Declare($"rows of {relation.Name}"));
+        if (relation is { IsDebezium: true, Key: not null })
+            _moving = context.NewTable(null, () => Declare($"rows of {relation.Name} whose key is changing"));
+    }
+
+    public Relation Relation { get; }
 
     /// <summary>The columns that a record must provide.</summary>
     public IEnumerable<int> Needs => _stored.Union(_keyColumns ?? []);
@@ -69,7 +81,7 @@ internal sealed class Source(Relation relation, OperatorContext context)
     /// <param name="row">Its <see cref="Unchanged"/> values are replaced.</param>
     public void Apply(ChangeKind kind, Datum[] row)
     {
-        context.ChangeTime = kind == ChangeKind.Put && _time >= 0 ? row[_time].Long : row[_recordTime].Long;
+        _context.ChangeTime = kind == ChangeKind.Put && _time >= 0 ? row[_time].Long : row[_recordTime].Long;
         if (_keyColumns is null)
         {
             _next!(row, 1);
@@ -81,6 +93,7 @@ internal sealed class Source(Relation relation, OperatorContext context)
                 new RowReader(rows.Value).Columns(_before, _stored);
                 Retract(isDeleted: true);
             }
+            _context.StaleRows.RemoveAll(Relation.Name);
         }
         else
         {
@@ -88,6 +101,23 @@ internal sealed class Source(Relation relation, OperatorContext context)
                 Move(_moving, kind, row);
             Replace(_key.Reset().Columns(row, _keyColumns).Span, kind == ChangeKind.Put ? row : null);
         }
+    }
+
+    /// <summary>Notes that a table's row may differ from its source, until a later record replaces it.</summary>
+    /// <param name="row">Has the key; null if it is not known which rows are concerned.</param>
+    public void MarkStale(Datum[]? row, string reason)
+    {
+        if (_keyColumns is not null)
+            _context.StaleRows.Add(
+                Relation.Name, row is null ? [] : _key.Reset().Columns(row, _keyColumns).Span, reason);
+    }
+
+    /// <summary>A stream stores nothing, whichever of its columns are read.</summary>
+    private TableLayout Declare(string name)
+    {
+        Column[] columns = [.. Relation.AllColumns, new(Relation.CopyField, SqlType.BigInt)];
+        return new(name, [.. TableLayout.PartsOf(columns, _keyColumns ?? [])],
+            [.. TableLayout.PartsOf(columns, _keyColumns is null ? [] : _stored)], Version: 1);
     }
 
     /// <summary>Carries unchanged values to a row's new key. Across partitions, either half can come first.</summary>
@@ -116,16 +146,11 @@ internal sealed class Source(Relation relation, OperatorContext context)
         if (row is null)
         {
             _rows.Delete(key);
+            _context.StaleRows.Remove(Relation.Name, key);
         }
         else
         {
-            foreach (var column in _stored)
-            {
-                if (!IsUnchanged(row[column]))
-                    continue;
-                row[column] = exists ? _before[column] : default;
-                UnknownColumn ??= exists ? null : relation.Columns[column].Name;
-            }
+            KeepUnchanged(key, row, exists);
             if (_value.Reset().Columns(row, _stored).Span.SequenceEqual(stored) && exists)
                 return;
             _rows.Put(key, _value.Span);
@@ -136,12 +161,32 @@ internal sealed class Source(Relation relation, OperatorContext context)
             _next!(row, 1);
     }
 
+    /// <summary>A stale row stays so while it keeps one of its values.</summary>
+    private void KeepUnchanged(ReadOnlySpan<byte> key, Datum[] row, bool exists)
+    {
+        var isWhole = true;
+        foreach (var column in _stored)
+        {
+            if (!IsUnchanged(row[column]))
+                continue;
+            isWhole = false;
+            row[column] = exists ? _before[column] : default;
+            if (exists)
+                continue;
+            UnknownColumn ??= Relation.Columns[column].Name;
+            _context.StaleRows.Add(Relation.Name, key, $"column \"{Relation.Columns[column].Name}\" is NULL, because "
+                + "an update did not send it and the topic has no earlier value");
+        }
+        if (isWhole)
+            _context.StaleRows.Remove(Relation.Name, key);
+    }
+
     private void Retract(bool isDeleted)
     {
-        var time = context.ChangeTime;
+        var time = _context.ChangeTime;
         if (isDeleted && _time >= 0)
-            context.ChangeTime = Math.Max(time, _before[_time].Long);
+            _context.ChangeTime = Math.Max(time, _before[_time].Long);
         _next!(_before, -1);
-        context.ChangeTime = time;
+        _context.ChangeTime = time;
     }
 }

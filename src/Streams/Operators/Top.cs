@@ -2,6 +2,7 @@ using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
+using static Millrace.Streams.Operators.TableLayout;
 
 namespace Millrace.Streams.Operators;
 
@@ -33,7 +34,8 @@ internal sealed class Top : Operator
 
     public Top(TopNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next, _rows) = (node, context, next, context.NewTable());
+        (_node, _context, _next) = (node, context, next);
+        _rows = context.NewTable(node, DeclareRows);
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
         _hasNumbers = _stored.Length < needed.Length;
         Expr[] inputs = [.. WindowFirst(node.PartitionBy, node.Window), .. node.OrderBy.Select(key => key.Expr)];
@@ -87,6 +89,14 @@ internal sealed class Top : Operator
             _cursor.DeleteAll(partition);
         }
     }
+
+    private TableLayout DeclareRows() => new(
+        _node.Input.IsAppendOnly ? "first rows" : "ordered rows",
+        [
+            .. PartsOf(WindowFirst(_node.PartitionBy, _node.Window)), .. PartsOf(_node.OrderBy),
+            .. PartsOf(_node.Columns, _stored),
+        ],
+        ["copies", "start of the row", "end of the partition"], Version: 1);
 
     private void WritePartitions()
     {

@@ -101,7 +101,7 @@ public sealed partial class Binder
             return BindName(table.Text, term.Text, term.At, scope);
         var value = BindTerm(term.Args[0], scope);
         var fields = value.Type.Fields.Select(field => field.Name).ToList();
-        var index = fields.FindIndex(field => field.Equals(term.Text, StringComparison.OrdinalIgnoreCase));
+        var index = FieldNames.IndexOf(fields, term.Text);
         return index < 0 ? throw SqlException.Unknown(SqlState.UndefinedColumn, "field", term.Text, fields, term.At)
             : Expr.Call("field", value.Type.Fields[index].Type, [value], Functions.Strict(it => it.Items[index]),
                 index);
@@ -178,7 +178,9 @@ public sealed partial class Binder
     {
         var (filter, name) = (BindCondition(term.Filter, scope, "FILTER"), term.Text);
         var (keys, detail) = term.Over is null ? ([], new CallDetail(term.IsDistinct)) : BindOver(term, scope);
-        var order = (name is "first_value" or "last_value" ? WindowOf(term).OrderBy : term.OrderBy)
+        var collectsWindow = name is "array_agg" or "string_agg"
+            && term is { Over: not null, OrderBy.Count: 0, IsDistinct: false };
+        var order = (collectsWindow || name is "first_value" or "last_value" ? WindowOf(term).OrderBy : term.OrderBy)
             .Select(key => (SortKeyOf(BindTerm(key.Term, scope), key).Expr, key.IsDescending, key.NullsFirst)).ToList();
         foreach (var arg in args.Concat(keys).Concat(order.Select(key => key.Expr)))
             Forbid(arg, "the arguments of an aggregate or a window function",
@@ -186,6 +188,8 @@ public sealed partial class Binder
         var value = args.FirstOrDefault()?.Typed() ?? Expr.True;
         if (term.IsDistinct && !order.All(key => key.Expr.IsSame(value.AsKey())))
             throw new SqlException(SqlState.SyntaxError, "with DISTINCT, an aggregate can order only by its argument");
+        if (name == "string_agg" && value.Type.IsPadded)
+            value = value.Cast(SqlType.Text);
         if (name == "string_agg" && order.Count > 0)
             filter = Functions.And([.. filter.Conjuncts, Functions.Call("not", Functions.Call("is null", value))]);
         return (name, args.Length) switch
@@ -205,7 +209,7 @@ public sealed partial class Binder
                 ? Make(name, value, constant: delimiter)
                 : throw SqlException.Unsupported("a delimiter that is not a constant text"),
             (['s', 't', 'd', ..] or ['v', 'a', 'r', ..], 1) when value.Type.IsNumber && !term.IsDistinct
-                && AggregateCall.Names.Contains(name) => Variance(name, value, (of, arg) => Make(of, arg)),
+                && AggregateCall.Names.Contains(name) => Functions.Variance(name, value, (of, arg) => Make(of, arg)),
             ("count" or "sum" or "avg" or "min" or "max" or "array_agg", 1) =>
                 Make(name, term.IsDistinct ? value.AsKey() : value),
             ("nth_value" or "ntile" or "percent_rank" or "cume_dist", _) =>
@@ -231,21 +235,6 @@ public sealed partial class Binder
             return args.Length < 3 ? lag : Functions.Call("case",
                 Functions.Call(">", Make("row_number", Expr.True, SqlType.BigInt), Number(offset)), lag, args[2]);
         }
-    }
-
-    /// <summary>Computes a variance from exact sums, which allow retractions and lose no digits.</summary>
-    private static Expr Variance(string name, Expr value, Func<string, Expr, Expr> aggregate)
-    {
-        var x = value.Cast(SqlType.Numeric);
-        var (count, sum) = (aggregate("count", x).Cast(SqlType.Numeric), aggregate("sum", x));
-        var divisor = Functions.Call("*", count,
-            name.EndsWith("_pop", StringComparison.Ordinal) ? count : Functions.Call("-", count, Number(1)));
-        var variance = Functions.Call("/",
-            Functions.Call("-", Functions.Call("*", count, aggregate("sum", Functions.Call("*", x, x))),
-                Functions.Call("*", sum, sum)),
-            Functions.Call("nullif", divisor, Number(0)));
-        return (name[0] == 's' ? Functions.Call("sqrt", variance) : variance)
-            .Cast(value.Type.IsFloat ? SqlType.Double : SqlType.Numeric);
     }
 
     private WindowSpec WindowOf(Term call) => call.Over!.Name is not { } name ? call.Over

@@ -1,3 +1,5 @@
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Types;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -50,6 +52,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>The field of a view's records that numbers equal rows, if the view has no key.</summary>
     public const string CopyField = "_copy";
 
+    /// <summary>The field of a record that says which of its nulls are JSON's, if it has any.</summary>
+    public const string JsonNullsField = DeclaredJson.JsonNullsMember;
+
     /// <summary>The columns that follow the declared ones in every row of a topic. SELECT * omits them.</summary>
     public static IReadOnlyList<Column> Metadata { get; } =
     [
@@ -71,8 +76,34 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     /// <summary>Whether values are Debezium's envelopes.</summary>
     public bool IsDebezium { get; init; }
 
-    /// <summary>Whether Debezium's decimal.handling.mode is precise, so that decimals in strings are Base64.</summary>
-    public bool HasBinaryDecimals { get; init; }
+    /// <summary>Whether a view writes Kafka Connect's schema around each JSON key and value.</summary>
+    public bool EmbedsSchemas { get; init; }
+
+    /// <summary>The option decimal_handling, if it is given.</summary>
+    public string? DecimalHandling { get; init; }
+
+    /// <summary>The modes of the server's connector that wrote the topic when the relation was declared.</summary>
+    public SourceModes? Modes { get; init; }
+
+    /// <summary>Whether the records are change events, or rows that the server's connector has made of them.</summary>
+    internal bool HasChangeEvents => IsDebezium || Modes is not null;
+
+    /// <summary>Returns the server's connector that writes the topic now; null if there is none.</summary>
+    internal Func<TopicSource?> Connector { get; init; } = () => null;
+
+    /// <summary>Whether the key is one column in the form of Kafka's serializers, such as four bytes for an integer.
+    /// </summary>
+    public bool HasKafkaKey { get; init; }
+
+    /// <summary>Whether decimals in strings are Base64, as with Debezium's decimal.handling.mode=precise.</summary>
+    public bool HasBinaryDecimals =>
+        IsDebezium && (DecimalHandling ?? (Modes ?? Connector()?.Modes)?.Decimals) is null or "precise";
+
+    /// <summary>What may change about a value on its way from a typed record into its column.</summary>
+    public Loss AllowedLosses { get; init; }
+
+    /// <summary>Whether release 0.2.0 declared it, so that what worked then is not refused.</summary>
+    public bool IsLenient { get; init; }
 
     /// <summary>The topic of Debezium's transaction metadata: null to derive it from the events, empty for none.
     /// </summary>
@@ -91,6 +122,10 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
 
     /// <summary>The microseconds without records after which the watermark follows the clock; 0 for never.</summary>
     public long IdleTimeout { get; init; } = 10 * Times.Second;
+
+    /// <summary>The option allow_partial, with which a view is replaced although its tables have lost records.
+    /// </summary>
+    public bool AllowsPartial { get; init; }
 
     /// <summary>The statement of a view.</summary>
     public CreateView? View { get; init; }

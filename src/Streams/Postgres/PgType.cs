@@ -7,7 +7,7 @@ namespace Millrace.Streams.Postgres;
 /// <param name="Element">Null unless it is an array.</param>
 public sealed record PgType(int Oid, string Name, SqlType Type, short Length, int ArrayOid, PgType? Element = null)
 {
-    public const int Json = 114, Jsonb = 3802, ObjectId = 26, Varchar = 1043;
+    public const int Json = 114, Jsonb = 3802, ObjectId = 26, Padded = 1042, Varchar = 1043;
 
     private const int UnknownOid = 705;
 
@@ -23,7 +23,8 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
         new(1186, "interval", SqlType.Interval, 16, 1187), new(1700, "numeric", SqlType.Numeric, -1, 1231),
         new(2950, "uuid", SqlType.Uuid, 16, 2951), new(Jsonb, "jsonb", SqlType.Json, -1, 3807),
         new(Json, "json", SqlType.Json, -1, 199), new(Varchar, "varchar", SqlType.Text, -1, 1015),
-        new(1042, "bpchar", SqlType.Text, -1, 1014), new(19, "name", SqlType.Text, -1, 1003),
+        new(Padded, "bpchar", SqlType.Text with { IsPadded = true }, -1, 1014),
+        new(19, "name", SqlType.Text, -1, 1003),
         new(ObjectId, "oid", SqlType.BigInt, 4, 1028),
     ];
 
@@ -44,6 +45,7 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
     {
         { Kind: TypeKind.Map or TypeKind.Struct } or { Element.Kind: TypeKind.Array } => Find(Jsonb)!,
         { Kind: TypeKind.Array } => Find(Of(type.Element!).ArrayOid)!,
+        { IsPadded: true } => Find(Padded)!,
         { Kind: TypeKind.Text, Precision: not null } => Find(Varchar)!,
         { Kind: TypeKind.Unknown } => Of(SqlType.Text),
         _ => Scalars.First(it => it.Type.Kind == type.Kind),
@@ -61,6 +63,7 @@ public sealed record PgType(int Oid, string Name, SqlType Type, short Length, in
     public string Format(int modifier) => Element is not null ? $"{Element.Format(modifier)}[]" : Oid switch
     {
         Varchar => modifier < 4 ? "character varying" : $"character varying({modifier - 4})",
+        Padded => modifier < 4 ? "bpchar" : $"character({modifier - 4})",
         _ when Of(Type) != this => Name,
         _ when modifier < 0 => $"{Type}",
         _ when Type.Kind == TypeKind.Numeric => $"numeric({(modifier - 4) >> 16},{(modifier - 4) & 0xffff})",

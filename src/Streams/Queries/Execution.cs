@@ -38,6 +38,8 @@ internal sealed class Execution : IDisposable
 
     public Feed Feed => _feed!;
 
+    public StaleRows StaleRows => _context.StaleRows;
+
     /// <summary>If set, only these relations have watermarks, and those rise no higher than these values.</summary>
     public Dictionary<string, long>? Ceilings { get; set; }
 

@@ -39,6 +39,9 @@ public sealed record QueryStatus(string Name, string Id, QueryState State)
     /// <summary>Its error, or what it is waiting for.</summary>
     public string? Message { get; init; }
 
+    /// <summary>Why its rows may be wrong although it runs. Each reader gets it.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>The SQLSTATE of its error.</summary>
     public string? ErrorState { get; init; }
 

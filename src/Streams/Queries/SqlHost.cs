@@ -1,6 +1,7 @@
 using Millrace.Client;
 using Millrace.Protocol;
 using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 
 namespace Millrace.Streams.Queries;
@@ -26,6 +27,13 @@ public sealed record SqlHost(Func<string?, ClientSettings> ClientOf, string Dire
 
     /// <summary>The broker as other programs reach it; null if they can use the engine's own addresses.</summary>
     public (string Host, int Port)? Advertised { get; init; }
+
+    /// <summary>Returns the server's CDC connector that writes a topic; null if none does. It does no I/O.</summary>
+    public Func<string, TopicSource?> SourceOf { get; init; } = _ => null;
+
+    /// <summary>Returns the state of one of the server's connectors, such as FAILED; null if it does not exist.
+    /// </summary>
+    public Func<string, string?> ConnectorStateOf { get; init; } = _ => null;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

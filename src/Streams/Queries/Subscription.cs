@@ -18,6 +18,9 @@ internal sealed class Subscription(
     private readonly int _width = ColumnsOf(statement, plan).Count;
     private readonly int[] _key = plan.Key ?? [.. Enumerable.Range(0, plan.Columns.Count)];
 
+    /// <summary>Called for each epoch, to report views that have become stale since the start.</summary>
+    public Action CheckInputs { get; init; } = () => { };
+
     public static List<Column> ColumnsOf(SubscribeStatement statement, QueryPlan plan) =>
     [
         new("_epoch", SqlType.BigInt),
@@ -48,6 +51,7 @@ internal sealed class Subscription(
             }
             while (!feed.IsAtBoundary && !feed.IsDone);
             execution.Flush();
+            CheckInputs();
 
             // The snapshot of an updating result is one epoch.
             if (feed.IsBounded && !feed.IsDone && !plan.Root.IsAppendOnly)

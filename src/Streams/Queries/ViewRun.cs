@@ -49,10 +49,6 @@ internal sealed class ViewRun : IDisposable
         _writer = new ViewWriter(_host, _server, entry, view, _state, cancellation);
     }
 
-    /// <summary>Changes when the operators would use the tables of the store differently.</summary>
-    public static string ShapeOf(QueryPlan plan) => string.Join(' ', plan.Root.Nodes.Select(node =>
-        (node is ScanNode scan ? $"{scan.Relation.Name}:" : node.GetType().Name[..3]) + node.Columns.Count));
-
     /// <summary>Runs until it is cancelled or fails.</summary>
     /// <param name="startPrevious">Runs the definition that is being replaced until the result is disposed.</param>
     public void Run(Func<IDisposable> startPrevious)
@@ -132,26 +128,22 @@ internal sealed class ViewRun : IDisposable
         RequireCurrent();
         Wait(_state.RestoreAsync(_server, _cancellation));
         _state.Log(_writer.Log);
-        var (start, shape) = (_state.Positions, ShapeOf(_view.Plan!));
-        if (_entry.Previous is not null && !start.IsLive)
+        var stored = _state.Positions;
+        if (_entry.Previous is not null && stored is { IsLive: false, Rebuilds: null })
             _report(new QueryStatus(_entry.Name, _entry.Id, QueryState.Replacing));
-        _topicId = start.OutputId;
+        _topicId = stored.OutputId;
         CheckTopic();
-        if ((start.Shape ?? shape) != shape)
-            throw new SqlException(SqlState.NotInPrerequisiteState, "the view's state was built for another plan")
-            {
-                Hint = "Rebuild it with CREATE OR REPLACE MATERIALIZED VIEW.",
-            };
+        var start = Wait(new StateUpgrade(_view, _state, _server, _writer.Warn).ApplyAsync(_cancellation));
 
         // A table's initial snapshot is in no transaction, and compaction leaves parts of another view's epochs. So the
         // first result over those is published only when it is complete.
         var isBuiltFirst = _view.Key is not null
             && _view.Plan!.Inputs.Any(input => input is { IsDebezium: true } or { Plan: not null, Key: not null });
-        _writer.IsLive = start.IsLive || (_entry.Previous is null && !isBuiltFirst);
+        _writer.IsLive = start.IsLive || (_entry.Previous is null && start.Rebuilds is null && !isBuiltFirst);
         _execution = new Execution(
             _view.Plan!, _state.Store, start.Watermarks, _writer, _writer.Publish, _cancellation, _host.Model);
         _writer.Current = () => _execution.Feed.Current;
-        return start with { Shape = shape, OutputId = _topicId };
+        return start with { OutputId = _topicId };
     }
 
     private void Read(Positions start, Positions? until) =>
@@ -188,16 +180,24 @@ internal sealed class ViewRun : IDisposable
             || (offsets != _committed.Offsets && Stopwatch.GetElapsedTime(_committed.At) > PositionsInterval);
         if (commits)
         {
-            _state.Positions = positions with { Watermarks = new(feed.Watermarks), IsLive = _writer.IsLive };
+            _state.Positions = positions with
+            {
+                Watermarks = new(feed.Watermarks),
+                IsLive = _writer.IsLive,
+                Rebuilds = _writer.IsLive ? null : positions.Rebuilds,
+            };
             _writer.Commit();
             (_committed, _epochs) = ((Stopwatch.GetTimestamp(), offsets), _epochs + 1);
         }
-        var state = _writer.IsLive ? QueryState.Running
-            : _entry.Previous is null ? QueryState.Starting : QueryState.Replacing;
-        _report(new QueryStatus(_entry.Name, _entry.Id, state)
+        var isReplacing = _entry.Previous is not null && positions.Rebuilds is null;
+        var waiting = isReplacing ? QueryState.Replacing : QueryState.Starting;
+        var warning = !_writer.IsLive && positions.Rebuilds is not null
+            ? "it is being rebuilt after an upgrade, so its rows may be out of date" : _execution.StaleRows.Warning;
+        _report(new QueryStatus(_entry.Name, _entry.Id, _writer.IsLive ? QueryState.Running : waiting)
         {
             IsLive = _writer.IsLive,
-            Message = feed.Wait,
+            Message = feed.Wait ?? warning,
+            Warning = warning,
             Lag = feed.Lag,
             StateBytes = _state.Store.Bytes,
             MemoryBytes = _state.Store.MemoryBytes,
@@ -229,7 +229,7 @@ internal sealed class ViewRun : IDisposable
     /// </summary>
     private Positions TakeOverTable(Positions start, Func<IDisposable> startPrevious)
     {
-        if (_entry.Previous is not null)
+        if (_entry.Previous is not null && start.Rebuilds is null)
         {
             using (startPrevious())
                 start = CatchUp(start, new Positions());
@@ -257,19 +257,12 @@ internal sealed class ViewRun : IDisposable
     }
 
     /// <summary>
-    /// Continues an append-only view at the offsets where the old definition stopped. A query with state first reads
-    /// up to them without publishing.
+    /// Continues an append-only view at the offsets where the old definition or the old state stopped. A query with
+    /// state first reads up to them without publishing.
     /// </summary>
     private Positions TakeOverStream(Positions start)
     {
-        FencePrevious();
-        Positions old;
-        using (var previous = new ViewState(_host, _entry.Previous!))
-        {
-            previous.Discard();
-            Wait(previous.RestoreAsync(_server, _cancellation));
-            old = previous.Positions;
-        }
+        var old = start.Rebuilds ?? PositionsOfPrevious();
         var until = old with
         {
             Offsets = _view.Plan!.Inputs.ToDictionary(
@@ -280,12 +273,22 @@ internal sealed class ViewRun : IDisposable
 
         // A window that the old definition has not published must not close while nothing is published.
         _execution.Ceilings = old.Watermarks;
-        start = CatchUp((isStateless ? until : start) with { Shape = start.Shape, TopicIds = old.TopicIds }, until);
+        var first = isStateless ? until with { Shape = start.Shape, Rebuilds = start.Rebuilds } : start;
+        start = CatchUp(first with { TopicIds = old.TopicIds }, until);
         foreach (var (relation, watermark) in old.Watermarks.Where(it => until.Offsets.ContainsKey(it.Key)))
             _execution.Feed.Raise(relation, watermark);
         Commit(start, force: false);
         (_writer.IsLive, _execution.Ceilings) = (true, null);
         Commit(start, force: true);
         return _execution.Feed.Positions();
+    }
+
+    private Positions PositionsOfPrevious()
+    {
+        FencePrevious();
+        using var previous = new ViewState(_host, _entry.Previous!);
+        previous.Discard();
+        Wait(previous.RestoreAsync(_server, _cancellation));
+        return previous.Positions.Rebuilds ?? previous.Positions;
     }
 }

@@ -47,6 +47,14 @@ internal sealed class ViewState(SqlHost host, CatalogEntry entry) : IDisposable
         set => Store.Table(OperatorContext.PositionsTable).Put([], JsonSerializer.SerializeToUtf8Bytes(value));
     }
 
+    /// <summary>Null for a new view, and for one that only release 0.2.0 has run.</summary>
+    public StateLayout? Layout
+    {
+        get => Store.Table(OperatorContext.PositionsTable).TryGet("layout"u8, out var json)
+            ? JsonSerializer.Deserialize<StateLayout>(json) : null;
+        set => Store.Table(OperatorContext.PositionsTable).Put("layout"u8, JsonSerializer.SerializeToUtf8Bytes(value));
+    }
+
     /// <summary>Loads the snapshot and the changelog after it. The previous writer must have been fenced.</summary>
     public async Task RestoreAsync(RequestRouter router, CancellationToken cancellation)
     {

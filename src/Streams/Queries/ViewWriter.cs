@@ -26,7 +26,7 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     private readonly (SqlHost Host, RequestRouter Router, Relation View, ViewState State) _of;
     private readonly CancellationToken _cancellation;
     private readonly TransactionalProducer _producer;
-    private readonly RowEncoder _keys, _values;
+    private readonly IRowEncoder _keys, _values;
     private readonly JsonOutput _json = new();
     private readonly (RecordEncoder Encoder, Datum[] Row)? _inserts;
     private readonly string _changelog, _dropped;
@@ -43,7 +43,12 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
         (_changelog, _dropped, _isEncrypted) = (entry.Changelog, view.OutputTopic + DroppedSuffix, entry.IsEncrypted);
         _marker = new CopyMarker(router, _dropped);
         var key = view.Insertion is null ? view.Key ?? view.Plan!.Key ?? [] : [];
-        (_keys, _values) = (new RowEncoder(view.Columns, key), new RowEncoder(view.Columns));
+        var isTyped = view.EmbedsSchemas || view.Encoding != Encoding.Json;
+        _keys = isTyped ? new TypedEncoder(view, key) : new RowEncoder(view.Columns, key) { ListsJsonNulls = true };
+
+        // The sinks of an earlier release's view may have no column for a further field.
+        _values = isTyped ? new TypedEncoder(view, null)
+            : new RowEncoder(view.Columns) { ListsJsonNulls = entry.Rules >= CatalogEntry.ExactRules };
         HasKeys = view.Key is not null || key.Count > 0;
         if (view.Insertion is { Target: var target })
             _inserts = (new RecordEncoder(target), new Datum[target.Columns.Count]);
@@ -86,7 +91,8 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     {
         if (_inserts is var (encoder, row))
         {
-            Insert(encoder, _of.View.Insertion!.Place(change.After!, row));
+            if (IsLive)
+                Insert(encoder, _of.View.Insertion!.Place(change.After!, row));
             return;
         }
         var key = HasKeys ? _keys.Encode((change.After ?? change.Before)!, change.Copy) : default;

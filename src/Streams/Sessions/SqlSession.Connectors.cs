@@ -1,7 +1,5 @@
-using Millrace.Schemas.Converters;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
-using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -33,9 +31,14 @@ public sealed partial class SqlSession
             if (Array.Find(["topics", "topics.regex"], properties.ContainsKey) is { } given)
                 throw options.Invalid(given, "cannot be given, since FROM names the input");
             await RequireAsync(TopicOperation.Read, [input], cancellation);
-            foreach (var (name, value) in SinkDefaults(input, properties))
+            foreach (var (name, value) in ConnectorDefaults.OfSink(input, properties, Notice))
                 properties.TryAdd(name, value);
             (sql, entry) = ($"{sql} FROM {SqlType.Quote(input.Name)}", entry with { Input = input.Name });
+        }
+        else
+        {
+            foreach (var (name, value) in ConnectorDefaults.OfSource(properties))
+                properties.TryAdd(name, value);
         }
         if (undo.Count == 0)
         {
@@ -43,27 +46,5 @@ public sealed partial class SqlSession
             undo.Add(() => Connectors(statement).DeleteAsync(entry.Name));
         }
         return entry with { Sql = sql };
-    }
-
-    /// <summary>The properties with which a sink reads a relation's records. Options take precedence.</summary>
-    private static IEnumerable<(string Name, string Value)> SinkDefaults(
-        Relation input, Dictionary<string, string> given)
-    {
-        yield return ("topics", input.Topic!);
-        var converter = input.Encoding switch
-        {
-            Encoding.Json => ConverterPlugins.Json,
-            Encoding.Avro => ConverterPlugins.Avro,
-            Encoding.Protobuf => ConverterPlugins.Protobuf,
-            Encoding.JsonSchema => ConverterPlugins.JsonSchema,
-            _ => ConverterPlugins.String,
-        };
-        foreach (var part in new[] { "key.converter", "value.converter" }.Where(part => !given.ContainsKey(part))
-            .ToList())
-        {
-            yield return (part, converter);
-            if (input is { Encoding: Encoding.Json, IsDebezium: false })
-                yield return ($"{part}.schemas.enable", "false");
-        }
     }
 }

@@ -1,5 +1,4 @@
 using Millrace.Streams.Catalogs;
-using Millrace.Streams.Formats;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
@@ -28,9 +27,14 @@ public sealed partial class SqlSession
             Notice($"relation \"{name}\" already exists, skipping");
             return result;
         }
-        var entry = await StoreAsync((catalog, id, undo) => DefineAsync(statement,
-            new CatalogEntry(name.Text, statement.Kind, statement.Text, id) { Owner = caller.User }, catalog, undo,
-            cancellation), cancellation);
+        var draft = new CatalogEntry(name.Text, statement.Kind, statement.Text, "")
+        {
+            Owner = caller.User,
+            Rules = CatalogEntry.ExactRules,
+        };
+        var entry = await StoreAsync(
+            (catalog, id, undo) => DefineAsync(statement, draft with { Id = id }, catalog, undo, cancellation),
+            cancellation);
         if (entry.IsContinuous)
             await AwaitCreatedAsync(entry, cancellation);
         return result;
@@ -78,7 +82,7 @@ public sealed partial class SqlSession
         if (statement is CreateConnector connector)
             return await DefineConnectorAsync(connector, entry, catalog, undo, cancellation);
         if (statement is CreateRelation declared)
-            entry = entry with { Columns = await InferColumnsAsync(declared, cancellation) };
+            return await DeclareAsync(declared, entry, catalog, cancellation);
         var relation = catalog.Define(statement, entry);
         RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
@@ -92,6 +96,8 @@ public sealed partial class SqlSession
             return entry;
         RequireNoLoop(entry, catalog, statement.Name.At);
         var isFirstCall = undo.Count == 0;
+        if (old is not null && relation is { Key: not null, AllowsPartial: false })
+            await RequireWholeTablesAsync(plan, statement.Name, cancellation);
         if (isFirstCall && old is null)
             await RequireFreeTopicAsync(relation, catalog, statement.Name.At, cancellation);
         entry = await CreateChangelogAsync(entry with { Previous = old },
@@ -101,9 +107,28 @@ public sealed partial class SqlSession
             var isRebuilt = old is not null && relation.Key is not null;
             await WarnOfInputsAsync(plan, catalog, cancellation, isRebuilt);
             await CreateViewTopicAsync(entry, relation, statement.Name.At, undo, cancellation);
+            if (statement is CreateView { IsWrittenAsStream: true } && relation.Key is not null)
+                Notice($"\"{entry.Name}\" is no stream: its rows change when those of its inputs do. To join each "
+                    + "event with a table's row of that moment, write JOIN table FOR SYSTEM_TIME AS OF now()");
         }
         await RequireAsync(TopicOperation.Write, [relation], cancellation);
         return entry;
+    }
+
+    /// <summary>A replacement is built from the topics, so it would delete the rows that retention has removed there.
+    /// </summary>
+    private async Task RequireWholeTablesAsync(QueryPlan plan, Name view, CancellationToken cancellation)
+    {
+        foreach (var table in plan.Inputs.Where(input => input.Key is not null))
+        {
+            if (await HasLostRecordsAsync(table, cancellation))
+                throw new SqlException(SqlState.NotInPrerequisiteState,
+                    $"\"{view}\" would be computed again, but topic {table.Topic} has lost its first records", view.At)
+                {
+                    Hint = "Add WITH (allow_partial = true) to compute it from the records that remain. A new "
+                        + "snapshot of the source completes them.",
+                };
+        }
     }
 
     private static void RequireFreePlace(Catalog catalog, Position at)
@@ -172,26 +197,6 @@ public sealed partial class SqlSession
         return entry with { IsEncrypted = isEncrypted };
     }
 
-    /// <summary>Takes the columns from the registry if the statement has none but computed ones.</summary>
-    private async Task<List<StoredColumn>?> InferColumnsAsync(CreateRelation statement, CancellationToken cancellation)
-    {
-        var relation = Definitions.OfOptions(statement);
-        await RequireAsync(TopicOperation.Read, [relation], cancellation);
-        if (statement.Columns.Any(column => column.Computed is null))
-            return null;
-        var registry = new RegistryJson(relation with { Registry = engine.Host.Registry }, relation.Topic!);
-        var hasSchema = relation.Encoding is not (Encoding.Json or Encoding.Raw);
-        var missing = hasSchema ? $"the registry has no subject {relation.Topic}-value" : "the format has no schema";
-        var fields = (hasSchema ? registry.Fields(isKey: false, relation.IsDebezium) : null) ?? throw new SqlException(
-            SqlState.UndefinedObject, $"the columns are not declared, and {missing}", statement.Name.At)
-        {
-            Hint = "List the columns, or use the format 'avro', 'protobuf' or 'json-schema' with a registered schema.",
-        };
-        var key = registry.Fields(isKey: true, isDebezium: false) ?? [];
-        return [.. fields.UnionBy(key, field => field.Name)
-            .Select(field => new StoredColumn(field.Name, $"{field.Type}", key.Exists(it => it.Name == field.Name)))];
-    }
-
     private static void CheckReplacement(
         CatalogEntry old, CatalogEntry entry, Relation view, Catalog catalog, Position at)
     {
@@ -202,6 +207,8 @@ public sealed partial class SqlSession
             : !before.Columns.SequenceEqual(view.Columns.Take(before.Columns.Count))
                 ? "its columns must keep their names and types, and new ones must follow them"
             : before.Topic != view.Topic ? "its topic cannot change"
+            : before.Encoding != view.Encoding || before.EmbedsSchemas != view.EmbedsSchemas
+                ? "its format cannot change"
             : before.Key is null != view.Key is null ? "it cannot change between append-only and updating"
             : !(before.Key ?? []).SequenceEqual(view.Key ?? []) || before.HasCopies != view.HasCopies
                 ? "its key cannot change"
@@ -211,7 +218,7 @@ public sealed partial class SqlSession
         foreach (var other in catalog.Entries.Values.Where(it => it.Name != entry.Name))
         {
             var (was, now) = (catalog.RelationOf(other), after.RelationOf(other));
-            if (was.Plan is not null && (ViewRun.ShapeOf(was.Plan) != ViewRun.ShapeOf(now.Plan!)
+            if (was.Plan is not null && (UndeclaredState.ShapeOf(was.Plan) != UndeclaredState.ShapeOf(now.Plan!)
                 || (was.Uses.Contains(entry.Name) && was.Plan.Inputs.All(input => input.Name != entry.Name))))
                 throw new SqlException(SqlState.DependentObjects,
                     $"cannot replace \"{entry.Name}\": the state of \"{other.Name}\" depends on its definition", at)

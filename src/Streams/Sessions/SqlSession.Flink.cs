@@ -133,7 +133,7 @@ public sealed partial class SqlSession
         foreach (var other in before.Entries.Values.Where(it => it.Name != from.Name))
         {
             if (own.RelationOf(other).Plan is { } plan
-                && (ViewRun.ShapeOf(plan) != ViewRun.ShapeOf(external.RelationOf(other).Plan!)
+                && (UndeclaredState.ShapeOf(plan) != UndeclaredState.ShapeOf(external.RelationOf(other).Plan!)
                     || plan.Inputs.Any(input => input.Name == from.Name && input.Key is null)))
                 throw new SqlException(SqlState.DependentObjects,
                     $"cannot change the engine of \"{name}\": the state of \"{other.Name}\" depends on it", name.At)

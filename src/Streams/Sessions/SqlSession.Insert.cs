@@ -43,6 +43,8 @@ public sealed partial class SqlSession
                 producer.Abort();
             }
         });
+        if (target.Kind == ObjectKind.Stream && insertion.Plan.Inputs.Any(input => input.Kind == ObjectKind.Stream))
+            Notice("the statement has run once; add EMIT CHANGES to insert later rows too");
         return new SqlResult($"INSERT 0 {count}");
     }
 

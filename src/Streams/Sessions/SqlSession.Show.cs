@@ -67,7 +67,12 @@ public sealed partial class SqlSession
         if (what == "queries")
             return SqlResult.Of("SHOW", ColumnsOf(statement)!, (await QueriesAsync(cancellation))
                 .Select(status => Array.ConvertAll(QueryColumns, it => it.Value(status))));
-        var objects = (await ObjectsAsync(cancellation)).Where(it => kinds.Contains(it.Entry.Kind));
+        var objects = (await ObjectsAsync(cancellation)).Where(it => kinds.Contains(it.Entry.Kind)).ToList();
+        foreach (var (entry, _) in objects.Where(it => it.Entry.Kind is ObjectKind.Sink or ObjectKind.Source))
+        {
+            if (engine.Host.ConnectorStateOf(entry.Name) is { } state and not "RUNNING")
+                Notice($"connector {entry.Name} is {state}; see: millrace connector status {entry.Name}");
+        }
         return TextRows("SHOW", statement, objects.Select(
             it => new[] { it.Entry.Name, Words(it.Entry.Kind).ToLowerInvariant(), it.Relation.Topic, it.Entry.Owner }));
     }

@@ -207,27 +207,6 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
             caller.CheckModel(model.Endpoint.Address);
     }
 
-    /// <summary>Reports the inputs whose rows are out of date or incomplete.</summary>
-    /// <param name="isRebuilt">Whether the result replaces one that has seen the deleted records.</param>
-    private async Task WarnOfInputsAsync(
-        QueryPlan plan, Catalog catalog, CancellationToken cancellation, bool isRebuilt = false)
-    {
-        foreach (var input in plan.Inputs)
-        {
-            var status = input.Plan is null ? null
-                : await StatusOfAsync(catalog.Entries[input.Name], input, cancellation);
-            if (status is { State: QueryState.Failed or QueryState.Retrying or QueryState.Paused })
-                Notice($"view \"{input.Name}\" is not running, so its rows may be out of date: "
-                    + (status.Message ?? "it is paused"));
-            if (status is { State: QueryState.Starting, RecordsIn: > 0 })
-                Notice($"view \"{input.Name}\" has no rows yet, because it is still being built");
-            var starts = isRebuilt || input.Kind == ObjectKind.Table
-                ? await _router.OffsetsAsync(input.Topic!, OffsetSpec.Earliest, cancellation) : [];
-            if (starts.Values.Any(start => start > 0))
-                Notice($"topic {input.Topic} has lost its first records, so rows of \"{input.Name}\" may be missing");
-        }
-    }
-
     private async Task<SqlResult> SelectAsync(QueryPlan plan, Catalog catalog, CancellationToken cancellation)
     {
         RequireModels(plan);
@@ -266,7 +245,10 @@ public sealed partial class SqlSession(SqlEngine engine, SqlCaller caller) : IDi
                     statement.At);
         }
         var subscription = new Subscription(
-            statement, plan, engine.Host, TopicReader.On(_router), new StatementLog(Notice));
+            statement, plan, engine.Host, TopicReader.On(_router), new StatementLog(Notice))
+        {
+            CheckInputs = WatchInputs(plan, catalog),
+        };
         var columns = Subscription.ColumnsOf(statement, plan);
         return new SqlResult("SUBSCRIBE", columns)
         {

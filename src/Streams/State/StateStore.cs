@@ -54,6 +54,13 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
 
     public StateTable Scratch() => new(this, --_scratchTables);
 
+    /// <summary>Deletes every entry of the logged tables, and logs that.</summary>
+    public void DeleteAll()
+    {
+        foreach (var table in _tables.Values)
+            new Cursor(table).DeleteAll([]);
+    }
+
     /// <summary>Loads the index of the last snapshot into an empty store, and returns its label; null if none exists.
     /// </summary>
     /// <exception cref="InvalidDataException">The file is damaged.</exception>

@@ -30,7 +30,7 @@ public sealed partial class Parser
         if (name.Text is "array" or "map" or "struct" or "row")
             return ParseComposite(name);
         if (name.Text is "char" or "bpchar" || (name.Text == "character" && !Accept("varying")))
-            throw SqlException.Unsupported("the padded type character(n)", name.At, "Use text or varchar(n).");
+            return ParsePadded(name);
         if (!TypeNames.TryGetValue(name.Text, out var type))
             throw SqlException.Unknown(SqlState.UndefinedObject, "type", name.Text, TypeNames.Keys, name.At);
         if (name.Text == "double")
@@ -51,6 +51,17 @@ public sealed partial class Parser
             return type;
         return type.Kind == TypeKind.Timestamp ? type with { Kind = TypeKind.TimestampTz }
             : throw SqlException.Unsupported("time with time zone", name.At);
+    }
+
+    private SqlType ParsePadded(Name name)
+    {
+        const int MaxLength = 10_485_760; // PostgreSQL's
+        var type = SqlType.Text with { IsPadded = true, Precision = name.Text == "bpchar" ? null : 1 };
+        if (!Accept("("))
+            return type;
+        type = type with { Precision = ParseInteger(1, MaxLength) };
+        Expect(")");
+        return type;
     }
 
     private SqlType ParseComposite(Name name)

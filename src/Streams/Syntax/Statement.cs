@@ -54,7 +54,11 @@ public sealed record CreateRelation(
     WatermarkDefinition? Watermark) : CreateStatement(Kind, Name);
 
 public sealed record CreateView(ObjectKind Kind, Name Name, IReadOnlyList<Name> Columns, Query Query, Emit Emit)
-    : CreateStatement(Kind, Name);
+    : CreateStatement(Kind, Name)
+{
+    /// <summary>Whether it is CREATE STREAM ... AS, whose result in ksqlDB is always append-only.</summary>
+    public bool IsWrittenAsStream { get; init; }
+}
 
 /// <summary>CREATE SINK, which names its input, or CREATE SOURCE.</summary>
 public sealed record CreateConnector(ObjectKind Kind, Name Name, Name? From) : CreateStatement(Kind, Name);

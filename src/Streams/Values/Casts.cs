@@ -23,11 +23,15 @@ public static class Casts
             return value => SqlText.Parse(value.Bytes, to);
         if (to.Kind == TypeKind.Text)
         {
-            Func<Datum, string> text = from.Kind == TypeKind.Boolean
-                ? value => value.IsTrue ? "true" : "false" : value => SqlText.Format(value, from)!;
-            return to.Precision is { } length
-                ? value => Datum.Of(string.Concat(text(value).EnumerateRunes().Take(length)))
-                : from.Kind == TypeKind.Text ? value => value : value => Datum.Of(text(value));
+            Func<Datum, Datum> text = from.Kind switch
+            {
+                TypeKind.Text when from.IsPadded && !to.IsPadded => Unpadded,
+                TypeKind.Text => value => value,
+                TypeKind.Boolean => value => Datum.Of(value.IsTrue ? "true"u8 : "false"u8),
+                _ => value => Datum.Of(SqlText.Format(value, from)),
+            };
+            return to.Precision is not { } length ? text
+                : value => Fit(Datum.Of(string.Concat(text(value).Text.EnumerateRunes().Take(length))), to);
         }
         return Unfitted(from, to) is { } convert ? value => Fit(convert(value), to) : null;
     }
@@ -47,6 +51,11 @@ public static class Casts
                 var number = value.Numeric.Round(type.Scale ?? 0);
                 return BigInteger.Abs(number.Unscaled) < Numeric.Power(precision) ? Datum.Of(number)
                     : throw OutOfRange(type);
+            case TypeKind.Text when type is { IsPadded: true, Precision: { } width } && !value.IsNull:
+                var text = Unpadded(value).Text;
+                var missing = width - text.EnumerateRunes().Count();
+                return missing >= 0 ? Datum.Of(text + new string(' ', missing))
+                    : throw new SqlException(SqlState.StringTooLong, $"value too long for type {type}");
             case TypeKind.Text when type.Precision is { } length && !value.IsNull && value.Bytes.Length > length
                 && value.Text.EnumerateRunes().Count() > length:
                 throw new SqlException(SqlState.StringTooLong, $"value too long for type {type}");
@@ -57,6 +66,8 @@ public static class Casts
                 return value;
         }
     }
+
+    internal static Datum Unpadded(Datum text) => Datum.Of(text.Bytes.TrimEnd((byte)' '));
 
     internal static SqlException OutOfRange(SqlType type) => new(SqlState.OutOfRange, $"{type} out of range");
 

@@ -6,19 +6,10 @@ using Millrace.Schemas.Json;
 
 namespace Millrace.Streams.Values;
 
-/// <summary>How a producer encodes what JSON has no form for.</summary>
-/// <param name="IsDebezium">Whether times without a stated unit follow Debezium's rule: by their precision.</param>
-/// <param name="HasBinaryDecimals">Whether a decimal in a string is its unscaled value in Base64.</param>
-internal readonly record struct JsonHints(bool IsDebezium, bool HasBinaryDecimals)
-{
-    /// <summary>The nanoseconds in one unit of a numeric time, if a schema states it.</summary>
-    public long? TimeUnit { get; init; }
-
-    /// <summary>The scale of a binary decimal, if a schema states it.</summary>
-    public int? Scale { get; init; }
-}
-
-/// <summary>Converts values from and to JSON. Integers and decimals never pass through a double.</summary>
+/// <summary>
+/// Converts values from and to JSON that has no schema, by PostgreSQL's rules for input. Integers and decimals never
+/// pass through a double.
+/// </summary>
 public static class JsonValues
 {
     public static Datum ToJson(Datum value, SqlType type)
@@ -62,7 +53,7 @@ public static class JsonValues
         {
             var reader = new Utf8JsonReader(json);
             reader.Read();
-            var value = Read(ref reader, type, default);
+            var value = Read(ref reader, type);
             reader.Read();
             return value;
         }
@@ -77,7 +68,7 @@ public static class JsonValues
         Read(json, SqlType.Json) is { IsNull: false } value ? value : Datum.Of("null"u8);
 
     /// <summary>Reads the value at the reader, and leaves the reader at its last token.</summary>
-    internal static Datum Read(ref Utf8JsonReader reader, SqlType type, in JsonHints hints)
+    internal static Datum Read(ref Utf8JsonReader reader, SqlType type)
     {
         switch (reader.TokenType)
         {
@@ -85,15 +76,15 @@ public static class JsonValues
                 return default;
             case JsonTokenType.Number when type.IsInteger && reader.TryGetInt64(out var integer):
                 return Casts.Fit(Datum.Of(integer), type);
-            case JsonTokenType.String when type.Kind != TypeKind.Json || hints.IsDebezium:
-                return ReadString(ref reader, type, hints);
+            case JsonTokenType.String when type.Kind != TypeKind.Json:
+                return ReadString(ref reader, type);
             case not JsonTokenType.String when type.Kind == TypeKind.Text:
             case var _ when type.Kind == TypeKind.Json:
                 var output = new JsonOutput();
                 WriteNormal(JsonElement.ParseValue(ref reader), output);
                 return Casts.Fit(Datum.Of(output.Written), type);
             case JsonTokenType.Number when type.Kind is >= TypeKind.Time and <= TypeKind.TimestampTz:
-                return ReadTime(ref reader, type, hints);
+                return ReadTime(ref reader, type);
             case JsonTokenType.Number when type.IsInteger:
                 return SqlText.Parse(reader.ValueSpan, SqlType.Numeric).Numeric.Trim() is { Scale: 0 } whole
                     ? Casts.Find(SqlType.Numeric, type)!(Datum.Of(whole))
@@ -103,17 +94,33 @@ public static class JsonValues
             case JsonTokenType.StartArray when type.Kind == TypeKind.Array:
                 var items = new List<Datum>();
                 while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
-                    items.Add(Read(ref reader, type.Element!, hints));
+                    items.Add(Read(ref reader, type.Element!));
                 return Datum.Of(items.ToArray());
-            case JsonTokenType.StartObject when type.Kind is TypeKind.Struct or TypeKind.Map:
-                return ReadObject(ref reader, type, hints);
+            case JsonTokenType.StartObject when type.Kind == TypeKind.Struct:
+                return ReadStruct(ref reader, type);
+            case JsonTokenType.StartObject when type.Kind == TypeKind.Map:
+                return ReadMap(ref reader, type);
             case JsonTokenType.StartObject when type.Kind == TypeKind.Numeric:
-                var parts = ReadObject(ref reader, VariableScaleDecimal, default).Items;
-                return parts[0].IsNull || parts[1].IsNull ? throw SqlText.Invalid("{...}"u8, type)
-                    : BinaryDecimal(parts[1].Bytes, (int)parts[0].Long, type);
+                return ReadVariableScale(ref reader, type);
             default:
                 throw SqlText.Invalid(reader.ValueSpan, type);
         }
+    }
+
+    /// <summary>Copies the value at a reader, and moves to its end.</summary>
+    internal static byte[] BytesOf(ref Utf8JsonReader reader)
+    {
+        using var document = JsonDocument.ParseValue(ref reader);
+        return System.Runtime.InteropServices.JsonMarshal.GetRawUtf8Value(document.RootElement).ToArray();
+    }
+
+    /// <summary>The names of the members of the object at a reader.</summary>
+    internal static List<string> NamesOf(Utf8JsonReader ahead)
+    {
+        var names = new List<string>();
+        for (; ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName; ahead.Skip())
+            names.Add(ahead.GetString()!);
+        return names;
     }
 
     /// <summary>Writes jsonb's form: spaces after separators, and keys ordered by length and then by bytes.</summary>
@@ -128,7 +135,7 @@ public static class JsonValues
                     .OrderBy(it => Encoding.UTF8.GetByteCount(it.Name)).ThenBy(it => it.Name, StringComparer.Ordinal))
                 {
                     output.Raw(separator);
-                    output.String(member.Name);
+                    WriteNormal(member.Name, output);
                     output.Raw(": ");
                     WriteNormal(member.Value, output);
                     separator = ", ";
@@ -146,7 +153,7 @@ public static class JsonValues
                 output.Raw("]");
                 break;
             case JsonValueKind.String:
-                output.String(element.GetString()!);
+                WriteNormal(element.GetString()!, output);
                 break;
             default:
                 output.Raw(element.GetRawText());
@@ -154,11 +161,32 @@ public static class JsonValues
         }
     }
 
-    /// <summary>Debezium's form of a numeric that has no declared scale.</summary>
-    private static SqlType VariableScaleDecimal { get; } =
-        SqlType.StructOf([new("scale", SqlType.SmallInt), new("value", SqlType.Bytea)]);
+    /// <summary>Unlike Kafka Connect, jsonb does not escape the characters that take four bytes.</summary>
+    private static void WriteNormal(string text, JsonOutput output)
+    {
+        ReadOnlySpan<byte> rest = Encoding.UTF8.GetBytes(text);
+        output.Raw((byte)'"');
+        for (int at; (at = rest.IndexOfAnyInRange((byte)0xF0, byte.MaxValue)) >= 0; rest = rest[(at + 4)..])
+        {
+            output.StringPart(rest[..at]);
+            output.Raw(rest.Slice(at, 4));
+        }
+        output.StringPart(rest);
+        output.Raw((byte)'"');
+    }
 
-    private static Datum ReadString(ref Utf8JsonReader reader, SqlType type, in JsonHints hints)
+    /// <summary>Debezium's form of a numeric that has no declared scale, which flattened events keep.</summary>
+    private static Datum ReadVariableScale(ref Utf8JsonReader reader, SqlType type)
+    {
+        var form = SqlType.StructOf([new("scale", SqlType.SmallInt), new("value", SqlType.Bytea)]);
+        var parts = ReadStruct(ref reader, form).Items;
+        if (parts[0].IsNull || parts[1].IsNull)
+            throw SqlText.Invalid("{...}"u8, type);
+        var unscaled = new BigInteger(parts[1].Bytes, isBigEndian: true);
+        return Casts.Fit(Numeric.OfUnscaled(unscaled, (int)parts[0].Long), type);
+    }
+
+    private static Datum ReadString(ref Utf8JsonReader reader, SqlType type)
     {
         var text = reader.ValueSpan;
         if (reader.ValueIsEscaped)
@@ -171,53 +199,48 @@ public static class JsonValues
         if (type.Kind == TypeKind.Bytea)
             return reader.TryGetBytesFromBase64(out var raw) ? Datum.Of(raw.AsSpan())
                 : throw SqlText.Invalid(text, type);
-        if (!hints.HasBinaryDecimals || !(type.Kind == TypeKind.Numeric || hints.Scale is not null)
-            || !reader.TryGetBytesFromBase64(out var bytes))
-            return SqlText.Parse(text, type);
-        return BinaryDecimal(bytes, hints.Scale ?? type.Scale ?? throw new SqlException(SqlState.InvalidText,
-            "the decimal is binary and has no schema, so its column must be declared as numeric(precision, scale)"),
-            type);
+        return SqlText.Parse(text, type);
     }
 
-    private static Datum BinaryDecimal(ReadOnlySpan<byte> bytes, int scale, SqlType type)
-    {
-        if (bytes.Length > Numeric.MaxDigits / 2 || Math.Abs((long)scale) > Numeric.MaxDigits
-            || Casts.Find(SqlType.Numeric, type) is not { } convert)
-            throw Casts.OutOfRange(type);
-        var unscaled = new BigInteger(bytes, isBigEndian: true) * Numeric.Power(Math.Max(-scale, 0));
-        return convert(Datum.Of(new Numeric(unscaled, Math.Max(scale, 0))));
-    }
-
-    private static Datum ReadTime(ref Utf8JsonReader reader, SqlType type, in JsonHints hints)
+    /// <summary>A number is days for a date, and otherwise milliseconds.</summary>
+    private static Datum ReadTime(ref Utf8JsonReader reader, SqlType type)
     {
         if (!reader.TryGetInt64(out var count))
             throw SqlText.Invalid(reader.ValueSpan, type);
         if (type.Kind == TypeKind.Date)
             return Datum.Of(Times.Checked((Int128)count * Times.Day) / Times.Day);
-        var unit = hints.TimeUnit ?? (hints.IsDebezium && type.Precision is null or > 3 ? 1000 : 1_000_000);
-        var micros = Times.Checked((Int128)count * unit / 1000);
+        var micros = Times.Checked((Int128)count * Times.Millisecond);
         return type.Kind == TypeKind.Time && micros is < 0 or > Times.Day
             ? throw SqlText.Invalid(reader.ValueSpan, type) : Casts.Fit(Datum.Of(micros), type);
     }
 
-    private static Datum ReadObject(ref Utf8JsonReader reader, SqlType type, in JsonHints hints)
+    private static Datum ReadMap(ref Utf8JsonReader reader, SqlType type)
     {
-        var fields = new Datum[type.Fields.Count];
-        var entries = type.Kind == TypeKind.Map ? new SortedDictionary<string, Datum>(StringComparer.Ordinal) : null;
+        var entries = new SortedDictionary<string, Datum>(StringComparer.Ordinal);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            var (name, index) = (reader.GetString()!, fields.Length - 1);
+            var name = reader.GetString()!;
             reader.Read();
-            while (index >= 0 && !type.Fields[index].Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-                index--;
-            if (entries is not null)
-                entries[name] = Read(ref reader, type.Element!, hints);
-            else if (index >= 0)
-                fields[index] = Read(ref reader, type.Fields[index].Type, hints);
+            entries[name] = Read(ref reader, type.Element!);
+        }
+        return Datum.Of([.. entries.SelectMany(it => new[] { Datum.Of(it.Key), it.Value })]);
+    }
+
+    private static Datum ReadStruct(ref Utf8JsonReader reader, SqlType type)
+    {
+        var names = NamesOf(reader);
+        var declared = type.Fields.Select(field => field.Name);
+        int[] members = [.. declared.Select(name => FieldNames.IndexOf(names, name, declared))];
+        var fields = new Datum[members.Length];
+        for (var member = 0; reader.Read() && reader.TokenType == JsonTokenType.PropertyName; member++)
+        {
+            reader.Read();
+            if (Array.IndexOf(members, member) is >= 0 and var index)
+                fields[index] = Read(ref reader, type.Fields[index].Type);
             else
                 reader.Skip();
         }
-        return Datum.Of(entries is null ? fields : [.. entries.SelectMany(it => new[] { Datum.Of(it.Key), it.Value })]);
+        return Datum.Of(fields);
     }
 
     private static void WriteDecimal(long unscaled, int scale, JsonOutput output)

@@ -45,6 +45,14 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
     public static Numeric Of(double value) => TryParse(value.ToString(CultureInfo.InvariantCulture), out var parsed)
         ? parsed : throw new SqlException(SqlState.OutOfRange, "cannot convert NaN or infinity to numeric");
 
+    /// <param name="scale">May be negative.</param>
+    public static Datum OfUnscaled(BigInteger unscaled, int scale)
+    {
+        if (unscaled.GetBitLength() > MaxBits || scale is > MaxDigits or < -MaxDigits)
+            throw Casts.OutOfRange(SqlType.Numeric);
+        return Checked(scale >= 0 ? new(unscaled, scale) : new(unscaled * Power(-scale), 0));
+    }
+
     public static int Compare(Numeric left, Numeric right)
     {
         var scale = Math.Max(left.Scale, right.Scale);

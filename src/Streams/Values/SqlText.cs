@@ -106,6 +106,9 @@ public static class SqlText
             if (i == text.Length || (text[i] == ',' && !isQuoted && depth == 0))
             {
                 var one = wasQuoted ? item.ToString() : item.ToString().Trim();
+                if (!wasQuoted && one.StartsWith('{') && element.Kind != TypeKind.Array)
+                    throw SqlException.Unsupported($"an array of several dimensions as {element}[]",
+                        hint: $"Use the type {element}[][].");
                 items.Add(!wasQuoted && one.ToUpperInvariant() == "NULL" ? default : Parse(one, element));
                 (item.Length, wasQuoted) = (0, false);
                 continue;

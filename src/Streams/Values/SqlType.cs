@@ -49,6 +49,11 @@ public sealed record SqlType(TypeKind Kind)
 
     public IReadOnlyList<SqlField> Fields { get; init; } = [];
 
+    /// <summary>Whether it is character(n): its values end in spaces, which comparisons and casts ignore.</summary>
+    public bool IsPadded { get; init; }
+
+    public bool HasJson => Kind == TypeKind.Json || Element?.HasJson == true || Fields.Any(it => it.Type.HasJson);
+
     public bool IsInteger => Kind is >= TypeKind.SmallInt and <= TypeKind.BigInt;
 
     public bool IsFloat => Kind is TypeKind.Real or TypeKind.Double;
@@ -58,7 +63,7 @@ public sealed record SqlType(TypeKind Kind)
     public bool IsTimestamp => Kind is TypeKind.Timestamp or TypeKind.TimestampTz;
 
     /// <summary>The type without precision and scale.</summary>
-    public SqlType Plain => Precision is null ? this : new SqlType(Kind);
+    public SqlType Plain => Precision is null ? this : new SqlType(Kind) { IsPadded = IsPadded };
 
     public static SqlType ArrayOf(SqlType element) => new(TypeKind.Array) { Element = element };
 
@@ -70,7 +75,8 @@ public sealed record SqlType(TypeKind Kind)
     public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
     public bool Equals(SqlType? other) => other is not null && Kind == other.Kind && Precision == other.Precision
-        && Scale == other.Scale && Element == other.Element && Fields.SequenceEqual(other.Fields);
+        && Scale == other.Scale && IsPadded == other.IsPadded && Element == other.Element
+        && Fields.SequenceEqual(other.Fields);
 
     public override int GetHashCode() => HashCode.Combine(Kind, Precision, Scale);
 
@@ -81,6 +87,7 @@ public sealed record SqlType(TypeKind Kind)
         return Kind switch
         {
             TypeKind.Double => "double precision",
+            TypeKind.Text when IsPadded => Precision is null ? "bpchar" : "character" + size,
             TypeKind.Text when Precision is not null => "character varying" + size,
             TypeKind.Json => "jsonb",
             TypeKind.Time => $"time{size} without time zone",

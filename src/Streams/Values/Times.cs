@@ -61,8 +61,8 @@ public static class Times
     public static bool TryParseInterval(string text, out long micros)
     {
         var rest = text.AsSpan().Trim();
-        if (rest is ['P', _, ..] && text.Trim().Split('T', 2) is var parts)
-            rest = parts[0][1..].Replace("M", "mon").Replace("Y", "year") + string.Concat(parts[1..]);
+        if (rest is ['P', _, ..])
+            rest = FromIso(text.Trim());
         (micros, var total) = (0, 0m);
         do
         {
@@ -135,6 +135,20 @@ public static class Times
         var (days, rest) = Math.DivRem(micros, Day);
         var clock = (rest < 0 ? "-" : "") + FormatTime(Math.Abs(rest));
         return days == 0 ? clock : $"{days} day{(days == 1 ? "" : "s")}{(rest == 0 ? "" : " " + clock)}";
+    }
+
+    /// <summary>A number without a unit is years before the T of ISO 8601, and hours after it.</summary>
+    private static string FromIso(string text)
+    {
+        var parts = text[1..].Split('T', 2);
+        var date = parts[0].Replace("M", "mon").Replace("Y", "year");
+        var time = parts.ElementAtOrDefault(1) ?? "";
+        if (date is [.., >= '0' and <= '9'])
+            date += "year";
+        if (time.Length == 6 && time.All(char.IsAsciiDigit))
+            return $"{date}{time[..2]}h{time[2..4]}m{time[4..]}s";
+        var isBare = time is [.., >= '0' and <= '9'] && !time.Contains(':');
+        return date + time + (isBare ? "h" : "");
     }
 
     private static bool Clock(ref ReadOnlySpan<byte> text, out long micros)

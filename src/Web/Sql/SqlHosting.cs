@@ -9,6 +9,7 @@ using Millrace.Core.Authorization;
 using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Queries;
 using Millrace.Streams.Sessions;
 using Millrace.Streams.State;
@@ -64,6 +65,8 @@ public sealed class SqlHosting(
                     Advertised = (node.Listeners.FirstOrDefault(it => !it.IsProtected) ?? node.Listeners[0]).Advertised,
                     Models = new ModelClient(AllowedHosts.Current.CreateHttpHandler),
                     Registry = settings.Registry,
+                    SourceOf = SourceOf,
+                    ConnectorStateOf = name => connectors.States.FirstOrDefault(report => report.Name == name)?.State,
                 }));
             }
         }
@@ -124,6 +127,26 @@ public sealed class SqlHosting(
         lock (_lock)
             _ = _isStopped ? null : Engine;
     }
+
+    /// <summary>Of connectors that share a prefix, one counts only if they all encode values alike.</summary>
+    private TopicSource? SourceOf(string topic)
+    {
+        var sources = connectors.States.Where(report => report.Type == ConnectorType.Source).ToList();
+        if (sources.Find(report => report.ActiveTopics.Contains(topic)) is { } writer)
+            return Describe(writer) with { ListsTopic = true };
+        var candidates = sources.Select(Describe).Where(HasPrefix).OrderByDescending(source => source.IsRunning);
+        return candidates.DistinctBy(source => source.Modes).ToList() is [var only] ? only : null;
+
+        bool HasPrefix(TopicSource source) => source.Properties.TryGetValue("topic.prefix", out var prefix)
+            && topic.StartsWith(
+                prefix + source.Properties.GetValueOrDefault("topic.delimiter", "."), StringComparison.Ordinal);
+    }
+
+    private TopicSource Describe(ConnectorReport report) =>
+        new(report.Name, connectors.Properties(report.Name) ?? new Dictionary<string, string>(), report.State)
+        {
+            LagSeconds = report.LagSeconds ?? 0,
+        };
 
     private ClientSettings ClientOf(KafkaPrincipal? principal, IPAddress? from) =>
         new($"{node.InProcessAddress}", node.ClientPropertiesOf(principal, from)) { ClientId = "millrace-sql" };

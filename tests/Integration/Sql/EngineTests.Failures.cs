@@ -85,6 +85,12 @@ public sealed partial class EngineTests
             new Dictionary<TopicPartition, long> { [new("old", 0)] = 1 }, Cancellation);
         await _sql.RunAsync("CREATE MATERIALIZED VIEW v AS TABLE old");
         Assert.Contains("topic old has lost its first records", _sql.TakeLog());
+
+        // A replacement would delete the rows that only the view still has.
+        var refusal = await _sql.FailsAsync("CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT id, 1 AS one FROM old");
+        Assert.Contains("allow_partial", refusal.Hint);
+        Assert.Equal(["2|1"], await _sql.RunAsync(
+            "CREATE OR REPLACE MATERIALIZED VIEW v WITH (allow_partial) AS SELECT id, 1 AS one FROM old; TABLE v"));
     }
 
     [Fact]

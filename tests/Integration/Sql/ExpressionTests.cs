@@ -61,6 +61,19 @@ public sealed class ExpressionTests(Servers servers)
         to_date('x', 'YYYY'); to_jsonb(ARRAY[timestamptz '2024-01-01 10:00Z']); jsonb_build_array(1, 'a', NULL)
         '{"a":[1.0,{"b":2}],"c":3}'::jsonb @> '{"a":[{},1]}'; '{"a":[1]}'::jsonb @> '{"a":1}'; '1'::jsonb <@ '[1]'
         '{"a":null}'::jsonb ? 'a'; '["a"]'::jsonb ? 'b'
+        timestamp '2024-10-27 01:30' AT TIME ZONE 'Europe/Dublin'; timestamp '2024-03-31 01:30' AT TIME ZONE 'Eire'
+        timestamp '2024-11-03 01:30' AT TIME ZONE 'America/New_York'; timestamp '2024-07-01' AT TIME ZONE 'EET'
+        timestamp '2024-03-10 02:30' AT TIME ZONE 'America/New_York'; timestamptz '2024-06-01 12:00Z' AT TIME ZONE 'CET'
+        timestamp '2014-10-26 01:30' AT TIME ZONE 'Europe/Moscow'; timestamptz '2024-06-01 12:00Z' AT TIME ZONE 'wet'
+        timestamp '2011-12-30 12:00' AT TIME ZONE 'Pacific/Apia'; timestamptz '2024-06-01 12:00Z' AT TIME ZONE 'MET'
+        timestamptz '2024-10-27 00:30Z' AT TIME ZONE 'Europe/Dublin'; timestamp '2024-07-01' AT TIME ZONE 'Eire'
+        '{"😀a": "b😀"}'::jsonb::text; to_jsonb('😀'::text); string_to_array('a😀', NULL); string_to_array(NULL, ',')
+        string_to_array('ab', ''); string_to_array('', NULL); interval 'PT12'; interval 'P1DT1.5'; interval 'PT010203'
+        interval 'PT01:02:03'; 'a'::char(3) = 'a'; 'a'::char(3) = 'a '; 'a'::char(3) = 'a '::text; 'a'::char(3) || 'b'
+        'a'::char(3) = 'a'::char(2); 'a'::char(3) = 'a '::varchar(2); length('a'::char(3)); octet_length('a'::char(3))
+        concat('a'::char(3), 'b'); 'a'::char(3) LIKE 'a'; 'a'::char(3) ~ 'a $'; to_jsonb('abc'::char)
+        'a'::char(2)::text
+        'a'::char(3) IN ('b', 'a'); 'a'::char(3) = ANY('{"a "}'); upper('a'::char(3)); to_jsonb('ä'::character(3))
         """;
 
     [Fact]

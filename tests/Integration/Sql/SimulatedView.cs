@@ -26,9 +26,13 @@ internal sealed class SimulatedView : IQueryLog, IDisposable
     private int _committed;
 
     public SimulatedView(string sql, MemoryTopics topics, Random random, bool spills, TimeProvider? time = null)
+        : this(CatalogOf(sql), topics, random, spills, time)
+    {
+    }
+
+    public SimulatedView(Catalog catalog, MemoryTopics topics, Random random, bool spills, TimeProvider? time)
     {
         _time = time ?? TimeProvider.System;
-        var catalog = CatalogOf(sql);
         _of = (topics, random, catalog.RelationOf(catalog.Entries["v"]), spills ? new StateLimits(MemoryBytes: 0)
             : new());
         Restore();

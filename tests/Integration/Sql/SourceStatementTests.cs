@@ -43,7 +43,7 @@ public sealed class SourceStatementTests(Servers servers)
             isLast => servers.Postgres.SqlAsync(Database, isLast ? Move : Transfer));
         Assert.Equal("""
             {"id":1,"cents":90.00,"free":1.5,"at":"2024-01-31 10:00:00.000005","day":"2024-01-31",
-            "zoned":"2024-01-31 09:00:00Z","doc":"{\"a\": 1}","tags":["x","y"],
+            "zoned":"2024-01-31 09:00:00Z","doc":{"a": 1},"tags":["x","y"],
             "u":"00112233-4455-6677-8899-aabbccddeeff","bytes":"AP8="}
             """.ReplaceLineEndings(""), await RunAsync(server, "TABLE a"));
 

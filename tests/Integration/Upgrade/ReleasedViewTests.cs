@@ -59,6 +59,10 @@ public sealed class ReleasedViewTests : IDisposable
         return rows;
     }
 
+    private static async Task<IEnumerable<string>> ValuesAsync(MillraceServer server, string sql) =>
+        (await RunAsync(server, sql)).Select(
+            row => string.Join('|', JsonElement.Parse(row).EnumerateObject().Select(field => field.Value)));
+
     /// <summary>Responds with ten times each input.</summary>
     private static async Task ServeModelAsync(HttpListener model)
     {
@@ -77,6 +81,23 @@ public sealed class ReleasedViewTests : IDisposable
         Assert.Equal(await File.ReadAllLinesAsync(Rows, Cancellation), await ContinuedRowsAsync(server));
         Assert.DoesNotContain(ReleasedViews.Continued.Keys,
             name => server.Errors.Contains($"view {name}:", StringComparison.Ordinal));
+
+        // These are PostgreSQL's results. An append-only view keeps the three rows that it has published.
+        Assert.Equal(["1|2>3>3>1", "2|2>3>3", "3|2>3", "4|2"], await ValuesAsync(server, "TABLE ordered_table"));
+        Assert.Equal(["[1,2,4]", "[1,4,2,2]", "[1,4]", "[1]"], await ValuesAsync(server, "TABLE ordered_stream"));
+        Assert.Equal(["2024-01-01 13:00:00|1", "2024-06-01 14:00:00|1", "|1"],
+            await ValuesAsync(server, "TABLE zones"));
+        Assert.Equal(["1|1", "null|1", "|2"], await ValuesAsync(server, "SELECT a::text, count FROM json_groups"));
+        var stopped = Assert.Single(await RunAsync(server, "SHOW QUERIES"),
+            row => !row.Contains("\"running\"", StringComparison.Ordinal));
+        Assert.Matches("ordered_expired.*failed.*topic expired has lost its first records", stopped);
+
+        // The declaration that was stored in place of the release's matches at the next start.
+        Assert.Equal(0, await server.Terminate());
+        await server.StartAgain();
+        await RunAsync(server, "FLUSH");
+        Assert.DoesNotContain("is being rebuilt", server.Errors, StringComparison.Ordinal);
+        Assert.Equal(4, (await RunAsync(server, "TABLE ordered_stream")).Count);
     }
 
     private async Task ExtractAsync()

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
 namespace Millrace.Unit.Streams;
@@ -20,7 +21,7 @@ public sealed class JsonRowTests
     {
         var (random, bytes, accepted) = (new Random(1), System.Text.Encoding.UTF8.GetBytes(sample), 0);
         byte[] alphabet = [.. "019-.e\"\\,:{}[] \n\0n"u8, 0xFF];
-        var known = new JsonRow(Columns.Index(), default);
+        var known = NewRow();
         Read(known, bytes);
         Assert.True(known.TryReadKnown(bytes, new Datum[Columns.Length]));
         for (var i = 0; i < 3000; i++)
@@ -29,11 +30,14 @@ public sealed class JsonRowTests
             byte[] json = [.. bytes[..at], .. random.GetItems(alphabet, random.Next(2)), .. bytes[(at + (i % 2))..]];
             if (!known.TryReadKnown(json, row))
                 continue;
-            Assert.Equal(Read(new JsonRow(Columns.Index(), default), json), Text(row));
+            Assert.Equal(Read(NewRow(), json), Text(row));
             accepted++;
         }
         Assert.InRange(accepted, 500, 2500);
     }
+
+    private static JsonRow NewRow() =>
+        new(new RowFields(new Relation("r", ObjectKind.Stream, Columns), Columns.Index(), null));
 
     private static string Read(JsonRow fields, byte[] json)
     {

@@ -37,9 +37,10 @@ public sealed class ViewTests : IDisposable
         Push("t", """{"after":{"id":2},"op":"c"}""");
         Assert.Equal(["1|long|2.00|1970-01-01 00:00:01.5|1970-01-02", "2||||"], Epoch());
         Push("t", """
-            {"schema":{"type":"struct","fields":[{"field":"after","fields":[
-              {"field":"price","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"1"}},
-              {"field":"at","name":"io.debezium.time.MicroTimestamp"}]}]},
+            {"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[
+              {"field":"price","type":"bytes","name":"org.apache.kafka.connect.data.Decimal",
+               "parameters":{"scale":"1"}},
+              {"field":"at","type":"int64","name":"io.debezium.time.MicroTimestamp"}]}]},
              "payload":{"after":{"id":1,"note":"__debezium_unavailable_value","price":"/w==","at":2000},"op":"u"}}
             """);
         Push("t", """{"before":{"id":0},"after":null,"op":"d"}""", key: """{"id":2}""");
@@ -176,6 +177,17 @@ public sealed class ViewTests : IDisposable
 
     public void Dispose() => _store.Dispose();
 
+    internal static Millrace.Protocol.Records.Record RecordOf(string value, string key, (string, string)? header) =>
+        new()
+        {
+            HasKey = key.Length > 0,
+            Key = System.Text.Encoding.UTF8.GetBytes(key),
+            HasValue = true,
+            Value = System.Text.Encoding.UTF8.GetBytes(value),
+            HeaderBytes = System.Text.Encoding.UTF8.GetBytes(header is var (name, text)
+                ? $"{(char)(2 * name.Length)}{name}{(char)(2 * text.Length)}{text}" : ""), // Short zigzag lengths.
+        };
+
     private void Start(string query)
     {
         var catalog = Parser.Parse($"{Relations}; CREATE MATERIALIZED VIEW v AS {query}").Cast<CreateStatement>()
@@ -191,15 +203,7 @@ public sealed class ViewTests : IDisposable
     {
         var source = _dataflow.Sources.Single(it => it.Relation.Name == relation);
         var row = new Datum[Source.WidthOf(source.Relation)];
-        var record = new Millrace.Protocol.Records.Record
-        {
-            HasKey = key.Length > 0,
-            Key = System.Text.Encoding.UTF8.GetBytes(key),
-            HasValue = true,
-            Value = System.Text.Encoding.UTF8.GetBytes(value),
-            HeaderBytes = System.Text.Encoding.UTF8.GetBytes(header is var (name, text)
-                ? $"{(char)(2 * name.Length)}{name}{(char)(2 * text.Length)}{text}" : ""), // Short zigzag lengths.
-        };
+        var record = RecordOf(value, key, header);
         source.Apply(new RowDecoder(source.Relation, source.Needs).Decode(0, record, row), row);
     }
 

@@ -1,0 +1,45 @@
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Formats;
+
+/// <summary>A difference between a relation's declaration and one of its records.</summary>
+/// <param name="Stops">Whether a query fails if the topic's newest record has it. Otherwise readers are warned.</param>
+internal sealed record Mismatch(string State, string Message, string Hint, bool Stops)
+{
+    public bool IsOfKey => State == SqlState.InvalidDefinition;
+
+    /// <summary>
+    /// Only a change event surely has every column of its table. Other records may come from producers with older
+    /// versions of a schema.
+    /// </summary>
+    public static Mismatch? OfValue(Relation relation, FieldMatch value)
+    {
+        // A key's columns can also come from the record's key.
+        var keys = (relation.Key ?? []).Select(index => relation.Columns[index].Name);
+        if (relation.Plan is not null || value.Missing.FirstOrDefault(it => !keys.Contains(it.Name)) is not { } column)
+            return null;
+        var hint = $"{SqlException.Nearest(column.Name, value.Names)} Its fields are {string.Join(", ", value.Names)}. "
+            + "Declare the columns that the source has now; for one that was just added, take a new snapshot.";
+        return new Mismatch(SqlState.UndefinedColumn,
+            $"a record of topic {relation.Topic} has no field for column \"{column.Name}\" of \"{relation.Name}\"",
+            hint.TrimStart(), Stops: relation.IsDebezium && !relation.IsLenient);
+    }
+
+    /// <summary>Other keys than Debezium's may be unrelated to the columns, so they count only if they have them all.
+    /// </summary>
+    public static Mismatch? OfKey(Relation table, FieldMatch key)
+    {
+        var names = key.Names.Where(name => name != Relation.JsonNullsField).ToList();
+        var declared = table.Key!.Select(index => table.Columns[index].Name).ToList();
+        var isMongoDb = declared is [MongoDocuments.IdField] && names is ["id"];
+        var differs = key.Missing.Count == 0 ? names.Count > declared.Count : table.IsDebezium && !isMongoDb;
+        return table.Kind != ObjectKind.Table || !differs ? null : new Mismatch(SqlState.InvalidDefinition,
+            $"the records of topic {table.Topic} have the key ({string.Join(", ", names)}), but the PRIMARY KEY of "
+                + $"\"{table.Name}\" is ({string.Join(", ", declared)})",
+            "Declare the records' key, or different rows would replace each other.", Stops: !table.IsLenient);
+    }
+
+    public SqlException ToError() => new(State, Message) { Hint = Hint };
+}

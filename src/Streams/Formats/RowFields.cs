@@ -1,0 +1,112 @@
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
+using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Formats;
+
+/// <summary>The column that each field of a record feeds.</summary>
+/// <param name="Names">The names of the fields.</param>
+/// <param name="Columns">For each field, an index into <see cref="RowFields.Columns"/>; -1 if it is not needed.</param>
+/// <param name="Missing">The columns that no field feeds.</param>
+internal sealed record FieldMatch(IReadOnlyList<string> Names, int[] Columns, IReadOnlyList<Column> Missing);
+
+/// <summary>Puts the fields of keys or values into the columns of a row that a query needs.</summary>
+internal sealed class RowFields
+{
+    private readonly ValueReader[] _readers;
+    private readonly HashSet<string> _declared;
+    private readonly bool _areFlattened;
+    private (Schema? Schema, FieldMatch? Match) _last;
+
+    /// <param name="modes">Null unless the records are change events.</param>
+    public RowFields(Relation relation, IEnumerable<(int Index, Column Column)> columns, EventModes? modes)
+    {
+        Columns = [.. columns];
+        AreChangeEvents = modes is not null;
+        _areFlattened = !relation.IsDebezium;
+        _readers = [.. Columns.Select(it => new ValueReader(it.Column.Type, relation.AllowedLosses, modes))];
+        _declared = [.. relation.Columns.Where(column => column.Computed is null).Select(column => column.Name)];
+    }
+
+    public (int Index, Column Column)[] Columns { get; }
+
+    public bool AreChangeEvents { get; }
+
+    /// <summary>Recognises the placeholders of unchanged values; null where they are data.</summary>
+    public ChangeReader? Placeholders { get; set; }
+
+    /// <summary>The fields that the record's headers override: with the database's text, or with null for unchanged.
+    /// </summary>
+    public Dictionary<string, string?> Overrides { get; } = [];
+
+    /// <exception cref="SqlException">Several fields match a column.</exception>
+    public FieldMatch Match(IReadOnlyList<string> names)
+    {
+        var columns = new int[names.Count];
+        Array.Fill(columns, -1);
+        var missing = new List<Column>();
+        for (var i = 0; i < Columns.Length; i++)
+        {
+            if (FieldNames.IndexOf(names, Columns[i].Column.Name, _declared) is >= 0 and var field)
+                columns[field] = i;
+            else
+                missing.Add(Columns[i].Column);
+        }
+        return new FieldMatch(names, columns, missing);
+    }
+
+    /// <inheritdoc cref="Match(IReadOnlyList{string})"/>
+    public FieldMatch Match(Schema schema)
+    {
+        if (!ReferenceEquals(_last.Schema, schema))
+            _last = (schema, Match([.. (schema.Fields ?? []).Select(field => field.Name)]));
+        return _last.Match!;
+    }
+
+    public FieldMatch Read(Struct record, Datum[] row)
+    {
+        var match = Match(record.Schema);
+        for (var i = 0; i < match.Columns.Length; i++)
+        {
+            if (match.Columns[i] >= 0)
+                Read(match.Columns[i], match.Names[i], record.Schema.Fields![i].Schema, record.Values[i], row);
+        }
+        return match;
+    }
+
+    /// <param name="found">An index into <see cref="Columns"/>.</param>
+    /// <exception cref="SqlException">The value does not fit.</exception>
+    public void Read(int found, string field, Schema? schema, Value value, Datum[] row)
+    {
+        var (index, column) = Columns[found];
+        try
+        {
+            if (Overrides.Count > 0 && Overrides.TryGetValue(field, out var text))
+                row[index] = text is null ? Source.Unchanged : SqlText.Parse(text, column.Type);
+            else
+                row[index] = IsPlaceholder(value) ? Source.Unchanged : _readers[found].Read(schema, value);
+        }
+        catch (Exception e) when (e is SqlException or FormatException or OverflowException)
+        {
+            throw Failed(column, e);
+        }
+    }
+
+    /// <summary>Whether a connector's modes decide a field's form. They do not for those that flattening adds.
+    /// </summary>
+    public bool HasModes(string field) =>
+        AreChangeEvents && !(_areFlattened && field.StartsWith("__", StringComparison.Ordinal));
+
+    public bool IsPlaceholder(Value value) => Placeholders?.IsPlaceholder(value) == true;
+
+    public static SqlException Failed(Column column, Exception error)
+    {
+        var remedy = error is ConversionException { Loss: < Loss.Infinity }
+            ? "; declare a type that holds it, or set the option allowed_losses" : "";
+        var state = (error as SqlException)?.State ?? SqlState.InvalidText;
+        return new SqlException(state, $"column \"{column.Name}\": {error.Message}{remedy}");
+    }
+}

@@ -1,0 +1,37 @@
+using Millrace.Schemas.Changes;
+
+namespace Millrace.Streams.Planning;
+
+/// <summary>One of the server's CDC connectors at one moment.</summary>
+/// <param name="Properties">With their passwords masked.</param>
+/// <param name="State">As the REST API has it, such as RUNNING or FAILED.</param>
+public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string> Properties, string State)
+{
+    /// <summary>Whether it names the topic among its own. Otherwise only its topic.prefix matches.</summary>
+    public bool ListsTopic { get; init; }
+
+    /// <summary>How far it is behind its database; 0 if that is not known.</summary>
+    public double LagSeconds { get; init; }
+
+    public bool IsRunning => State == "RUNNING";
+
+    public SourceModes Modes => SourceModes.Of(Properties);
+
+    /// <summary>Whether its records are plain rows whose values are encoded as in its change events.</summary>
+    public bool OnlyFlattens
+    {
+        get
+        {
+            var names = Properties.GetValueOrDefault("transforms", "")
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+            var types = names.Select(name => Properties.GetValueOrDefault($"transforms.{name}.type", "").Split('.')[^1])
+                .ToList();
+            return types.Contains(ExactProfile.Flatten)
+                && types.TrueForAll(it => it == ExactProfile.Flatten || it.EndsWith("Router", StringComparison.Ordinal))
+                && !names.Any(name => Properties.ContainsKey($"transforms.{name}.add.fields.prefix"));
+        }
+    }
+
+    public bool LacksSchemas => "false".Equals(
+        ExactProfile.Effective(Properties, "value.converter.schemas.enable"), StringComparison.OrdinalIgnoreCase);
+}

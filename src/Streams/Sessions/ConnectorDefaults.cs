@@ -1,0 +1,78 @@
+using Millrace.Schemas.Changes;
+using Millrace.Schemas.Converters;
+using Millrace.Streams.Formats;
+using Millrace.Streams.Planning;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>The properties that CREATE SINK and CREATE SOURCE add. Options take precedence.</summary>
+internal static class ConnectorDefaults
+{
+    /// <summary>
+    /// Words in the connector.class or format.class of the sinks whose targets have typed columns. The others write
+    /// JSON, for which a view's own is the most readable.
+    /// </summary>
+    private static readonly string[] TypedTargets =
+        ["jdbc", "redshift", "iceberg", "bigquery", "snowflake", "parquet", "avro"];
+
+    /// <summary>The properties with which a source's events say what a view needs to equal the table.</summary>
+    public static Dictionary<string, string> OfSource(Dictionary<string, string> given)
+    {
+        var defaults = new Dictionary<string, string>();
+        if (CanKeepNull(given))
+            defaults[ExactProfile.ReplacesNull] = "false";
+        foreach (var (name, _) in given.Where(it => it.Key.StartsWith("transforms.", StringComparison.Ordinal)
+            && it.Key.EndsWith(".type", StringComparison.Ordinal)
+            && it.Value.EndsWith(ExactProfile.Flatten, StringComparison.Ordinal)))
+            defaults[$"{name[..^".type".Length]}.replace.null.with.default"] = "false";
+
+        // These pad char(n), and only the source's type tells that from text that ends in spaces.
+        var source = given.GetValueOrDefault("connector.class", "postgres").ToLowerInvariant();
+        if (source.Contains("postgres", StringComparison.Ordinal)
+            || source.Contains("sqlserver", StringComparison.Ordinal))
+            defaults["datatype.propagate.source.type"] = @".+\.(bp|n)?char";
+        return defaults;
+    }
+
+    /// <summary>The properties with which a sink reads a relation's records.</summary>
+    public static Dictionary<string, string> OfSink(
+        Relation input, Dictionary<string, string> given, Action<string> notice)
+    {
+        var defaults = new Dictionary<string, string> { ["topics"] = input.Topic! };
+        var isPlainJson = input is { Encoding: Encoding.Json, IsDebezium: false, EmbedsSchemas: false };
+        var declaresTypes = isPlainJson && input.Plan is not null && HasTypedTarget(given);
+        if (declaresTypes && given.ContainsKey("transforms"))
+        {
+            // TimestampConverter, for one, is configured for the text that the topic has.
+            notice($"the transforms get the JSON of \"{input.Name}\" without its types, and so does the target; "
+                + "a view WITH (format = 'avro') or 'json-with-schema' keeps them");
+            declaresTypes = false;
+        }
+        foreach (var part in new[] { "key.converter", "value.converter" }.Where(part => !given.ContainsKey(part)))
+        {
+            defaults[part] = RegistryRecords.ConverterOf(input);
+            if (isPlainJson)
+                defaults[$"{part}.schemas.enable"] = "false";
+            var key = part == "key.converter" ? input.Key ?? input.Plan?.Key ?? [] : null;
+            if (declaresTypes && key is not [])
+                defaults[$"{part}.{DeclaredJson.Property}"] = $"{TypedEncoder.SchemaOf(input, key)}";
+        }
+        return defaults;
+    }
+
+    /// <summary>Whether a source would write a column's default in place of NULL, without having been asked to.
+    /// </summary>
+    private static bool CanKeepNull(Dictionary<string, string> given)
+    {
+        var converter = ConverterPlugins.Named(given.GetValueOrDefault("value.converter", ConverterPlugins.Json));
+        return ExactProfile.Differences(given).Any(setting => setting.Property == ExactProfile.ReplacesNull)
+            && !given.ContainsKey("value.converter.ignore.default.for.nullables")
+            && converter?.Properties.Any(it => $"value.converter.{it.Name}" == ExactProfile.ReplacesNull) == true;
+    }
+
+    private static bool HasTypedTarget(Dictionary<string, string> given)
+    {
+        var classes = $"{given.GetValueOrDefault("connector.class")} {given.GetValueOrDefault("format.class")}";
+        return TypedTargets.Any(word => classes.Contains(word, StringComparison.OrdinalIgnoreCase));
+    }
+}

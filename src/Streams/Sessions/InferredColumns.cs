@@ -1,0 +1,85 @@
+using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
+using Millrace.Schemas.Data;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Formats;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>Takes the columns of a declaration that lists none from the registry, or from the schema in JSON records.
+/// </summary>
+internal static class InferredColumns
+{
+    /// <summary>How many offsets at the end of a partition are read. Some are tombstones and markers.</summary>
+    private const int Offsets = 16;
+
+    /// <exception cref="SqlException">There is no schema.</exception>
+    public static async Task<List<StoredColumn>> OfAsync(
+        Relation relation, Name name, RequestRouter router, CancellationToken cancellation)
+    {
+        var topic = relation.Topic!;
+        var schemas = relation.Encoding switch
+        {
+            Encoding.Raw => new RecordSchemas(null, null),
+            Encoding.Json => await OfNewestRecordAsync(topic, router, cancellation),
+            _ => new RecordSchemas(new RegistryRecords(relation, topic, isKey: true).Latest,
+                new RegistryRecords(relation, topic, isKey: false).Latest),
+        };
+        if (LogicalMapping.RowOf(relation, schemas.Value) is not { Fields: not null } row)
+            throw new SqlException(
+                SqlState.UndefinedObject, $"the columns are not declared, and {Reason(relation, schemas)}", name.At)
+            {
+                Hint = "List the columns. They can be left out only if the records have a schema.",
+            };
+        var key = schemas.Key is null ? [] : LogicalMapping.FieldsOf(schemas.Key).ToList();
+        return [.. LogicalMapping.FieldsOf(row).UnionBy(key, field => field.Name)
+            .Select(field => new StoredColumn(field.Name, $"{field.Type}", key.Exists(it => it.Name == field.Name)))];
+    }
+
+    private static string Reason(Relation relation, RecordSchemas schemas) => relation.Encoding switch
+    {
+        _ when schemas.Value is not null => "the records' schema has no columns",
+        Encoding.Raw => "the format has no schema",
+        Encoding.Json => $"topic {relation.Topic} has no recent record with a schema",
+        _ => $"the registry has no subject {relation.Topic}-value",
+    };
+
+    private static async Task<RecordSchemas> OfNewestRecordAsync(
+        string topic, RequestRouter router, CancellationToken cancellation)
+    {
+        var starts = await router.OffsetsAsync(topic, OffsetSpec.Earliest, cancellation);
+        var ends = await router.OffsetsAsync(topic, OffsetSpec.LastStable, cancellation);
+        using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted);
+        fetches.Add(topic, ends.ToDictionary(end => end.Key,
+            end => new OffsetRange(Math.Max(starts.GetValueOrDefault(end.Key), end.Value - Offsets), end.Value)));
+        var records = new List<ReadRecord>();
+        while (await fetches.NextAsync(cancellation) is { } fetched)
+            records.AddRange(fetched.SelectMany(data => data.Records).Where(record => record.Value is not null));
+        var newestFirst = records.OrderBy(record => record.Timestamp).Reverse().ToList();
+        return new RecordSchemas(FirstSchema(newestFirst.Select(record => record.Key)),
+            FirstSchema(newestFirst.Select(record => record.Value)));
+    }
+
+    private static Schema? FirstSchema(IEnumerable<byte[]?> parts)
+    {
+        var frame = new JsonFrame();
+        try
+        {
+            return parts.Select(part =>
+            {
+                frame.Payload(part);
+                return frame.Schema;
+            }).FirstOrDefault(schema => schema is not null);
+        }
+        catch (Exception e) when (e is FormatException or System.Text.Json.JsonException)
+        {
+            return null;
+        }
+    }
+
+    private sealed record RecordSchemas(Schema? Key, Schema? Value);
+}

@@ -1,0 +1,94 @@
+using Millrace.Client.Consuming;
+using Millrace.Schemas.Changes;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+public sealed partial class SqlSession
+{
+    /// <summary>Completes a CREATE STREAM or CREATE TABLE, and warns of what its rows would get wrong.</summary>
+    private async Task<CatalogEntry> DeclareAsync(
+        CreateRelation statement, CatalogEntry entry, Catalog catalog, CancellationToken cancellation)
+    {
+        var bare = Definitions.OfOptions(statement) with { Registry = engine.Host.Registry };
+        await RequireAsync(TopicOperation.Read, [bare], cancellation);
+        var source = engine.Host.SourceOf(bare.Topic!);
+        var isFlattened = bare.Encoding != Encoding.Raw && source is { ListsTopic: true, OnlyFlattens: true };
+        if (!bare.IsDebezium && !isFlattened)
+            source = null;
+        entry = entry with { Modes = source?.Modes };
+        if (statement.Columns.All(column => column.Computed is not null))
+            entry = entry with { Columns = await InferredColumns.OfAsync(bare, statement.Name, _router, cancellation) };
+        var relation = catalog.Define(statement, entry) with { Registry = engine.Host.Registry };
+        if (source is not null)
+            await WarnOfSettingsAsync(relation, source, cancellation);
+        if (relation.Kind == ObjectKind.Table || relation.HasChangeEvents
+            || relation.Encoding is not (Encoding.Json or Encoding.Raw))
+            await TryNewestRecordsAsync(relation, cancellation);
+        return entry;
+    }
+
+    private async Task WarnOfSettingsAsync(Relation relation, TopicSource source, CancellationToken cancellation)
+    {
+        var encoded = relation.Columns.Where(column => column.Computed is null).FirstOrDefault(column =>
+            (column.Type.Kind == TypeKind.Numeric && source.Modes.Decimals == "precise")
+            || column.Type.Kind is TypeKind.Time or TypeKind.Timestamp);
+        if (relation.Encoding == Encoding.Json && source.LacksSchemas && encoded is not null)
+            Notice($"connector {source.Name} has value.converter.schemas.enable=false, so columns such as "
+                + $"\"{encoded.Name}\" are read wrongly unless they have the database's precision and scale");
+        if (relation.Kind != ObjectKind.Table)
+            return;
+        foreach (var setting in ExactProfile.Differences(source.Properties))
+            Notice($"\"{relation.Name}\" can differ from its source table: in connector {source.Name}, {setting}");
+        var exists = (await _router.PartitionsAsync(relation.Topic!, cancellation)).Count > 0;
+        if (exists ? !await engine.Server.IsCompactedAsync(relation.Topic!, cancellation)
+            : !ExactProfile.IsOn(source.Properties))
+            Notice($"topic {relation.Topic} is not compacted, so a new view lacks the rows that retention has "
+                + "deleted; set cleanup.policy=compact on it");
+    }
+
+    /// <summary>Decodes the last records of each partition with all columns, which no query may ever do.</summary>
+    private async Task TryNewestRecordsAsync(Relation relation, CancellationToken cancellation)
+    {
+        const int Offsets = 4; // A deletion, its tombstone and a transaction's marker may follow the last row.
+        var starts = await _router.OffsetsAsync(relation.Topic!, OffsetSpec.Earliest, cancellation);
+        var ends = await _router.OffsetsAsync(relation.Topic!, OffsetSpec.LastStable, cancellation);
+        if (ends.Values.All(end => end == 0))
+            return;
+        var start = new Positions();
+        start.Offsets[relation.Name] =
+            ends.ToDictionary(end => end.Key, end => Math.Max(starts.GetValueOrDefault(end.Key), end.Value - Offsets));
+        using var store = engine.Host.TemporaryStore();
+        var source = new Source(
+            relation with { TransactionTopic = "" }, new OperatorContext(store, _ => { }, cancellation));
+        source.Add(Enumerable.Range(0, relation.Columns.Count), (_, _) => { });
+        string? problem = null;
+        using var feed = new Feed([source], TopicReader.On(_router), start, new Positions(), engine.Host.Time)
+        {
+            Drop = record => problem = $"a recent record of topic {relation.Topic} cannot be read: {record.Message}",
+            Warn = _ => { },
+        };
+        try
+        {
+            for (; !feed.IsDone; feed.Process())
+                await feed.WaitAsync(cancellation);
+            problem ??= feed.Inputs[0].NewestMismatch?.Message;
+        }
+        catch (SqlException e)
+        {
+            problem = $"{e.Message}. {e.Hint}";
+        }
+        catch (IOException e)
+        {
+            problem = $"the declaration could not be compared with the records: {e.Message}";
+        }
+        if (problem is not null)
+            Notice(problem);
+    }
+}

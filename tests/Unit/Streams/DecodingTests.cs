@@ -1,0 +1,111 @@
+using System.Text.Json;
+using Millrace.Schemas.Changes;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Formats;
+using Millrace.Streams.Operators;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Unit.Streams;
+
+/// <summary>A record's value reaches its column exactly, is known to be unchanged, or is refused.</summary>
+public sealed class DecodingTests
+{
+    private const string Micros = """ "type":"int64","name":"io.debezium.time.MicroTimestamp" """;
+    private const string Events = "WITH (format = 'debezium-json')";
+
+    [Theory]
+    [InlineData("timestamp", Micros, "1500", "1970-01-01 00:00:00.0015")]
+    [InlineData("timestamp(3)", Micros, "1500", "it would be rounded")]
+    [InlineData("date", Micros, "1500", "it would lose its time of day")]
+    [InlineData("timestamp", """ "type":"int64" """, "1500", "its unit is unknown")]
+    [InlineData("real", """ "type":"double" """, "0.123456789012", "it would be rounded")]
+    [InlineData("bytea", """ "type":"string" """, "\"abcd\"", "whether it is Base64")]
+    [InlineData("numeric", """ "type":"string" """, "\"1200\"", "1|1200")]
+    [InlineData("timestamp", """ "type":"string" """, "\"2024-01-01T00:00:00+01:00\"", "its offset from UTC")]
+    public void ATypedValueIsExactOrRefused(string column, string schema, string value, string expected)
+    {
+        var record = $$$"""
+            {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"x",{{{schema}}}}]},
+             "payload":{"id":1,"x":{{{value}}}}}
+            """;
+        Assert.Contains(expected, Decode($"(id int PRIMARY KEY, x {column})", record), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void ADecimalWithoutASchemaIsNotGuessed()
+    {
+        const string Columns = "(id int PRIMARY KEY, x numeric(10)) WITH (format = 'debezium-json'";
+        const string Event = """{"op":"c","after":{"id":1,"x":"1200"}}""";
+        Assert.Contains("both a number and Base64", Decode($"{Columns})", Event), StringComparison.Ordinal);
+        Assert.Equal("Put 1|1200", Decode($"{Columns}, decimal_handling = 'string')", Event));
+    }
+
+    [Fact]
+    public void HeadersSayWhatAnEventCannot()
+    {
+        const string Table = $"(id int PRIMARY KEY, x numeric) {Events}";
+        const string Event = """{"op":"u","after":{"id":1,"x":null}}""";
+        Assert.Equal("Put 1|unchanged", Decode(Table, Event, header: (ChangeReader.UnchangedHeader, """["x"]""")));
+        Assert.Contains("column \"x\"", Decode(Table, Event, header: (ChangeReader.VerbatimHeader, """{"x":"NaN"}""")),
+            StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"a": {"$numberLong": "5"}, "other.part": 1}""", "Put 1|5||unchanged")]
+    [InlineData("""{"c.part": 1}""", "a part of field \"c\"")]
+    public void APartialUpdateOfMongoDbLeavesOtherFieldsUnchanged(string updatedFields, string expected)
+    {
+        var updateDescription = new { updatedFields, removedFields = (string[])["b"] };
+        var row = Decode($"(_id int PRIMARY KEY, a int, b int, c jsonb) {Events}",
+            JsonSerializer.Serialize(new { op = "u", updateDescription }), """{"id":"1"}""");
+        Assert.Contains(expected, row, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"id":1,"x":"a","__deleted":"true"}""", "", "Delete 1|a")]
+    [InlineData("""{"id":1,"x":"__debezium_unavailable_value"}""", "", "Put 1|unchanged")]
+    [InlineData("""{"op":"c","source":{"ts_ms":1},"after":{"id":1}}""", "", "is a Debezium change event")]
+    [InlineData("""{"id":1,"op":"swap","before":"a","after":"b","source":"web"}""", "", "Put 1|")]
+    [InlineData("""{"x":"a"}""", "\0\0\0\a", "Put 7|a")]
+    public void APlainRecordIsReadByWhatItIs(string value, string key, string expected) =>
+        Assert.Contains(expected, Decode("(id int PRIMARY KEY, x text)", value, key), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("event.profile=exact", "")]
+    [InlineData("event.profile=exact skipped.operations=d column.mask.with.3.chars=a.b.c",
+        "skipped.operations column.mask.*")]
+    [InlineData("event.profile=exact transforms=f transforms.f.type=ExtractNewRecordState "
+        + "transforms.f.replace.null.with.default=true", "transforms.f.replace.null.with.default")]
+    [InlineData("connector.class=MongoDbConnector", "provide.transaction.metadata")]
+    [InlineData("connector.class=MySqlConnector decimal.handling.mode=double", "skipped.operations "
+        + "provide.transaction.metadata value.converter.replace.null.with.default decimal.handling.mode "
+        + "bigint.unsigned.handling.mode enable.time.adjuster event.profile")]
+    public void TheSettingsThatAlterACopyAreNamed(string settings, string expected)
+    {
+        var properties = settings.Split(' ').Select(it => it.Split('=')).ToDictionary(it => it[0], it => it[1]);
+        Assert.Equal(expected, string.Join(' ', ExactProfile.Differences(properties).Select(it => it.Property)));
+    }
+
+    /// <summary>Returns the kind of change and its row, or the error.</summary>
+    private static string Decode(string table, string value, string key = "", (string, string)? header = null)
+    {
+        var entry = new CatalogEntry("t", ObjectKind.Table, $"CREATE TABLE t {table}", "t")
+        {
+            Rules = CatalogEntry.ExactRules,
+        };
+        var relation = Catalog.Empty.With("t", entry).RelationOf(entry);
+        var row = new Datum[Source.WidthOf(relation)];
+        try
+        {
+            var kind = new RowDecoder(relation, Enumerable.Range(0, relation.Columns.Count))
+                .Decode(0, ViewTests.RecordOf(value, key, header), row);
+            return $"{kind} " + string.Join('|', relation.Columns.Zip(
+                row, (column, it) => Source.IsUnchanged(it) ? "unchanged" : SqlText.Format(it, column.Type)));
+        }
+        catch (SqlException e)
+        {
+            return e.Message;
+        }
+    }
+}
