@@ -19,7 +19,7 @@ internal sealed class NodeMetadata(int nodeId)
     /// <summary>The active controller; -1 while none is known. A single node is its own.</summary>
     public int ControllerId { get; set; } = nodeId;
 
-    /// <summary>The first producer id since the quorum was last rebuilt; 0 if it never was.</summary>
+    /// <summary>The first producer id since the quorum was rebuilt or the single node restored; else 0.</summary>
     public long FirstProducerId { get; set; }
 
     public ClusterImage Image => _state.Image;

@@ -85,6 +85,10 @@ internal sealed class PartitionFolders(IDisk disk, Action<Notice> log)
         return chosen;
     }
 
+    /// <summary>The highest leader epoch that any folder has recorded; 0 if none has.</summary>
+    public int HighestEpoch() =>
+        Find().Select(partition => new LeaderEpochs(disk, $"{partition}").Latest.Value).DefaultIfEmpty().Max();
+
     public static bool IsKnown(TopicPartition partition, ClusterImage image) =>
         image.Find(partition.Topic)?.Partitions.Length > partition.Partition;
 

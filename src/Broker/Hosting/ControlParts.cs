@@ -94,6 +94,7 @@ internal sealed class ControlParts : IDisposable
     {
         var single = new SingleNode(_core, _log, Listener(queue), _directories, _machine.Log);
         single.Start(node with { IsLogEmpty = _files!.IsEmpty, WallClock = _machine.Background.Now });
+        Metadata.FirstProducerId = DirectoryOrigin.FirstProducerId(_directories.Metadata, _core.Image.NextProducerId);
         return single;
     }
 

@@ -12,6 +12,8 @@ internal sealed class SimLogDirectory(string path = "/data") : ILogDirectory
 
     public string Path => path;
 
+    public string Fingerprint { get; init; } = "";
+
     public (long Total, long Usable) Space() => Disk is { Capacity: < Terabyte } limited
         ? (limited.Capacity, Math.Max(limited.Capacity - limited.Used, 0))
         : (Terabyte, Terabyte);

@@ -166,7 +166,7 @@ internal sealed class ClusterMember
         PreviousBrokerEpoch = AreLogsWhole ? Registration?.Epoch ?? 0 : -1,
         FormerIncarnations = DirectoryHistory.Continue(
             Directories, Host.IncarnationId, Registration?.Registration.IncarnationId, AreLogsWhole, Log),
-        WasCleanShutdown = Directories.WereLogsClosed,
+        WasCleanShutdown = ClosedLogs.AreUnchanged(Directories, Log),
         StoredMetadataOffset = MetadataLog.EndOffset.Value - 1,
     };
 

@@ -51,7 +51,7 @@ internal sealed class MemberDirectory(
     {
         Lineage = Generation.Length > 0 ? _membership!.Lineage : "",
         ChangedAt = copy.ChangedAt,
-        HighestEpoch = Rebuild.HighestEpoch(Image),
+        HighestEpoch = Math.Max(Rebuild.HighestEpoch(Image), Generation.Length > 0 ? HighestEpochOfLogs() : 0),
         NextProducerId = Image.NextProducerId,
         Topics = Image.Topics.ByName.Count,
         Brokers = Generation.Length > 0 ? [.. Image.Brokers.Brokers.Keys] : [],
@@ -87,7 +87,8 @@ internal sealed class MemberDirectory(
         if (HasPartitions())
         {
             throw new IOException("The quorum has no metadata, and no node that has started has a readable copy. Start "
-                + $"the other nodes, or restore {MetadataFiles.Folder} of any node from a backup.");
+                + $"the other nodes. If none has one, keep the data directories, and add only {MetadataFiles.Folder} "
+                + "from a backup to one of them.");
         }
     }
 
@@ -183,6 +184,15 @@ internal sealed class MemberDirectory(
 
         bool HasPeer(TopicPartition id) => Image.Find(id.Topic) is { } topic && topic.Has(id.Partition)
             && !topic.Partitions[id.Partition].Replicas.All(brokers.Contains);
+    }
+
+    /// <summary>The logs are newer than the metadata if only that was restored.</summary>
+    private int HighestEpochOfLogs()
+    {
+        var highest = 0;
+        foreach (var dir in directories.Online)
+            dir.Guard(() => highest = Math.Max(highest, directories.FoldersOf(dir).HighestEpoch()));
+        return highest;
     }
 
     private bool HasPartitions() => directories.FoldersOf(directories.Metadata).Find().Count > 0;

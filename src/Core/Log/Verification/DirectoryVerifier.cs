@@ -169,7 +169,7 @@ internal sealed class DirectoryVerifier(
             && name is not (MetaProperties or CleanShutdown or ".lock" or "bootstrap.checkpoint" or "lost+found")
             && name is not ("quorum.properties" or "decommissioned")
             && name is not (DataKeys.FileName or DataKeys.CopyName or "connector-secrets.key")
-            && name is not ("log-dirs.list" or "log-dirs.generations" or "broker-runs.list"))
+            && name is not ("log-dirs.list" or "log-dirs.generations" or "broker-runs.list" or "directory-origin"))
             findings.Note("unknown-file", "Not a partition folder or a known data directory file.");
     }
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Protocol;
@@ -73,6 +74,42 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    public void NothingIsGivenOutTwiceWhenEveryNodeReturnsFromBeforeOtherRebuilds()
+    {
+        var backup = Backup();
+        for (var rebuild = 0; rebuild < 3; rebuild++)
+        {
+            Stop(1, 2, 3);
+            _cluster.Store.Wipe();
+            Serve(1, 2, 3);
+            _cluster.Run(3000);
+        }
+
+        var used = Counters();
+        Stop(1, 2, 3);
+        Restore(backup, withEtcd: false, 1, 2, 3);
+        Serve(1, 2, 3);
+
+        AssertAbove(used);
+    }
+
+    [Fact]
+    public void ARebuildSkipsTheEpochsOfLogsThatAreNewerThanTheMetadataAndTheClock()
+    {
+        const int Written = 1_000_000_000;
+        Stop(1, 2, 3);
+        var disk = _cluster[3].Disk;
+        disk.CreateDirectory("early-0");
+        disk.SetContent("early-0/leader-epoch-checkpoint", Encoding.ASCII.GetBytes($"0\n1\n{Written} 0\n"));
+        disk.FlushDirectory("");
+        _cluster.Store.Wipe();
+
+        Serve(1, 2, 3);
+
+        Assert.True(Counters().LeaderEpoch > Written);
+    }
+
+    [Fact]
     public void ProducerIdsAreNewEvenIfNoNodeCanTellThatItWasRestored()
     {
         var backup = Backup();
@@ -103,6 +140,35 @@ public sealed class RestoreTests
         }
 
         Assert.True(ids[0] >= 0 && ids[1] > ids[0]);
+    }
+
+    [Fact]
+    public void ATransactionalIdGetsAnotherProducerIdOnACopyOfASingleNode()
+    {
+        var single = new SimCluster();
+        var node = single[1];
+        node.Fingerprint = "original";
+        var first = InOneRun();
+        var backup = node.Disk.Crash();
+        var forgotten = InOneRun();
+        node.Disk = backup;
+        node.Fingerprint = "copy";
+        node.StartAlone();
+        node.Kill();
+
+        var restored = InOneRun();
+
+        Assert.Equal((first.Id, first.Epoch + 1), forgotten);
+        Assert.True(restored.Id > forgotten.Id);
+        Assert.Equal((restored.Id, restored.Epoch + 1), InOneRun());
+
+        (long Id, int Epoch) InOneRun()
+        {
+            node.StartAlone();
+            var given = Transactional(single, node);
+            node.Kill();
+            return given;
+        }
     }
 
     [Fact]
@@ -187,7 +253,23 @@ public sealed class RestoreTests
         Assert.Contains(disk.Paths, path => path.EndsWith("-stray/mark", StringComparison.Ordinal));
         Assert.Contains(
             disk.Paths.Where(path => path.StartsWith($"{MetadataFiles.Folder}/replaced-1/", StringComparison.Ordinal)),
-            path => disk.Content(path).AsSpan().IndexOf(System.Text.Encoding.ASCII.GetBytes(lost)) >= 0);
+            path => disk.Content(path).AsSpan().IndexOf(Encoding.ASCII.GetBytes(lost)) >= 0);
+    }
+
+    [Fact]
+    public void ABrokerThatWasDecommissionedWhileItWasDownDoesNotRegisterAgain()
+    {
+        Stop(3);
+        _cluster.RunUntil(() => !_cluster[2].Image.Brokers.IsActive(3));
+        var response = _cluster.Ask<UnregisterBrokerResponse>(
+            _cluster[2], ApiKey.UnregisterBroker, new UnregisterBrokerRequest { BrokerId = 3 });
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
+
+        _cluster[3].Start(1);
+        _cluster.RunUntil(() => _cluster[3] is { IsRunning: false } or { IsReady: true });
+
+        Assert.Contains("was unregistered", _cluster[3].Failure, StringComparison.Ordinal);
+        Assert.Null(_cluster[2].Image.Brokers.Find(3));
     }
 
     [Theory]
@@ -240,16 +322,17 @@ public sealed class RestoreTests
             _cluster[1].ControllerApis!, _cluster[1].Loop, ApiKey.DescribeCluster,
             new DescribeClusterRequest { EndpointType = 2, RecoveryAction = (sbyte)action, RecoverySource = source });
 
-    private (long Id, int Epoch) Transactional()
+    private (long Id, int Epoch) Transactional() => Transactional(_cluster, _cluster[2]);
+
+    private static (long Id, int Epoch) Transactional(SimCluster cluster, SimMember broker)
     {
         var find = new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["payments"] };
         for (var attempt = 0; attempt < 100; attempt++)
         {
-            _cluster.Run(200);
-            var found = _cluster.Ask<FindCoordinatorResponse>(_cluster[2], ApiKey.FindCoordinator, find)
-                .Coordinators[0];
-            if (found.ErrorCode == ErrorCode.None && _cluster.Ask<InitProducerIdResponse>(
-                _cluster[found.NodeId], ApiKey.InitProducerId, Init("payments")) is { ErrorCode: ErrorCode.None } given)
+            cluster.Run(200);
+            var found = cluster.Ask<FindCoordinatorResponse>(broker, ApiKey.FindCoordinator, find).Coordinators[0];
+            if (found.ErrorCode == ErrorCode.None && cluster.Ask<InitProducerIdResponse>(
+                cluster[found.NodeId], ApiKey.InitProducerId, Init("payments")) is { ErrorCode: ErrorCode.None } given)
                 return (given.ProducerId, given.ProducerEpoch);
         }
 

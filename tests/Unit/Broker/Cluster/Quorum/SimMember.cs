@@ -28,6 +28,9 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
 
     public SimDisk Disk { get; set; } = new();
 
+    /// <summary>What tells the data directory from a copy of its files; empty if nothing does.</summary>
+    public string Fingerprint { get; set; } = "";
+
     /// <summary>A second data directory; null if log.dirs has none.</summary>
     public (Uuid Id, SimDisk Disk)? Second { get; set; }
 
@@ -192,7 +195,7 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
                 Cluster = machine(Loop),
                 Randomness = Randomness.Machine,
                 MemberIds = new MemberIds(),
-                LogDirectory = new SimLogDirectory { Disk = Disk },
+                LogDirectory = new SimLogDirectory { Disk = Disk, Fingerprint = Fingerprint },
                 Audit = Audit,
                 Log = notice =>
                 {
