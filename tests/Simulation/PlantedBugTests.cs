@@ -31,6 +31,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
     [InlineData("RestoredEtcdIsTrusted", "was given twice", 29)]
     [InlineData("RestoredDiskIsTrusted", "are lost on leader", 13)]
+    [InlineData("CopiesLookLikeCrashes", "are lost on leader", 4)]
+    [InlineData("RebuildIgnoresLogs", "are lost on leader", 4)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));
 

@@ -71,6 +71,8 @@ internal enum Rare
     DirectoryReplaced,
     ControllersRestored,
     NodeRestored,
+    SeveralNodesRestored,
+    LogsAndControllersRestored,
 }
 
 /// <summary>How often each rare path was gone.</summary>

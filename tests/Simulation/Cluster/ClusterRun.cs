@@ -37,9 +37,11 @@ internal sealed class ClusterRun(World world)
         fullDisks?.Start();
         var nemesis = new Nemesis(world, _members);
         nemesis.Start();
-        if (world.Scenario.Cluster!.RestoresControllers)
+        if (JointRestores.Applies(world))
+            new JointRestores(world, _members).Start();
+        else if (world.Scenario.Cluster!.RestoresControllers)
             new ControllerRestores(world, _members).Start();
-        if (world.Scenario.Cluster.RestoresNode && !world.Scenario.FlipsBits)
+        else if (world.Scenario.Cluster.RestoresNode && !world.Scenario.FlipsBits)
             new NodeRestores(world, _members).Start();
         world.Time.Run(world.Scenario.Lives * 8000);
         nemesis.Stop();

@@ -1,6 +1,5 @@
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
-using Millrace.Core.Controller;
 using Millrace.Shared.Simulated;
 using Millrace.Simulation.Machine;
 
@@ -71,11 +70,13 @@ internal sealed class ControllerRestores(World world, Members members)
 
         var layout = Read(newest, newest.Disk).Layout;
 
-        // Epochs can repeat if all nodes return from before a recent rebuild: a limit in docs/operate/recovery.md.
-        var isSameLayout = older.Cluster == store.Cluster
+        // If all nodes have forgotten what an earlier rebuild gave out, only correct clocks keep the epochs apart.
+        var mayMisjudgeTime = world.Scenario.Cluster!.Faults.Contains(ClusterFault.ClockJump)
+            && store[QuorumKeys.Rebuilt] is not null;
+        var isSameLayout = !mayMisjudgeTime
             && world.Nodes.All(node => Read(node, backup.Disks[node.Id - 1]).Layout == layout);
         var restored = world.Nodes
-            .Where(node => isSameLayout || (node != newest && node.Id <= world.Scenario.Cluster!.Voters)).ToList();
+            .Where(node => isSameLayout || (node != newest && node.Id <= world.Scenario.Cluster.Voters)).ToList();
 
         // Beyond a snapshot or a rebuild, the nodes may not see that etcd is unused, and wait for an operator.
         var isComparable = older.Cluster == store.Cluster && store[QuorumKeys.Snapshot] is null;
@@ -114,17 +115,13 @@ internal sealed class ControllerRestores(World world, Members members)
     }
 
     /// <summary>The end of a disk's metadata, and which replicas it places where.</summary>
-    private (long End, string Layout) Read(SimNode node, SimDisk disk)
+    private static (long End, string Layout) Read(SimNode node, SimDisk disk)
     {
-        var options = new MetadataLogOptions(node.Id) { Log = _ => { } };
-        using var copy = new MetadataCopy(disk.Crash(), options, new SimLoop(), isReplaceable: true);
-        var replay = new MetadataReplay();
-        foreach (var record in copy.Records)
-            replay.Replay(record);
-        var partitions = replay.Image.Topics.InOrder().SelectMany(topic => topic.Partitions, (topic, it) =>
+        var stored = StoredMetadata.On(disk, node.Id);
+        var partitions = stored.Image.Topics.InOrder().SelectMany(topic => topic.Partitions, (topic, it) =>
             $"{topic.Id} {string.Join(',', it.Replicas)} {string.Join(',', it.Directories)} {it.IsReassigning} "
             + string.Join(',', it.Replicas.Where(it.MayLead)));
-        return (copy.End.EndOffset.Value, string.Join('\n', partitions));
+        return (stored.End, string.Join('\n', partitions));
     }
 
     private void After(int ms, Action work) => world.Time.After(ms * 1000L, Lane.Nature, work);

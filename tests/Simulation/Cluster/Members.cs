@@ -105,7 +105,7 @@ internal sealed class Members
         if (broker.IsDead)
             return;
         var isRebuilt = failure == Broker.Cluster.Quorum.Restarts.ToRejoin
-            && _world.Sometimes[Rare.ControllersRestored] > 0;
+            && _world.Sometimes[Rare.ControllersRestored] + _world.Sometimes[Rare.LogsAndControllersRestored] > 0;
         if (failure is null)
             _world.Sometimes.Count(Rare.ControlledShutdown);
         else if (failure.Split(' ') is [var partition, "is", "in", "two", "data", "directories,", var path, ..])

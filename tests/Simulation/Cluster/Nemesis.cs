@@ -29,7 +29,8 @@ internal sealed class Nemesis
     {
         (_world, _members, _scenario) = (world, members, world.Scenario.Cluster!);
         _rotting = world.Scenario.FlipsBits && _scenario.MinIsr > 1 ? AnyNode() : null;
-        members.Restarting += DamageDisk;
+        if (!JointRestores.Applies(world))
+            members.Restarting += DamageDisk;
     }
 
     private Random Chance => _world.Chance;

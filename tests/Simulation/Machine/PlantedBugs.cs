@@ -30,12 +30,15 @@ internal enum PlantedBug
     FollowerNeverRejoins,
     RestoredEtcdIsTrusted,
     RestoredDiskIsTrusted,
+    CopiesLookLikeCrashes,
+    RebuildIgnoresLogs,
 }
 
 /// <summary>Parts that do a thing wrong, as a wrong line in the log or in a coordinator would.</summary>
 internal static class PlantedBugs
 {
     private const int LateMs = 20;
+    private const int MaxEpochBeforeRebuild = 10_000;
 
     private static readonly ConditionalWeakTable<OffsetIndex, StrongBox<int>> Shifted = [];
 
@@ -111,18 +114,34 @@ internal static class PlantedBugs
             where T : IMessage, new() => handlers[key] = new WrongHandler<T>(handlers[key], change);
     }
 
-    /// <summary>A controller that takes a restarted broker's logs for whole.</summary>
+    /// <summary>A controller that takes a restarted broker's logs for whole, or after a rebuild for empty.</summary>
     public static RequestDispatcher Into(PlantedBug bug, RequestDispatcher controller)
     {
-        if (bug != PlantedBug.RestoredDiskIsTrusted)
-            return controller;
-        ref var handler = ref Handlers(controller)[(int)ApiKey.BrokerRegistration];
-        handler = new WrongHandler<BrokerRegistrationRequest>(handler!, request =>
+        if (bug == PlantedBug.RestoredDiskIsTrusted)
         {
-            request.FormerIncarnations = null;
-            request.PreviousBrokerEpoch = 0;
-        });
+            Rewrite<BrokerRegistrationRequest>(ApiKey.BrokerRegistration, request =>
+            {
+                request.FormerIncarnations = null;
+                request.PreviousBrokerEpoch = 0;
+            });
+        }
+        else if (bug == PlantedBug.RebuildIgnoresLogs)
+        {
+            Rewrite<BrokerHeartbeatRequest>(ApiKey.BrokerHeartbeat, request =>
+            {
+                foreach (var log in request.ReplicaLogs?.Where(log => log.LeaderEpoch > MaxEpochBeforeRebuild) ?? [])
+                {
+                    log.EndOffset = log.HighWatermark = 0;
+                    log.Epochs = [];
+                }
+            });
+        }
+
         return controller;
+
+        void Rewrite<T>(ApiKey key, Action<T> change)
+            where T : IMessage, new() =>
+            Handlers(controller)[(int)key] = new WrongHandler<T>(Handlers(controller)[(int)key]!, change);
     }
 
     /// <summary>A follower that cannot reach its leader takes over without an election.</summary>

@@ -188,6 +188,7 @@ internal sealed partial class SimBroker
         LogDirectory = new SimLogDirectory
         {
             Disk = Cluster.FullDisks.Applies(_world) && _world.Bug != PlantedBug.ReserveIgnored ? Node.Disk : null,
+            Fingerprint = Node.Copies > 0 && _world.Bug != PlantedBug.CopiesLookLikeCrashes ? $"{Node.Copies}" : "",
         },
         Log = Log,
     };

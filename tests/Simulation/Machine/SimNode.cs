@@ -29,6 +29,9 @@ internal sealed class SimNode(World world, int id)
 
     public string? ClusterId { get; set; }
 
+    /// <summary>How often the data directory was replaced by a copy of its files, which a node can tell.</summary>
+    public int Copies { get; set; }
+
     /// <summary>The latest process, which may be dead.</summary>
     public SimBroker? Broker { get; private set; }
 
