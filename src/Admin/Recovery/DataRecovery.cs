@@ -17,6 +17,14 @@ public sealed record DataRecovery(ClusterStatus Status, IReadOnlyList<OfflinePar
         return new DataRecovery(status, canAsk ? await cluster.Elections.OfflineAsync(cancellation) : []);
     }
 
+    /// <summary>Whether a forced election would leave out a broker that may have more records.</summary>
+    public bool WaitsForBrokers => Offline.Any(partition => partition is { Best: not null, WaitsFor.Count: > 0 });
+
+    /// <summary>Leaves out the offline partitions that are not chosen.</summary>
+    public DataRecovery Only(Func<TopicPartition, bool> isChosen) => new(
+        Status with { Partitions = [.. Status.Partitions.Where(partition => isChosen(partition.Id))] },
+        [.. Offline.Where(partition => isChosen(partition.Id))]);
+
     public List<RecoveryStep> Steps() =>
     [
         .. Offline.Select(StepFor),

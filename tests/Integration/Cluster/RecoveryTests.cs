@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Millrace.Integration.Broker;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster;
@@ -31,6 +33,101 @@ public sealed class RecoveryTests
         await started;
         await Run(cluster, 0, "cluster", "status", "--wait", "100");
         load.AssertAllAreIn(cluster[1].Bootstrap);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task PartitionsThatWaitForACrashedBrokerAreShownAndForced()
+    {
+        await using var cluster = await MillraceCluster.Start();
+        await Run(cluster, 0, "topic", "create", "t", "-p", "3", "-r", "2");
+        await Run(cluster, 0, "topic", "create", "other", "-p", "3", "-r", "2");
+        using var load = new NumberedLoad(cluster.Bootstrap, "t", 3);
+        await load.Advance();
+        await load.Stop();
+        await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        await Task.WhenAll(cluster.Nodes.Select(node => node.Kill()));
+        await Task.WhenAll(cluster[2].Start(), cluster[3].Start());
+
+        var plan = await AwaitStep(cluster, "was in sync, and ends at offset");
+
+        Assert.Contains("start broker 1,", plan.ToJsonString(), Ordinal);
+        Assert.Contains("waits for the replicas on broker 1", await Run(cluster, 1, "cluster", "status"), Ordinal);
+        Assert.Contains("no such topic", await Run(cluster, 2, "cluster", "recover", "--topic", "t:3"), Ordinal);
+        Assert.Contains("Done: ", await Run(cluster, 0, "cluster", "recover", "--topic", "t", "--execute"), Ordinal);
+        await AwaitStep(cluster, "nothing_to_recover", "--topic", "t");
+        Assert.Contains("other-", await Run(cluster, 0, "cluster", "recover"), Ordinal);
+        await cluster[1].Start();
+        await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        load.AssertAllAreIn(cluster.Bootstrap);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task ARebuildContinuesWithoutABrokerWhoseNewerMetadataIsChosenLater()
+    {
+        await using var cluster = new MillraceCluster();
+        var voters = cluster.Nodes.ToList();
+        var broker = cluster.AddBroker(4);
+        await cluster.StartAll();
+        await Task.WhenAll(cluster.Nodes.Select(node => node.Terminate()));
+        var backups = await Task.WhenAll(voters.Select(voter => DataBackup.Of(voter.Data)));
+        await cluster.StartAll();
+        await Run(cluster, 0, "topic", "create", "later", "-p", "1", "-r", "4");
+        using var load = new NumberedLoad(cluster.Bootstrap, "later", 1);
+        await load.Advance();
+        await load.Stop();
+        await Task.WhenAll(cluster.Nodes.Select(node => node.Terminate()));
+        foreach (var (voter, backup) in voters.Zip(backups))
+        {
+            using (backup)
+                await backup.RestoreTo(voter.Data);
+        }
+
+        var started = Task.WhenAll(voters.Select(voter => voter.Start()));
+        string[] atVoter = ["--bootstrap-controller", cluster.Voters.Split('@')[^1]];
+        await AwaitStep(cluster, "waits for node 4,", atVoter);
+        await Run(cluster, 0, ["cluster", "recover", "--execute", .. atVoter]);
+        await started;
+        Assert.DoesNotContain("later", await Run(cluster, 0, "topic", "list"), Ordinal);
+
+        started = broker.Start();
+        await AwaitStep(cluster, "metadata_conflict");
+        Assert.Contains("the topics later", await Run(cluster, 1, "cluster", "recover", "--execute"), Ordinal);
+        await Run(cluster, 0, "cluster", "recover", "--source", "4", "--execute");
+        await started;
+
+        await Run(cluster, 0, "cluster", "status", "--wait", "100");
+        load.AssertAllAreIn(cluster.Bootstrap);
+    }
+
+    [Fact]
+    public async Task ANodeStartsAgainAfterItsMasterKeyIsLost()
+    {
+        var key = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(key, new string('1', 64), TestContext.Current.CancellationToken);
+            await using var server = await MillraceServer.Start("--set", $"encryption.master.key.file={key}");
+            var command = new CommandLine(server.Bootstrap);
+            await command.Run("topic create secret -p 1 -c encryption.enable=true");
+            await Logs.Write(server.Bootstrap, "secret", "lost");
+            await File.WriteAllTextAsync(key, new string('2', 64), TestContext.Current.CancellationToken);
+            const string Recover = "cluster recover --data {0} --master-key-file {1} --execute";
+            Assert.NotEqual(0, (await command.Try("", Recover, server.Data, key)).Code);
+            await server.Terminate();
+            Assert.False(await server.TryStartAgain());
+
+            Assert.Contains("encrypted records of secret-0", await command.Run(Recover, server.Data, key), Ordinal);
+
+            await server.StartAgain();
+            await Logs.Write(server.Bootstrap, "secret", "new");
+            await command.Run("topic trim secret --before 1 --execute");
+            Assert.Equal(["new"], NumberedLoad.Read(server.Bootstrap, "secret", 1)[0]);
+            Assert.True(File.Exists(Path.Combine(server.Data, "encryption.keys.lost-1")));
+        }
+        finally
+        {
+            File.Delete(key);
+        }
     }
 
     [Fact(Explicit = true)]
@@ -84,11 +181,12 @@ public sealed class RecoveryTests
         ];
     }
 
-    private static async Task<JsonNode> AwaitStep(MillraceCluster cluster, string kind)
+    private static async Task<JsonNode> AwaitStep(MillraceCluster cluster, string text, params string[] options)
     {
         var output = "";
+        string[] command = ["cluster", "recover", "-o", "json", .. options];
         await Poll.Until(
-            async () => (output = await Run(cluster, null, "cluster", "recover", "-o", "json")).Contains(kind, Ordinal),
+            async () => (output = await Run(cluster, null, command)).Contains(text, Ordinal),
             () => output + cluster.Errors);
         return JsonNode.Parse(output[..(output.LastIndexOf('}') + 1)])!;
     }

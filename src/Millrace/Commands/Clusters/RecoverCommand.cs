@@ -15,6 +15,7 @@ namespace Millrace.Commands.Clusters;
 internal sealed class RecoverCommand
 {
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan BrokerTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly Option<bool> _execute = ClusterRun.Execute();
@@ -29,6 +30,12 @@ internal sealed class RecoverCommand
     {
         Description = "The node whose metadata the cluster continues with, where the nodes' copies conflict.",
         HelpName = "NODE",
+    };
+
+    private readonly Option<string[]> _topics = new("--topic")
+    {
+        Description = "Shows and elects only these offline partitions. Repeatable; by default all.",
+        HelpName = "TOPIC[:PARTITION]",
     };
 
     private readonly Option<string[]> _data = new("--data")
@@ -51,7 +58,7 @@ internal sealed class RecoverCommand
             "millrace cluster recover", "millrace cluster recover --bootstrap-controller kafka1:9093 --execute",
             "millrace cluster recover --data /var/lib/millrace --master-key-file new.key")
         {
-            it._controllers, it._source, it._data, it._masterKey, it._execute,
+            it._controllers, it._source, it._topics, it._data, it._masterKey, it._execute,
         }.Runs(it.RunAsync);
     }
 
@@ -63,7 +70,8 @@ internal sealed class RecoverCommand
         report.Show(run.Answer);
         if (report.Steps.Any(step => step.IsExecutable))
             run.ReportDryRun(_execute);
-        var isLeftToOperator = report.Steps.Any(step => !step.IsExecutable) || report.Next is not null;
+        var isLeftToOperator = report.Steps.Any(step => !step.IsExecutable) || report.Next is not null
+            || report.Unchecked is not null;
         return run.Get(_execute) && isLeftToOperator ? ExitCode.Failure : ExitCode.Success;
     }
 
@@ -152,10 +160,46 @@ internal sealed class RecoverCommand
     {
         if (survey is not null && await WhyNoBrokerAsync(run, survey) is { } reason)
             return new RecoveryReport(survey, [], run.Get(_execute)) { Unchecked = reason };
-        var recovery = await DataRecovery.InspectAsync(run.Cluster, run.Cancelled);
+        var recovery = await InspectAsync(run);
         if (run.Get(_execute))
+        {
+            recovery = await AwaitBrokersAsync(run, recovery);
             await recovery.ElectAsync(run.Cluster, run.Cancelled);
+        }
+
         return new RecoveryReport(survey, recovery.Steps(), run.Get(_execute));
+    }
+
+    private async Task<DataRecovery> InspectAsync(ClusterRun run)
+    {
+        var recovery = await DataRecovery.InspectAsync(run.Cluster, run.Cancelled);
+        if (run.Get(_topics) is not { Length: > 0 } chosen)
+            return recovery;
+        if (Array.Find(chosen, name => !recovery.Status.Partitions.Any(it => Names(name, it.Id))) is { } unknown)
+            throw new UsageException($"--topic {unknown}: the cluster has no such topic or partition.");
+        return recovery.Only(id => Array.Exists(chosen, name => Names(name, id)));
+
+        static bool Names(string name, TopicPartition id) => name == id.Topic || name == $"{id.Topic}:{id.Partition}";
+    }
+
+    /// <summary>A broker that is starting, as all do after a rebuild, cannot be told from one that is gone.</summary>
+    private async Task<DataRecovery> AwaitBrokersAsync(ClusterRun run, DataRecovery recovery)
+    {
+        var shown = recovery.Offline.Select(partition => partition.Id).ToHashSet();
+        var began = TimeProvider.System.GetTimestamp();
+        if (recovery.WaitsForBrokers)
+        {
+            await Console.Error.WriteLineAsync($"Waiting {BrokerTimeout.TotalSeconds} s for brokers that may be "
+                + "starting. Then an election is forced, which can lose records; press Ctrl-C to cancel.");
+        }
+
+        while (recovery.WaitsForBrokers && TimeProvider.System.GetElapsedTime(began) < BrokerTimeout)
+        {
+            await Task.Delay(PollInterval, run.Cancelled);
+            recovery = (await DataRecovery.InspectAsync(run.Cluster, run.Cancelled)).Only(shown.Contains);
+        }
+
+        return recovery;
     }
 
     /// <summary>With only --bootstrap-controller, the default broker address may be closed or another cluster's.

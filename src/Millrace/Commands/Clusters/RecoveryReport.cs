@@ -21,7 +21,8 @@ internal sealed record RecoveryReport(QuorumSurvey? Survey, IReadOnlyList<Recove
         var nodes = Nodes();
         var document = new
         {
-            State = Steps.Count == 0 ? "nothing_to_recover"
+            State = Unchecked is not null ? "not_inspected"
+                : Steps.Count == 0 ? "nothing_to_recover"
                 : IsExecuted && Steps.Any(step => step.IsExecutable) ? "executed"
                 : "needs_recovery",
             Quorum = Survey?.Phase,
