@@ -149,7 +149,7 @@ internal sealed class MetadataFiles : IDisposable
             {
                 throw new IOException(
                     $"{Folder} starts at offset {log.LogStartOffset}, and no valid snapshot covers the earlier "
-                    + "records. Restore the folder from a backup.");
+                    + $"records. {Remedies.ForMetadata}");
             }
 
             var opened = new MetadataFiles(disk, options, log, loaded)
@@ -284,9 +284,7 @@ internal sealed class MetadataFiles : IDisposable
         {
             throw new IOException(
                 $"{Folder} ends at offset {Offset.Max(end, snapshotEnd)} but was flushed up to "
-                + $"{options.RecoveryPoint}: changes to topics and settings are missing. Restore the folder from a "
-                + $"backup. To start without them, delete the line of {TopicName.ClusterMetadata} from "
-                + $"{LogCheckpoints.RecoveryPointPath}; folders of unknown topics are then renamed, not deleted.");
+                + $"{options.RecoveryPoint}: changes to topics and settings are missing. {Remedies.ForMetadata}");
         }
 
         var opening = new LogOpening(CleanlyClosed: false, Offset.Zero, snapshotEnd) { Report = options.Log };
@@ -328,14 +326,14 @@ internal sealed class MetadataFiles : IDisposable
             {
                 if (batch.LastOffset >= offset.Value && !_quorum.TryAdd(batch))
                     throw new IOException(
-                        $"{Folder} is damaged at offset {batch.BaseOffset}: restore it from a backup.");
+                        $"{Folder} is damaged at offset {batch.BaseOffset}. {Remedies.ForMetadata}");
                 next = new Offset(batch.LastOffset + 1);
             }
 
             ArrayPool<byte>.Shared.Return(chunk);
             _bytesSinceSnapshot += slice.Length;
             if (next <= offset)
-                throw new IOException($"{Folder} is damaged at offset {offset}: restore it from a backup.");
+                throw new IOException($"{Folder} is damaged at offset {offset}. {Remedies.ForMetadata}");
             offset = next;
         }
 

@@ -47,7 +47,8 @@ internal sealed class MetadataListener(int nodeId, Controller core, IMetadataLog
             {
                 throw new IOException(
                     $"The metadata is damaged: a {record.GetType().Name} conflicts with earlier records "
-                    + $"({broken.Message}). Restore {MetadataFiles.Folder} from a backup.", broken);
+                    + $"({broken.Message}). Keep the files as they are, and see docs/operate/durability.md, "
+                    + "Restoring the metadata.", broken);
             }
         }
 

@@ -30,7 +30,7 @@ internal static class MetadataLogCheck
             {
                 throw new IOException(
                     $"{file} is damaged at position {valid}, offset {next}, and the valid records after that "
-                    + $"would be lost. Restore {MetadataFiles.Folder} from a backup.");
+                    + $"would be lost. {Remedies.ForMetadata}");
             }
         }
 

@@ -16,8 +16,12 @@ internal static class DiscardedRecords
     private const int PollMs = 2000;
 
     /// <summary>Durably copies the log from an offset. Call before anything records the truncation.</summary>
-    /// <exception cref="IOException">There is no copy, so the log must stay as it is.</exception>
-    public static void Keep(Partition replica, Offset from, Action<Notice> log)
+    /// <returns>False if there is no copy, so that the log must stay as it is.</returns>
+    public static bool TryKeep(Partition replica, Offset from, RepeatedWork work, Action<Notice> log) => work.Try(
+        () => Keep(replica, from, log), $"The end of {replica.Id}", "can't be copied before it is discarded",
+        "is copied");
+
+    private static void Keep(Partition replica, Offset from, Action<Notice> log)
     {
         var (directory, source) = (replica.Directory!, replica.Log);
         var (first, last) = (Offset.Max(from, source.LogStartOffset), source.LogEndOffset + -1);

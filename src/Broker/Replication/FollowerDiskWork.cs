@@ -44,9 +44,7 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
         DirectoryOf(partition).Maintenance.Post(() =>
         {
             var needsCopy = replica.LeaderEpoch == partition.Epoch && replica.MayDiscardAcknowledged(offset);
-            if (needsCopy && !_work.Try(
-                () => DiscardedRecords.Keep(replica, offset, log), $"The end of {replica.Id}",
-                "can't be copied before it is discarded", "is copied"))
+            if (needsCopy && !DiscardedRecords.TryKeep(replica, offset, _work, log))
             {
                 Finish(partition, hasFailed: true);
                 return;
@@ -80,7 +78,26 @@ internal sealed class FollowerDiskWork(IClock clock, LogDirTasks tasks, Action<N
     /// Truncates a log before its first lost record, so that the rest is fetched again. Until then the replica counts
     /// as incomplete, even after a restart.
     /// </summary>
-    public void Refill(FollowedPartition partition)
+    /// <param name="keepFrom">Where to copy the log from first; None if it needs no copy.</param>
+    public void Refill(FollowedPartition partition, Offset keepFrom)
+    {
+        if (keepFrom == Offset.None)
+        {
+            Refill(partition);
+            return;
+        }
+
+        DirectoryOf(partition).Maintenance.Post(() =>
+        {
+            var replica = partition.Replica;
+            if (replica.LeaderEpoch == partition.Epoch && DiscardedRecords.TryKeep(replica, keepFrom, _work, log))
+                Refill(partition);
+            else
+                Finish(partition, hasFailed: true);
+        });
+    }
+
+    private void Refill(FollowedPartition partition)
     {
         var (from, end) = (partition.Replica.Log.LostFrom, partition.Replica.Log.LogEndOffset);
         Add(new Change(

@@ -1,17 +1,20 @@
 using Millrace.Core.Log;
 using Millrace.Core.Model;
 using Millrace.Protocol;
+using Millrace.Protocol.Messages;
 
 namespace Millrace.Broker.Replication;
 
 /// <summary>
 /// Has the leader verify its copy of what a follower is about to discard and fetch again, because the follower may have
-/// the last good copy of some of it. Runs on the fetcher's loop until it passes or the partition is removed.
+/// the last good copy of some of it, or records that the leader has never had. Runs on the fetcher's loop until it
+/// passes or the partition is removed.
 /// </summary>
 /// <param name="onChanged">Is called when <see cref="State"/> changes.</param>
 internal sealed class LeaderCopyCheck(
     ReplicationSetup setup, ILoop loop, int leader, FollowedPartition partition, Action onChanged)
 {
+    private const short EpochRequestVersion = 4;
     private const long RetryMs = 200;
     private const long DamagedRetryMs = 5000;
 
@@ -22,6 +25,10 @@ internal sealed class LeaderCopyCheck(
     public Offset From { get; private set; }
 
     public LeaderCopy State { get; private set; }
+
+    /// <summary>Where to copy the log from before it is discarded; None if the leader has every acknowledged record.
+    /// </summary>
+    public Offset KeepFrom { get; private set; } = Offset.None;
 
     private PartitionLog Log => partition.Replica.Log;
 
@@ -63,8 +70,7 @@ internal sealed class LeaderCopyCheck(
         }
         else if (found.End == Offset.None || found.End >= Offset.Min(Log.LogEndOffset, found.HighWatermark))
         {
-            _channel!.Dispose();
-            Become(LeaderCopy.Intact);
+            RequestEndOfEpoch();
         }
         else if (found.End > _next)
         {
@@ -75,6 +81,37 @@ internal sealed class LeaderCopyCheck(
         {
             Retry(RetryMs);
         }
+    }
+
+    /// <summary>A refill comes before the first fetch, which would otherwise show that the logs diverge.</summary>
+    private void RequestEndOfEpoch()
+    {
+        var (id, latest) = (partition.Replica.Id, Log.LatestEpoch);
+        var wanted = new OffsetForLeaderEpochRequest.OffsetForLeaderPartition
+        {
+            Partition = id.Partition, CurrentLeaderEpoch = partition.Epoch.Value, LeaderEpoch = latest.Value,
+        };
+        var request = new OffsetForLeaderEpochRequest { Topics = [new() { Topic = id.Topic, Partitions = [wanted] }] };
+        var response = new OffsetForLeaderEpochResponse();
+        _channel!.Send(
+            ApiKey.OffsetForLeaderEpoch, EpochRequestVersion, request, response, setup.Settings.TimeoutMs, failure =>
+            {
+                if (failure is null && response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None } found] }])
+                    OnEndOfEpoch(new LeaderEpoch(found.LeaderEpoch), new Offset(found.EndOffset));
+                else
+                    Retry(RetryMs);
+            });
+    }
+
+    /// <summary>If the leader lacks the follower's last epoch, the logs may diverge even before that offset.</summary>
+    private void OnEndOfEpoch(LeaderEpoch common, Offset leaderEnd)
+    {
+        var ownEnd = Log.EndOffsetForEpoch(common).EndOffset;
+        var agreed = ownEnd == Offset.None ? leaderEnd : Offset.Min(leaderEnd, ownEnd);
+        if (leaderEnd != Offset.None && partition.Replica.MayDiscardAcknowledged(agreed) && Log.HasBytesFrom(agreed))
+            KeepFrom = common == Log.LatestEpoch ? Offset.Max(From, agreed) : From;
+        _channel!.Dispose();
+        Become(LeaderCopy.Intact);
     }
 
     /// <summary>The follower waits if it can read more of the range, or if the leader lacks what it needs.</summary>

@@ -12,9 +12,9 @@ namespace Millrace.Broker.Replication;
 /// 2. A replica is replaced only if a majority of all replicas agree on other records. Otherwise nothing says which is
 /// right, and the difference is reported.
 /// </summary>
-/// <param name="replace">Makes a replica fetch everything from an offset again.</param>
-internal sealed class ReplicaComparison(ReplicationSetup setup, ILoop loop, Action<Partition, Offset> replace)
-    : IReplicaComparison
+/// <param name="replace">Makes a replica fetch everything from an offset again, or calls back if it cannot.</param>
+internal sealed class ReplicaComparison(
+    ReplicationSetup setup, ILoop loop, Action<Partition, Offset, Action> replace) : IReplicaComparison
 {
     private const string ReplicasDiffer = "replicas_differ";
 
@@ -24,7 +24,7 @@ internal sealed class ReplicaComparison(ReplicationSetup setup, ILoop loop, Acti
     private readonly HashSet<int> _silent = []; // waiting for their timeouts at every step would stall the pass
     private Instant _asksAllAt;
 
-    public void Compare(Partition replica, ScrubbedRange range, Action<bool> done)
+    public void Compare(Partition replica, ScrubbedRange range, Action<Agreement> done)
     {
         const long silentMs = 60_000;
         if (loop.Steady >= _asksAllAt)
@@ -63,6 +63,7 @@ internal sealed class ReplicaComparison(ReplicationSetup setup, ILoop loop, Acti
             {
                 if (loop.Steady >= timesOutAt)
                     _silent.Add(peer);
+                vote.HasResponse |= found is not null;
                 OnResponse(vote, peer, found?.Digest);
             });
             return;
@@ -70,14 +71,14 @@ internal sealed class ReplicaComparison(ReplicationSetup setup, ILoop loop, Acti
 
         if (vote.Others.Count > 0)
             OnDifference(vote);
-        vote.Done(vote.Others.Count > 0);
+        vote.Done(vote.Others.Count > 0 ? Agreement.Differs : vote.HasResponse ? Agreement.Equal : Agreement.Unknown);
     }
 
     private void OnResponse(Vote vote, int peer, long? digest)
     {
         if (digest == DigestFetch.OnWire(vote.Range.Digest))
         {
-            vote.Done(false);
+            vote.Done(Agreement.Equal);
             return;
         }
 
@@ -96,27 +97,37 @@ internal sealed class ReplicaComparison(ReplicationSetup setup, ILoop loop, Acti
             setup.Log.Error($"{replica.Id.As("partition")} has other records between offsets {range.From.As("from")} "
                 + $"and {(range.End + -1).As("to")} than nodes {nodes.As("nodes")}, which agree. It is copied again "
                 + $"from there.");
-            replace(replica, range.From);
+            replace(replica, range.From, () => loop.Post(() => Report(
+                vote, $"nodes {nodes}, and cannot be copied again before its own are saved",
+                "Free space in its data directory, or repair the disk. Then restart this node.")));
             return;
         }
 
+        Report(
+            vote, $"node {nodes}, and no majority of its replicas says which are right",
+            "Compare them with 'millrace log dump' (docs/operate/replicas.md, Replicas that differ).");
+    }
+
+    private void Report(Vote vote, string others, string remedy)
+    {
+        var (replica, range) = (vote.Replica, vote.Range);
         if (!_foundInPass.Add(replica))
             return;
         if (!_reported.Contains(replica))
             _reported.Add(replica);
         setup.Log.Report(new Problem(
             ReplicasDiffer, ProblemSeverity.Error,
-            $"{replica.Id} has other records between offsets {range.From} and {range.End + -1} than node {nodes}, and "
-            + "no majority of its replicas says which are right.",
-            "Compare them with 'millrace log dump' (docs/operate/replicas.md, Replicas that differ).")
+            $"{replica.Id} has other records between offsets {range.From} and {range.End + -1} than {others}.", remedy)
         {
             Subject = replica.Id.ToString(),
         });
     }
 
     /// <param name="Peers">The replicas that are still to be asked.</param>
-    private sealed record Vote(Partition Replica, ScrubbedRange Range, Queue<int> Peers, Action<bool> Done)
+    private sealed record Vote(Partition Replica, ScrubbedRange Range, Queue<int> Peers, Action<Agreement> Done)
     {
+        public bool HasResponse { get; set; }
+
         /// <summary>The replicas that have another digest.</summary>
         public List<(int Node, long Digest)> Others { get; } = [];
     }

@@ -77,9 +77,10 @@ internal sealed partial class ReplicaFetcher
             return;
         }
 
+        var keepFrom = partition.LeaderCheck.KeepFrom;
         partition.LeaderCheck = null;
         SetState(partition, FollowState.Busy);
-        _setup.DiskWork.Refill(partition);
+        _setup.DiskWork.Refill(partition, keepFrom);
     }
 
     private void SkipDamage(FollowedPartition partition, FetchResponse.PartitionData data)

@@ -12,7 +12,7 @@ internal sealed partial class ReplicaFetcher
     private const string LeaderIsDamaged = "the leader's log is damaged, and waits for a repair from another replica";
 
     private const string CannotSkip = "no in-sync replica can read the records there, which may end an open "
-        + "transaction. Start any replica that is down, or restore the leader's file (docs/operate/replicas.md)";
+        + "transaction. Start any replica that is down, or see docs/operate/durability.md, Restoring";
 
     private const string DoesNotFit = "this log's offsets or leader epochs do not fit the leader's. Stop this node and "
         + "move the partition's folder out of the data directory, so that it is copied again";

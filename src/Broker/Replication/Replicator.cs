@@ -83,17 +83,17 @@ internal sealed class Replicator(
         new ReplicaComparison(setup, directory.Cleaner, ReplaceOutvoted);
 
     /// <summary>The replica's records are valid, and a majority can be wrong, so they are copied first.</summary>
-    private void ReplaceOutvoted(Partition replica, Offset from) => replica.Directory!.Maintenance.Post(() =>
-    {
-        var isUnderWay = replica.Log.LostFrom != Offset.None && replica.Log.LostFrom <= from;
-        if (isUnderWay || from >= replica.Log.LogEndOffset)
-            return;
-        var hasCopy = _work.Try(
-            () => DiscardedRecords.Keep(replica, from, setup.Log), $"The end of {replica.Id}",
-            "can't be copied before it is discarded", "is copied");
-        if (hasCopy)
-            Refill(replica, from);
-    });
+    private void ReplaceOutvoted(Partition replica, Offset from, Action onRefused) =>
+        replica.Directory!.Maintenance.Post(() =>
+        {
+            var isUnderWay = replica.Log.LostFrom != Offset.None && replica.Log.LostFrom <= from;
+            if (isUnderWay || from >= replica.Log.LogEndOffset)
+                return;
+            if (DiscardedRecords.TryKeep(replica, from, _work, setup.Log))
+                Refill(replica, from);
+            else
+                onRefused();
+        });
 
     /// <summary>Makes a replica fetch everything from an offset again, as soon as it is a follower.</summary>
     private void Refill(Partition replica, Offset from)

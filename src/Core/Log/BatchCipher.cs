@@ -119,7 +119,7 @@ internal sealed class BatchCipher
         AesGcm aes = AesOf(ref s_reading, KeyOf(cipher, stored.Bytes), EncryptedBatch.Salt(stored.Bytes));
         return EncryptedBatch.TryDecrypt(stored.Bytes, plain, aes) ? plain : throw new MissingKeyException(
             $"The encrypted batch at offset {stored.BaseOffset} fails authentication: it was altered on disk. "
-            + "Restore the partition from another replica or a backup.");
+            + "Keep the files as they are, and see docs/operate/durability.md, Restoring.");
     }
 
     /// <summary>The data key that the beginning of an encrypted batch names.</summary>
@@ -136,7 +136,8 @@ internal sealed class BatchCipher
         }
 
         throw new MissingKeyException($"The records are encrypted with the data key {DataKeys.Name(id)}, which is "
-            + $"not in {DataKeys.FileName}. Restore that file of the data directory from a backup.");
+            + $"not in {DataKeys.FileName}. Stop the node, and append the lines of a backup's file to it. Do not "
+            + "replace it: it may have newer keys.");
     }
 
     private bool IsOver(Run run, Instant now) => run.Bytes >= MaxRunBytes || IsExpired(run.Key, now);

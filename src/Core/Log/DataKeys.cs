@@ -85,7 +85,8 @@ internal static class DataKeys
         : [];
 
     private static MissingKeyException Missing(byte[]? line, MasterKeys? master) => new(
-        line is null ? $"{FileName} and its copy are damaged. Restore them from a backup."
+        line is null ? $"{FileName} and its copy are damaged. Replace only the damaged line by that of a backup, "
+            + "which may lack newer keys."
         : master is null ? $"{FileName} needs the master key {MasterKeys.IdOf(line)}, and none is configured. "
             + "Set encryption.master.key.file or encryption.master.key."
         : $"{FileName} needs the master key {MasterKeys.IdOf(line)}, and no configured key decrypts it (the current "

@@ -51,15 +51,18 @@ internal sealed partial class PartitionLog
     /// Copies the segments' bytes from an offset, or from a few batches before it, to flushed files of the same names
     /// in another folder of the data directory. Encrypted batches stay encrypted.
     /// </summary>
-    /// <exception cref="IOException">The copy is incomplete.</exception>
+    /// <exception cref="IOException">The copy is incomplete, or would take reserved space.</exception>
     public void CopyFrom(Offset offset, string folder)
     {
         using Lock.Scope maintaining = _maintaining.EnterScope();
         Span<byte> window = stackalloc byte[BatchScanner.WindowSize];
         byte[] buffer = new byte[CopyBytes];
+        List<(Segment Segment, long Start)> parts = [];
         foreach (Segment segment in _segments.Where(it => it.NextOffset > offset))
+            parts.Add((segment, segment.ScanTo(offset, window).Next));
+        Space?.Take(parts.Sum(it => it.Segment.Size - it.Start), isProduced: false);
+        foreach ((Segment segment, long start) in parts)
         {
-            long start = segment.ScanTo(offset, window).Next;
             long size = segment.Size; // A leader may still append.
             string name = segment.Path[(segment.Path.LastIndexOf('/') + 1)..] + ".log";
             using IDiskFile copy = DiskFiles.Replace(_disk, $"{folder}/{name}", []);

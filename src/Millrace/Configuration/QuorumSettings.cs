@@ -74,7 +74,7 @@ internal sealed class QuorumSettings(IReadOnlyDictionary<string, GivenValue> giv
             || !Directory.Exists(Path.Combine(data, MetadataFiles.Folder)))
             return true;
         report.Warn(given[QuorumConfigs.Voters], $"no effect, '{data}' holds the data of a single node, so this node "
-            + "runs alone. Give an empty directory to join that controller's cluster");
+            + "runs alone. Give another directory to join that controller's cluster");
         return false;
     }
 

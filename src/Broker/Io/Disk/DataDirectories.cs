@@ -224,8 +224,8 @@ internal sealed class DataDirectories : IDisposable
         if (listed is [var former, ..] && former.Id != metadata.Id && !Removed.Contains(former.Id))
         {
             throw new DataDirectoryException($"The data directory {former.Path}, which has this node's metadata, is "
-                + "missing, empty or unreadable. Mount it or restore it from a backup. If its data is gone for good, "
-                + $"set {LogDirConfigs.Removed}={former.Id}."
+                + "missing, empty or unreadable. Mount or repair it. If its data is gone for good, put its backup "
+                + $"on a new disk at that path, or set {LogDirConfigs.Removed}={former.Id}."
                 + (isSingleNode ? $" A single node then loses {MetadataLoss}" : ""));
         }
 

@@ -172,7 +172,7 @@ internal sealed class DataDirectory : IDisposable
 
         var clusterId = properties.GetValueOrDefault("cluster.id");
         if (version == "1" && properties.Count > 0 && !IsClusterId(clusterId))
-            throw new DataDirectoryException($"{file} has no valid cluster.id: restore it from a backup.");
+            throw new DataDirectoryException($"{file} has no valid cluster.id: correct that line from a backup.");
         var isComplete = Uuid.TryParse(properties.GetValueOrDefault("directory.id"), out var directoryId)
             && version == "1" && owner is not null;
         if (newClusterId is not null)

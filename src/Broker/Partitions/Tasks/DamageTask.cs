@@ -7,7 +7,7 @@ namespace Millrace.Broker.Partitions.Tasks;
 /// Reports the logs of a data directory whose damage lasts, whichever read has found it. A repair from another replica
 /// usually ends before that. Runs on the maintenance loop, and does not read the disk.
 /// </summary>
-internal sealed class DamageTask(LocalReplicas topics, LogDir directory, Action<Notice> log)
+internal sealed class DamageTask(LocalReplicas topics, LogDir directory, ScrubTask scrub, Action<Notice> log)
 {
     private const string DamagedRecords = "damaged_records";
     private const long IntervalMs = 5000;
@@ -32,7 +32,10 @@ internal sealed class DamageTask(LocalReplicas topics, LogDir directory, Action<
             var isLasting = before.Contains(partition) || partition.Image.Replicas.Length <= 1;
             if (isLasting && partition.Log.KnownDamage is [var first, ..]
                 && _reported.GetValueOrDefault(partition) != first)
+            {
                 Report(partition, _reported[partition] = first);
+                scrub.OnDamage(partition);
+            }
         }
 
         Start();
@@ -42,8 +45,8 @@ internal sealed class DamageTask(LocalReplicas topics, LogDir directory, Action<
         DamagedRecords, ProblemSeverity.Error,
         $"{partition.Id} cannot be read from offset {damage.From} to {damage.End + -1}, in "
         + $"{directory.Path}/{damage.File}, and no in-sync replica has repaired that.",
-        "Start any other replica that is down, or restore the file from a backup (docs/operate/durability.md, "
-        + "Restoring). Check the disk.")
+        "Keep the file as it is, start any other replica that is down, and check the disk. If no replica has the "
+        + "records, see docs/operate/durability.md, Restoring.")
     {
         Subject = partition.Id.ToString(),
     });

@@ -54,8 +54,9 @@ internal sealed class LogDirTasks : IDisposable
             {
                 retention.Start();
                 new DiskSpaceTask(dir, retention, _log).Start();
-                new DamageTask(_topics, dir, _log).Start();
-                new ScrubTask(_topics, dir, _settings, _newComparison?.Invoke(dir), _log).Start();
+                var scrub = new ScrubTask(_topics, dir, _settings, _newComparison?.Invoke(dir), _log);
+                new DamageTask(_topics, dir, scrub, _log).Start();
+                scrub.Start();
             });
             checkpoints.Save();
             checkpoints.Start();

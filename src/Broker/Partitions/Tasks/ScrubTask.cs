@@ -9,7 +9,8 @@ namespace Millrace.Broker.Partitions.Tasks;
 /// Verifies the committed records of a data directory in passes, one log after another, and has each range compared
 /// with the other replicas. The log reports the damage that it finds, which starts a repair. Runs on the cleaner loop.
 /// 1. It reads no more than its rate allows, and saves up no credit.
-/// 2. A pass continues after a restart. While damage is known, a restart begins a new one, which finds it again.
+/// 2. A pass continues after a restart. Problems are kept only in memory, so it first repeats the logs that had one.
+/// 3. A log that had a problem is not passed while no other replica responds, since that would resolve the problem.
 /// </summary>
 /// <param name="comparison">Null on a single node.</param>
 internal sealed class ScrubTask(
@@ -20,6 +21,7 @@ internal sealed class ScrubTask(
     private const long StartDelayMs = 60_000;
 
     private const long SaveMs = 60_000;
+    private const long UnansweredMs = 5000;
     private const long MinPauseMs = 1000;
     private const int MaxStepBytes = 4 << 20;
 
@@ -29,7 +31,10 @@ internal sealed class ScrubTask(
     private readonly long _intervalMs = Math.Min(settings.Long(ScrubConfigs.IntervalMs), long.MaxValue / 4);
     private readonly long _bytesPerSecond = settings.Long(ScrubConfigs.BytesPerSecond);
     private readonly RepeatedWork _work = new(log);
+    private readonly HashSet<TopicPartition> _differing = []; // in this pass
+    private ScrubCheckpoint? _saved;
     private Queue<Partition> _left = [];
+    private int _inOrder; // the last logs of _left, which follow the repeated ones
     private Offset _next;
     private Offset _end; // of the first log that is left, as it was when the pass reached it; None before that
     private Instant _began;
@@ -40,37 +45,61 @@ internal sealed class ScrubTask(
 
     private ScrubCounts Counts => directory.Scrubbed;
 
+    private ScrubCheckpoint Saved => _saved ??= Load() ?? new ScrubCheckpoint(default, null, Offset.Zero);
+
     public void Start()
     {
         if (_intervalMs >= 0)
             Loop.Schedule(Loop.Steady + Math.Min(_intervalMs, StartDelayMs), Resume);
     }
 
-    private void Resume()
+    /// <summary>Has the next start verify a log first, in which another read has found damage. Thread-safe.</summary>
+    public void OnDamage(Partition partition)
+    {
+        if (_intervalMs >= 0)
+            Loop.Post(() => Suspect(partition.Id));
+    }
+
+    private ScrubCheckpoint? Load()
     {
         ScrubCheckpoint? saved = null;
         _work.Try(() => saved = ScrubCheckpoint.Read(directory.Disk), "The scrub's checkpoint", "can't be read", "");
-        if (saved is null)
+        return saved;
+    }
+
+    private void Suspect(TopicPartition id)
+    {
+        if (!Saved.Suspects.Contains(id))
+            Save(Saved with { Suspects = [.. Saved.Suspects, id] });
+    }
+
+    private void Resume()
+    {
+        if (Saved.Partition is { } first)
         {
-            Begin();
+            Begin(Saved.Began, first, Saved.Offset, Saved.Suspects);
         }
-        else if (saved.Partition is not { } first)
+        else if (Saved.Began == default || Saved.Suspects.Count > 0)
         {
-            Counts.LastPass = saved.Began;
-            AwaitNextPass(saved.Began);
+            Begin(Loop.Now, new TopicPartition("", 0), Offset.Zero, Saved.Suspects);
         }
         else
         {
-            Begin(saved.Began, first, saved.Offset);
+            Counts.LastPass = Saved.Began;
+            AwaitNextPass(Saved.Began);
         }
     }
 
-    private void Begin() => Begin(Loop.Now, new TopicPartition("", 0), Offset.Zero);
+    private void Begin() => Begin(Loop.Now, new TopicPartition("", 0), Offset.Zero, repeated: []);
 
-    private void Begin(Instant began, TopicPartition first, Offset offset)
+    private void Begin(Instant began, TopicPartition first, Offset offset, IReadOnlyList<TopicPartition> repeated)
     {
-        _left = new(topics.All.Where(it => it.Directory == directory && !IsBefore(it.Id, first)));
-        _next = _left.TryPeek(out var head) && head.Id == first ? offset : Offset.Zero;
+        var logs = topics.All.Where(it => it.Directory == directory).ToLookup(it => repeated.Contains(it.Id));
+        var inOrder = logs[false].Where(it => !IsBefore(it.Id, first)).ToList();
+        _left = new(logs[true].Concat(inOrder));
+        _inOrder = inOrder.Count;
+        _next = repeated.Count == 0 && _left.TryPeek(out var head) && head.Id == first ? offset : Offset.Zero;
+        _differing.Clear();
         _end = Offset.None;
         _began = began;
         _savesAt = Loop.Steady + SaveMs;
@@ -92,8 +121,8 @@ internal sealed class ScrubTask(
             return;
         }
 
-        if (Loop.Steady >= _savesAt)
-            Save(new ScrubCheckpoint(_began, partition.Id, _next));
+        if (Loop.Steady >= _savesAt && _left.Count <= _inOrder)
+            Save(Saved with { Began = _began, Partition = partition.Id, Offset = _next });
         var from = _next;
         var step = partition.Log.Scrub(from, _end, (int)Math.Min(_bytesPerSecond, MaxStepBytes), partition.Gate);
         Count(partition, from, step);
@@ -104,9 +133,22 @@ internal sealed class ScrubTask(
             return;
         }
 
-        comparison.Compare(partition, new ScrubbedRange(from, step.End, digest), differs =>
+        comparison.Compare(partition, new ScrubbedRange(from, step.End, digest), agreement =>
         {
-            Counts.Differences += differs ? 1 : 0;
+            if (agreement == Agreement.Unknown && Saved.Suspects.Contains(partition.Id))
+            {
+                _next = from;
+                Loop.Schedule(Loop.Steady + UnansweredMs, Step);
+                return;
+            }
+
+            if (agreement == Agreement.Differs)
+            {
+                Counts.Differences++;
+                _differing.Add(partition.Id);
+                Suspect(partition.Id);
+            }
+
             Pause(2 * step.BytesRead);
         });
     }
@@ -163,9 +205,8 @@ internal sealed class ScrubTask(
                 + $"{pass.Differences.As("differences")}.");
         }
 
-        // Findings are kept in memory only, so the next start must look for them again.
-        var hasFindings = pass.Differences > 0 || topics.OpenIn(directory).Any(it => it.Log.KnownDamage.Count > 0);
-        Save(new ScrubCheckpoint(hasFindings ? new Instant(0) : _began, null, Offset.Zero));
+        var damaged = topics.OpenIn(directory).Where(it => it.Log.KnownDamage.Count > 0).Select(it => it.Id);
+        Save(new ScrubCheckpoint(_began, null, Offset.Zero) { Suspects = [.. damaged.Union(_differing)] });
         AwaitNextPass(_began);
     }
 
@@ -178,6 +219,7 @@ internal sealed class ScrubTask(
 
     private void Save(ScrubCheckpoint checkpoint)
     {
+        _saved = checkpoint;
         _savesAt = Loop.Steady + SaveMs;
         _work.Try(
             () => checkpoint.Write(directory.Disk), ScrubCheckpoint.FileName, "can't be written", "is written again");

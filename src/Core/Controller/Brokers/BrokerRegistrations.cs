@@ -29,7 +29,7 @@ internal sealed class BrokerRegistrations(
     {
         ErrorCode.InconsistentClusterId =>
             $"Node {request.BrokerId} belongs to cluster {request.ClusterId}, but the controller to another cluster. "
-            + "Correct controller.quorum.voters, or start the node with an empty data directory.",
+            + "Correct controller.quorum.voters, or give the node another data directory.",
         ErrorCode.ClusterAuthorizationFailed =>
             "The controller denies this node ClusterAction on the cluster. Add the principal that it has on the "
             + "controller listener to super.users on every node; the controller's log names it.",

@@ -44,8 +44,7 @@ internal sealed record DamagedRange(
             : $"an unfinished batch at offset {From} is {what} {place}";
         string remedy = Kind == DamageKind.Cut
             ? "Data that was not yet on stable storage when the machine stopped may be incomplete."
-            : $"Consumers can resume at offset {End}. To restore them, stop the server, then replace the file with a "
-                + "backup; an older backup lacks the newest records (docs/operate/durability.md, Restoring).";
+            : $"Consumers can resume at offset {End}. {Remedies.ForRecords}";
         return $"{partition}: {offsets}. {remedy}";
     }
 }

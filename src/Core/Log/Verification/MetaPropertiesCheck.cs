@@ -7,7 +7,8 @@ namespace Millrace.Core.Log.Verification;
 internal static class MetaPropertiesCheck
 {
     private const string Name = "meta.properties";
-    private const string Advice = "Restore it from a backup; without it the directory belongs to no node.";
+    private const string Advice =
+        "Correct it from a backup of this directory; without it the directory belongs to no node.";
 
     public static void Check(IDisk disk, bool isInUse, FileFindings findings)
     {

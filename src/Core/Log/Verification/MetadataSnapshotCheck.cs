@@ -8,7 +8,7 @@ namespace Millrace.Core.Log.Verification;
 internal static class MetadataSnapshotCheck
 {
     private const string Advice =
-        "Delete it if a newer snapshot or the complete log exists; otherwise restore it from a backup.";
+        "A newer snapshot or the complete log replaces it. If there is neither: " + Remedies.ForMetadata;
 
     public static bool Check(IDisk disk, PartitionFacts facts, FileFindings findings)
     {

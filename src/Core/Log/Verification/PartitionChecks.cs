@@ -50,8 +50,8 @@ internal sealed class PartitionChecks
         findings.Error(isInside ? "batch-gap" : "segment-gap", $"Offsets {first} to {last} are missing"
             + (isDirty ? ", where the log has not been cleaned yet." : " in a topic that is not compacted."),
             isInside
-                ? "Restore them from a backup, unless the topic was compacted earlier."
-                : "A segment may be missing: restore it from a backup.",
+                ? $"They are lost, unless the topic was compacted earlier. {Remedies.ForRecords}"
+                : $"A segment may be missing. {Remedies.ForRecords}",
             Place.At(position, first, last));
     }
 }

@@ -53,6 +53,9 @@ internal sealed record PartitionFacts
 
     public bool IsMetadataLog => Folder == "__cluster_metadata-0";
 
+    /// <summary>What to do if the log has lost records.</summary>
+    public string Remedy => IsMetadataLog ? Remedies.ForMetadata : Remedies.ForRecords;
+
     /// <summary>
     /// The severity of a mismatch between the log and a file derived from it. It is only a warning for the active
     /// segment after an unclean shutdown, because recovery rebuilds those files.

@@ -157,7 +157,7 @@ internal sealed class PartitionVerifier(
         if (bases.Length == 0)
         {
             findings.Of(facts.Folder).Add(facts.RecoveryPoint > 0 ? Severity.Error : Severity.Warning, "no-log",
-                "The folder holds no log file.", facts.RecoveryPoint > 0 ? "Restore it from a backup."
+                "The folder holds no log file.", facts.RecoveryPoint > 0 ? facts.Remedy
                     : facts.IsStray ? StrayAdvice
                     : "The next start creates an empty one.");
             return;
@@ -173,7 +173,7 @@ internal sealed class PartitionVerifier(
         Severity severity = facts.WasClosed ? Severity.Error : Severity.Warning;
         CheckNotPastEnd("recovery-point-offset-checkpoint", facts.RecoveryPoint, end,
             facts.IsInUse ? Severity.Warning : Severity.Error,
-            "Data that was on stable storage is missing: restore it from a backup.");
+            $"Data that was on stable storage is missing. {facts.Remedy}");
         CheckNotPastEnd(OffsetCheckpoint.LogStart, facts.LogStartOffset, end, severity,
             "The whole log counts as deleted; correct the line while the broker is stopped.");
         CheckNotPastEnd(OffsetCheckpoint.HighWatermark, facts.HighWatermark, end, severity,
@@ -216,7 +216,7 @@ internal sealed class PartitionVerifier(
         if (bases is [> 0 and var start, ..] && newest < start)
         {
             findings.Of(facts.Folder).Error("metadata-snapshot", $"The log begins at offset {start}, and no snapshot "
-                + "covers the earlier offsets.", "Restore the folder from a backup.",
+                + "covers the earlier offsets.", Remedies.ForMetadata,
                 Place.Offsets(0, start - 1));
         }
     }

@@ -9,7 +9,7 @@ namespace Millrace.Core.Log.Verification;
 internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segment, IReadOnlySet<string> names)
 {
     private const string MetadataAdvice =
-        "The broker will not start, because metadata would be missing: restore the folder from a backup.";
+        "A single node will not start, because metadata would be missing. " + Remedies.ForMetadata;
 
     private readonly FileFindings _findings = checks.Findings.Of(segment.Path(".log"));
     private readonly LogState _state = checks.State;
@@ -168,8 +168,8 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
             ? MetadataAdvice
             : lastOffset < damage.FirstOffset
             ? "No offset is missing: the bytes are skipped."
-            : "Restore the file from a backup while the broker is stopped. Otherwise reads of these offsets fail, "
-                + $"and consumers can resume at offset {lastOffset + 1}.");
+            : $"Reads of these offsets fail, and consumers can resume at offset {lastOffset + 1}. "
+                + Remedies.ForRecords);
         Forget(damage, lastOffset);
     }
 
@@ -216,7 +216,7 @@ internal sealed class SegmentVerifier(PartitionChecks checks, SegmentFacts segme
             Report(damage, Severity.Error, -1, wasFlushed && facts.IsMetadataLog
                 ? MetadataAdvice
                 : wasFlushed
-                ? $"Data up to offset {facts.RecoveryPoint} was on stable storage: restore it from a backup."
+                ? $"Data up to offset {facts.RecoveryPoint} was on stable storage. {Remedies.ForRecords}"
                 : "The log was closed cleanly: find out what has modified the file since.");
         }
         else

@@ -7,8 +7,9 @@ namespace Millrace.Core.Log.Verification;
 /// </summary>
 internal sealed class TransactionIndexCheck : IDisposable
 {
-    private const string Advice = "Until this is fixed, read_committed consumers may see aborted records. Stop "
-        + "the broker, delete this file, recovery-point-offset-checkpoint and .kafka_cleanshutdown, and start it "
+    private const string Advice = "Until this is fixed, read_committed consumers may see aborted records. First "
+        + "repair every damaged batch in this data directory, because the next steps would truncate a log there. Then "
+        + "stop the broker, delete this file, recovery-point-offset-checkpoint and .kafka_cleanshutdown, and start it "
         + "again to rebuild the file from the log.";
 
     private readonly EntryReader? _entries;

@@ -94,7 +94,7 @@ internal static class MoveCommands
             if (after.Partitions.FirstOrDefault(partition => partition.Replicas.Contains(node)) is { } created)
                 throw Refusal($"{created.Id} was placed on node {node} in the meantime: run the command again.");
             await run.Cluster.Replication.UnregisterAsync(node, run.Cancelled);
-            Console.Error.WriteLine($"Node {node} has left the cluster. Disable its service and delete its data.");
+            Console.Error.WriteLine($"Node {node} has left the cluster. Disable its service.");
         });
 
     private static async Task<ClusterStatus> StatusWithAsync(ClusterRun run, int? node)

@@ -155,7 +155,7 @@ public sealed class MetadataFilesTests
         var refusal = Assert.ThrowsAny<IOException>(() => Open(_disk, recoveryPoint: end));
 
         Assert.Contains($"but was flushed up to {end}", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("Restore the folder from a backup", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Restoring the metadata", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed class MetadataFilesTests
 
         var refusal = Assert.ThrowsAny<IOException>(() => Open(_disk));
 
-        Assert.Contains("Restore __cluster_metadata-0 from a backup", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Restoring the metadata", refusal.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Cutting them off would give its reserve back.</summary>

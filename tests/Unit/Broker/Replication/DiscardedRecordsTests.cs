@@ -8,17 +8,23 @@ namespace Millrace.Unit.Broker.Replication;
 public sealed class DiscardedRecordsTests
 {
     private const string Kind = "records_discarded";
+    private const int FirstBatchLength = 10;
 
     private readonly ReplicatedTopic _topic = new();
 
-    [Fact]
-    public void AcknowledgedRecordsThatAForcedElectionLosesAreKeptAndReportedUntilTheCopyIsRemoved()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void AcknowledgedRecordsThatAForcedElectionLosesAreKeptAndReportedUntilTheCopyIsRemoved(bool isDamaged)
     {
         _topic.Produce(1, "a");
         _topic[3].Kill();
         _topic.AwaitIsr(1, 1, 2);
         _topic.Produce(1, "acknowledged");
+        _topic.AwaitCheckpoints();
         _topic[1].Kill();
+        if (isDamaged)
+            _topic[1].Disk.Flip(ReplicatedTopic.FirstSegment, FirstBatchLength, 1);
         _topic[2].Wipe();
         _topic[2].Start();
         _topic.Restart(3);

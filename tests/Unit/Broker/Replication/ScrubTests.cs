@@ -66,6 +66,59 @@ public sealed class ScrubTests
     }
 
     [Fact]
+    public void ADifferenceIsReportedAgainAfterARestartWhileTheOtherReplicaWasAway()
+    {
+        var topic = new ReplicatedTopic([1, 2]);
+        topic.Produce(1, "a", "b", "c");
+        ChangeSecondRecord(topic, 2);
+        AwaitLine(topic, 2, "(replicas_differ)");
+        topic[1].Stop();
+        topic[2].Stop();
+        topic[2].Log.Clear();
+
+        topic.Restart(2);
+        topic.Cluster.Run(70_000);
+        topic.Restart(1);
+
+        AwaitLine(topic, 2, "(replicas_differ)");
+    }
+
+    [Fact]
+    public void DamageThatAConsumerFindsBetweenPassesIsReportedAgainAfterARestart()
+    {
+        var topic = new ReplicatedTopic([1]);
+        topic.Produce(1, "a", "b", new string('c', 10_000), "d");
+        AwaitPasses(topic, 1);
+        topic[1].Stop();
+        topic[1].Disk.Flip(ReplicatedTopic.FirstSegment, BatchBytes + InARecord, 1);
+        topic.Restart(1);
+        topic.Fetch(1, offset: 1);
+        AwaitLine(topic, 1, "(damaged_records)");
+        topic.Cluster.Run(100);
+        topic[1].Stop();
+        topic[1].Log.Clear();
+
+        topic.Restart(1);
+
+        AwaitLine(topic, 1, "(damaged_records)");
+    }
+
+    [Fact]
+    public void AnOutvotedReplicaLeavesTheReserveAloneAndIsReported()
+    {
+        const int Reserved = 100_000;
+        var topic = new ReplicatedTopic(node => node.Settings["log.dirs.reserved.bytes"] = $"{Reserved}", null, 1);
+        topic.Produce(1, "a", "b", new string('c', 80_000));
+        ChangeSecondRecord(topic, 3);
+        topic[3].Disk.Capacity = topic[3].Disk.Used + Reserved + 20_000;
+
+        AwaitLine(topic, 3, "(replicas_differ)");
+
+        Assert.DoesNotContain(topic[3].Disk.Paths, path => path.StartsWith("discarded/", StringComparison.Ordinal));
+        Assert.Equal(0, topic.Replica(3).Log.Truncations);
+    }
+
+    [Fact]
     public void EncryptionCompactionAndRetentionAreNoDifference()
     {
         var topic = new ReplicatedTopic(

@@ -239,7 +239,7 @@ public sealed class VerificationTests
             return [.. content, .. behind];
         });
         Finding finding = Assert.Single(directory.Verify(), finding => finding.Check == "batch-crc");
-        Assert.StartsWith("The broker will not start", finding.Advice, StringComparison.Ordinal);
+        Assert.StartsWith("A single node will not start", finding.Advice, StringComparison.Ordinal);
     }
 
     [Fact]
