@@ -31,5 +31,12 @@ internal sealed class DataBackup : IDisposable
         await ChildProcess.Run("", "cp", "-a", Copy, directory);
     }
 
+    /// <summary>Replaces one file or folder in the directory of a node that does not run.</summary>
+    public async Task RestoreTo(string directory, string name)
+    {
+        await ChildProcess.Run("", "rm", "-r", Path.Combine(directory, name));
+        await ChildProcess.Run("", "cp", "-a", Path.Combine(Copy, name), directory);
+    }
+
     public void Dispose() => _folder.Delete(recursive: true);
 }

@@ -7,7 +7,7 @@ namespace Millrace.Integration.Chaos;
 
 /// <summary>
 /// Three real nodes with their etcd members under faults, while clients keep a ledger. A pass injects each fault of
-/// MILLRACE_CHAOS_KINDS (default: each kind once) in an order that the seed decides. Passes repeat until there were
+/// MILLRACE_CHAOS_KINDS (default: each short kind) in an order that the seed decides. Passes repeat until there were
 /// MILLRACE_FAULTS of them and MILLRACE_CHAOS_MINUTES have elapsed. The seed does not decide timing.
 /// </summary>
 public sealed class ChaosTests
@@ -20,7 +20,9 @@ public sealed class ChaosTests
         await using var workload = new Workload(cluster);
         try
         {
-            await cluster.Start(movesClocks: kinds.Contains(FaultKind.Clock));
+            await cluster.Start(
+                movesClocks: kinds.Contains(FaultKind.Clock),
+                kinds.Contains(FaultKind.Away) ? LateReplica.Settings : []);
             await workload.Start();
             await workload.Progress();
             await cluster.Settle();
@@ -55,7 +57,7 @@ public sealed class ChaosTests
     }
 
     private static FaultKind[] Kinds(string? list) => string.IsNullOrEmpty(list)
-        ? Enum.GetValues<FaultKind>()
+        ? Array.FindAll(Enum.GetValues<FaultKind>(), kind => kind < FaultKind.Restore)
         : Array.ConvertAll(list.Split(','), name => Enum.TryParse<FaultKind>(name, ignoreCase: true, out var kind)
             ? kind
             : throw new ArgumentException(

@@ -5,13 +5,15 @@ namespace Millrace.Integration.Chaos;
 /// <summary>Creates librdkafka clients in the clients' namespace, with short backoffs.</summary>
 internal sealed class Clients(Network network)
 {
-    public IProducer<Null, string> Producer(string? transactionalId = null)
+    public IProducer<Null, string> Producer(string? transactionalId = null) => Producer<Null>(transactionalId);
+
+    public IProducer<TKey, string> Producer<TKey>(string? transactionalId = null)
     {
         var config = new ProducerConfig(Common())
         {
             EnableIdempotence = true, Acks = Acks.All, LingerMs = 2, TransactionalId = transactionalId,
         };
-        var builder = new ProducerBuilder<Null, string>(config).SetLogHandler((_, _) => { });
+        var builder = new ProducerBuilder<TKey, string>(config).SetLogHandler((_, _) => { });
         return network[Network.Clients].Enter(builder.Build);
     }
 

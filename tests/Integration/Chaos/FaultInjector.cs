@@ -40,6 +40,22 @@ internal enum FaultKind
 
     /// <summary>Each node in turn shuts down cleanly and returns.</summary>
     Rolling,
+
+    /// <summary>A node returns from a copy of its directory. This and the following kinds run only on request.
+    /// </summary>
+    Restore,
+
+    /// <summary>Two nodes return from copies of different times, and an operator rebuilds the quorum.</summary>
+    Majority,
+
+    /// <summary>The metadata of all controllers returns from copies, while the partitions' logs stay.</summary>
+    Metadata,
+
+    /// <summary>A replica of a compacted topic is away for longer than delete.retention.ms.</summary>
+    Away,
+
+    /// <summary>Producers fill all disks, and the nodes restart before an operator deletes the topic.</summary>
+    Full,
 }
 
 /// <summary>Injects one fault into a settled cluster, and undoes it.</summary>
@@ -68,9 +84,14 @@ internal sealed partial class FaultInjector(ChaosCluster cluster, Workload workl
             FaultKind.OneWay => DropOneWay(victim, random),
             FaultKind.Clock => MoveClock(victim, random),
             FaultKind.Rolling => RestartEach(),
+            FaultKind.Restore => new Restores(cluster, workload).OfOne(victim),
+            FaultKind.Majority => new Restores(cluster, workload).OfAllBut(victim),
+            FaultKind.Metadata => new Restores(cluster, workload).OfMetadata(),
+            FaultKind.Away => new LateReplica(cluster).Inject(victim),
+            FaultKind.Full => new FullDisks(cluster, workload).Inject(),
             _ => throw new ArgumentOutOfRangeException(nameof(kind)),
         });
-        return kind is FaultKind.Power or FaultKind.Rolling
+        return kind is FaultKind.Power or FaultKind.Rolling or FaultKind.Metadata or FaultKind.Full
             ? details
             : $"node {victim.Id}{(victim == controller ? " (controller)" : "")}, {details}";
     }

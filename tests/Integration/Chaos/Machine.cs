@@ -49,6 +49,8 @@ internal sealed partial class Machine : IAsyncDisposable
 
     private int? ProcessId { get; set; }
 
+    private string Filler => Path.Combine(_volume.Path, "filler");
+
     public async Task Start()
     {
         await _node.Start();
@@ -91,15 +93,13 @@ internal sealed partial class Machine : IAsyncDisposable
     {
         _volume.CutPower();
         await Kill();
-        await _volume.Unmount();
-        await _volume.Mount();
+        await Remount();
     }
 
     /// <summary>Empties the disk of a killed node. Unmounting waits until its etcd has gone too.</summary>
     public async Task LoseDisk()
     {
-        await _volume.Unmount();
-        await _volume.Mount();
+        await Remount();
         _node.Wipe();
     }
 
@@ -124,9 +124,24 @@ internal sealed partial class Machine : IAsyncDisposable
     {
         await LoseDisk();
         await backup.RestoreTo(Data);
-        await _volume.Unmount();
-        await _volume.Mount();
+        await Remount();
     }
+
+    /// <summary>Like <see cref="Restore"/>, but the partitions' logs stay.</summary>
+    public async Task RestoreMetadata(DataBackup backup)
+    {
+        await Remount();
+        await backup.RestoreTo(Data, "__cluster_metadata-0");
+        await backup.RestoreTo(Data, "quorum.properties");
+        await Remount();
+    }
+
+    /// <summary>Has another file take the disk's space, but for these bytes and the node's reserve of a tenth.
+    /// </summary>
+    public Task Shrink(long bytes) => ChildProcess.Run(
+        "", "fallocate", "-l", $"{_volume.Free - (new DriveInfo(_volume.Path).TotalSize / 10) - bytes}", Filler);
+
+    public void Enlarge() => File.Delete(Filler);
 
     /// <summary>Moves the node's wall clock within a second. etcd reads the kernel's clock directly.</summary>
     public void SetClock(TimeSpan offset)
@@ -141,6 +156,12 @@ internal sealed partial class Machine : IAsyncDisposable
             await Kill();
         await _node.DisposeAsync();
         await _volume.DisposeAsync();
+    }
+
+    private async Task Remount()
+    {
+        await _volume.Unmount();
+        await _volume.Mount();
     }
 
     /// <summary>libfaketime removes its shared memory only at a normal exit.</summary>

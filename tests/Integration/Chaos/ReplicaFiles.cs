@@ -17,7 +17,9 @@ internal static class ReplicaFiles
 
     public static IEnumerable<string> Partitions(IReadOnlyList<Machine> machines) => machines
         .SelectMany(machine => new DirectoryInfo(machine.Data).GetDirectories("*-*"), (_, folder) => folder.Name)
-        .Distinct().Where(name => name != "__cluster_metadata-0");
+        .Distinct()
+        .Where(name => name != "__cluster_metadata-0")
+        .Where(name => !name.StartsWith(ScratchTopic.Prefix, StringComparison.Ordinal));
 
     /// <summary>Replicas may roll segments at different offsets, and a last segment may end in zeros.</summary>
     private static string Digest(string folder)
