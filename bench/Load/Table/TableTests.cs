@@ -13,6 +13,10 @@ public sealed class TableTests
         Guard("single node", () => NodeParts.Run(report, Guard));
         if (Plan.Has("cluster"))
             Note("cluster", await Record.ExceptionAsync(() => ClusterPart.RunAsync(report)));
+        if (Plan.Has("failover"))
+            Note("failover", await Record.ExceptionAsync(() => FailoverPart.RunAsync(report)));
+        if (Plan.Has("scrub"))
+            Note("scrub", await Record.ExceptionAsync(() => ScrubPart.RunAsync(report)));
         if (Plan.Has("cdc"))
             Note("cdc", await Record.ExceptionAsync(() => CdcPart.RunAsync(report)));
         if (Plan.Has("start"))
