@@ -112,7 +112,7 @@ public sealed class RecoveryTests
             await Logs.Write(server.Bootstrap, "secret", "lost");
             await File.WriteAllTextAsync(key, new string('2', 64), TestContext.Current.CancellationToken);
             const string Recover = "cluster recover --data {0} --master-key-file {1} --execute";
-            Assert.NotEqual(0, (await command.Try("", Recover, server.Data, key)).Code);
+            Assert.Contains("A running node", (await command.Try("", Recover, server.Data, key)).Errors, Ordinal);
             await server.Terminate();
             Assert.False(await server.TryStartAgain());
 
@@ -122,7 +122,7 @@ public sealed class RecoveryTests
             await Logs.Write(server.Bootstrap, "secret", "new");
             await command.Run("topic trim secret --before 1 --execute");
             Assert.Equal(["new"], NumberedLoad.Read(server.Bootstrap, "secret", 1)[0]);
-            Assert.True(File.Exists(Path.Combine(server.Data, "encryption.keys.lost-1")));
+            Assert.True(File.Exists(Path.Combine(server.Data, "encryption.keys.1.lost")));
         }
         finally
         {

@@ -39,7 +39,7 @@ internal sealed class LostDataKeys(string directory)
                     + "them with 'millrace topic trim'";
             return new RecoveryStep(
                 "master_key_lost", $"{directory}: {missing.Message}",
-                "The files of the data keys are renamed to *.lost-N, so that the node starts with new keys.", loss)
+                "The files of the data keys are renamed to *.N.lost, so that the node starts with new keys.", loss)
             {
                 IsExecutable = true,
             };
@@ -49,11 +49,15 @@ internal sealed class LostDataKeys(string directory)
     /// <exception cref="IOException">The node runs, or a file cannot be renamed.</exception>
     public void MoveAside()
     {
+        if (DirectoryLock.IsHeld(directory) == true)
+            throw new IOException($"A running node uses {directory}. Stop it, and run this command again.");
         var lockFile = Path.Combine(directory, ".lock");
         using var held =
             File.Exists(lockFile) ? File.Open(lockFile, FileMode.Open, FileAccess.Read, FileShare.None) : null;
         var paths = KeyFiles.Select(name => Path.Combine(directory, name)).ToList();
-        var suffix = Enumerable.Range(1, int.MaxValue).Select(number => $".lost-{number}")
+
+        // A name that ends in a dash and a number would be taken for a partition's.
+        var suffix = Enumerable.Range(1, int.MaxValue).Select(number => $".{number}.lost")
             .First(candidate => !paths.Exists(path => File.Exists(path + candidate)));
         foreach (var path in paths.Where(File.Exists))
             File.Move(path, path + suffix);
