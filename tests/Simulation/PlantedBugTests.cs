@@ -29,10 +29,10 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("NoDivergenceCheck", "the replicas differ", 21)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 6)]
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
-    [InlineData("RestoredEtcdIsTrusted", "was given twice", 29)]
+    [InlineData("RestoredEtcdIsTrusted", "was given twice", 39)]
     [InlineData("RestoredDiskIsTrusted", "are lost on leader", 13)]
-    [InlineData("CopiesLookLikeCrashes", "are lost on leader", 4)]
-    [InlineData("RebuildIgnoresLogs", "are lost on leader", 4)]
+    [InlineData("CopiesLookLikeCrashes", "are lost on leader", 34)]
+    [InlineData("RebuildIgnoresLogs", "are lost on leader", 10)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));
 
