@@ -4,7 +4,6 @@ using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
-using Millrace.Streams.Queries;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 

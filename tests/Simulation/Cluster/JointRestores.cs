@@ -1,6 +1,5 @@
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Core.Controller;
-using Millrace.Shared.Simulated;
 using Millrace.Simulation.Machine;
 
 namespace Millrace.Simulation.Cluster;
