@@ -35,6 +35,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
 
     public bool KeepsAbsentFields => true;
 
+    public bool TakesUnchanged => true;
+
     public bool TakesVerbatim => true;
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
@@ -44,7 +46,7 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
     }
 
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
-        new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log);
+        new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log, context.Found);
 
     public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         IsKeyed(config) ? new JdbcReader(await ConnectAsync(config, cancellation)) : null;

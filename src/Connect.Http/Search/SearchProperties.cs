@@ -23,7 +23,10 @@ internal static class SearchProperties
         new("key.ignore", ConfigType.Boolean, "false",
             "Makes each record a new document with the id topic+partition+offset, and skips deletes."),
         new("topic.key.ignore", ConfigType.List, "", "The topics to which key.ignore=true applies."),
-        new("write.method", ConfigType.String, "insert", "insert replaces a document; upsert keeps the top-level "
+        new("schema.ignore", ConfigType.Boolean, "false",
+            "Leaves it to the server to map new fields. Otherwise the records' schemas give their types."),
+        new("topic.schema.ignore", ConfigType.List, "", "The topics to which schema.ignore=true applies."),
+        new("write.method", ConfigType.String, "insert", "insert replaces a document; upsert keeps the "
             + "fields that the record does not have.", Among("insert", "upsert")) { Aliases = ["index.write.method"] },
         new("behavior.on.null.values", ConfigType.String, "delete", "What a tombstone does.",
             Among("delete", "ignore", "fail")),
@@ -38,7 +41,6 @@ internal static class SearchProperties
 
     public static string? WhyIgnored(string key) => key switch
     {
-        "schema.ignore" or "topic.schema.ignore" => "the index's own mapping or template applies",
         "compact.map.entries" => "maps are always objects",
         "type.name" => "indices have no types",
         "behavior.on.malformed.documents" or "drop.invalid.message" => "errors.tolerance decides",

@@ -11,7 +11,9 @@ internal sealed class SearchSettings
     private const int MaxIdBytes = 512;
     private readonly Dictionary<string, string> _indices = [];
     private readonly HashSet<string> _keyless;
+    private readonly HashSet<string> _unmapped;
     private readonly bool _ignoresKeys;
+    private readonly bool _ignoresSchemas;
     private readonly string _tombstones;
 
     /// <exception cref="ConfigException">A URL or an index is invalid.</exception>
@@ -19,6 +21,8 @@ internal sealed class SearchSettings
     {
         (Config, _keyless) = (config, [.. config.List("topic.key.ignore")]);
         (_ignoresKeys, _tombstones) = (config.Bool("key.ignore"), config.String("behavior.on.null.values"));
+        _unmapped = [.. config.List("topic.schema.ignore")];
+        _ignoresSchemas = config.Bool("schema.ignore");
         if (config.List("connection.url") is not [_, ..] urls || !urls.All(SearchProperties.IsUrl))
             throw new ConfigException("connection.url", null, "must list http or https URLs without a login");
         Nodes = [.. urls.Select(url => new Uri(url.TrimEnd('/') + "/"))];
@@ -48,6 +52,8 @@ internal sealed class SearchSettings
     public bool OwnsIndex(string topic) => !_indices.Any(other => other.Key != topic && other.Value == _indices[topic]);
 
     public bool HasKeys(string topic) => !_ignoresKeys && !_keyless.Contains(topic);
+
+    public bool MapsSchemas(string topic) => !_ignoresSchemas && !_unmapped.Contains(topic);
 
     /// <summary>Whether a record changes nothing.</summary>
     public bool Skips(SinkRecord record) => record.IsTombstone && _tombstones == "fail"

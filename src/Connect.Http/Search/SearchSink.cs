@@ -34,7 +34,7 @@ public sealed class SearchSink : ISink
             var count = (await client.UuidsAsync(index, cancellation)).Count;
             if (count == 0)
                 findings.Add(new Finding("index_missing", $"index {index} does not exist, so the sink creates it",
-                    "to choose its mapping, create the index or a template first")
+                    "to choose its settings or mapping, create the index or a template first")
                 { Severity = Severity.Hint });
             else if (count > 1 && IsKeyed(config))
                 findings.Add(new Finding("index_alias", $"{index} stands for {count} indices, and changes reach only "
@@ -46,7 +46,7 @@ public sealed class SearchSink : ISink
     public Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation)
     {
         var settings = new SearchSettings(context.Config);
-        return Task.FromResult<ISinkTask>(new SearchTask(settings, new SearchClient(settings), context.Log));
+        return Task.FromResult<ISinkTask>(new SearchTask(settings, new SearchClient(settings), context));
     }
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>

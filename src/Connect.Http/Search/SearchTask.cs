@@ -9,9 +9,10 @@ namespace Millrace.Connect.Http.Search;
 /// one. <see cref="DeletedIndex"/> does the same for deleted documents: it is read before each write, for replays, and
 /// after it, for a task that was frozen in between.
 /// </summary>
-internal sealed class SearchTask(SearchSettings settings, SearchClient client, Action<Notice> log) : ISinkTask
+internal sealed class SearchTask(SearchSettings settings, SearchClient client, SinkContext context) : ISinkTask
 {
     private readonly Dictionary<string, (DeletedIndex Deleted, string Topic)> _indices = [];
+    private readonly Dictionary<string, IndexMapping> _mappings = [];
     private readonly HashSet<string> _shared = [];
     private readonly BulkRequest _bulk = new(client);
     private readonly int _bulkBytes = settings.Config.Int("bulk.size.bytes");
@@ -45,10 +46,11 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, A
         {
             var uuid = await client.EnsureAsync(index, null, cancellation);
             _indices[index] = known = (new DeletedIndex(client, settings.Config.String("deleted.index"), uuid), topic);
+            _mappings[index] = new IndexMapping(client, index, context);
         }
         if (known.Topic != topic && settings.HasKeys(topic) && _shared.Add(index))
-            log($"several topics write to index {index.As("index")}. Their keys must differ, because for the same id "
-                + $"the record with the higher offset wins, and not the newer one");
+            context.Log($"several topics write to index {index.As("index")}. Their keys must differ, because for the "
+                + $"same id the record with the higher offset wins, and not the newer one");
         return known.Topic == topic || !settings.Merges ? known.Deleted : throw new ConnectorException(
             $"topics {known.Topic} and {topic} would be merged in index {index}, but their offsets are not comparable",
             "give each topic an index of its own");
@@ -91,6 +93,8 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, A
         var upserts = changes.FindAll(change => change.Record.Kind == ChangeKind.Upsert);
         var outdated = (await deleted.OutdatedAsync(upserts, cancellation)).Select(change => change.Id).ToHashSet();
         upserts.RemoveAll(change => outdated.Contains(change.Id));
+        foreach (var (record, _) in upserts.Where(change => settings.MapsSchemas(change.Record.Topic)))
+            await _mappings[index].PrepareAsync(record, cancellation);
         await deleted.MarkAsync(deletes, cancellation);
         var stored = await ReadStoredAsync(index, upserts, cancellation);
         var merges = settings.Merges;
@@ -100,7 +104,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, A
             if (record.Kind == ChangeKind.Upsert)
             {
                 if (!stored.ContainsKey(id))
-                    Documents.ReportIfPartial(record, log);
+                    Documents.ReportIfPartial(record, context.Log);
                 Documents.Write(record, _bulk.Lines, stored.GetValueOrDefault(id), merges);
                 _bulk.EndLine();
             }

@@ -1,5 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.S3;
+using Millrace.Connect.Sinks;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Config;
 
@@ -78,6 +80,8 @@ internal sealed class JdbcSettings
     public bool KeepsCase { get; }
 
     public TimeZoneInfo Zone { get; }
+
+    public Loss AllowedLosses => _config.AllowedLosses;
 
     public Naming Names { get; }
 

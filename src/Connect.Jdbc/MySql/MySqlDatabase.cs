@@ -24,9 +24,9 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
 
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
-        var table = $"table_schema = {(name.Schema is null ? "DATABASE()" : Dialect.Literal(name.Schema))} "
-            + $"AND table_name = {Dialect.Literal(name.Name)}";
-        var columns = await QueryAsync("SELECT column_name, data_type, column_type, numeric_scale, extra, privileges "
+        var table = Matching(name);
+        var version = await VersionAsync(name, cancellation);
+        var columns = await QueryAsync("SELECT column_name, data_type, column_type, extra, privileges "
             + $"FROM information_schema.columns WHERE {table} ORDER BY ordinal_position", cancellation);
         if (columns.Count == 0)
             return null;
@@ -40,10 +40,11 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
             + $"FROM information_schema.statistics WHERE {table} AND non_unique = 0", cancellation);
         return new Table(name, [.. columns.Select(ColumnOf)])
         {
+            Version = version,
             UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
             Denied = [.. ((string[])["SELECT", "INSERT", "UPDATE"]).Where(
                 right => !columns.Exists(
-                    column => column[5]?.Contains(right, StringComparison.OrdinalIgnoreCase) != false))],
+                    column => column[4]?.Contains(right, StringComparison.OrdinalIgnoreCase) != false))],
         };
     }
 
@@ -66,6 +67,20 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         }
     }
 
+    /// <summary>MODIFY replaces the whole definition, so the rest of it comes from SHOW CREATE TABLE.</summary>
+    public override async Task<string?> AlterStatementAsync(
+        TableName table, Column column, string? type, CancellationToken cancellation)
+    {
+        var start = $"  {Dialect.Quote(column.Name)} {column.Declared}";
+        var created = await QueryAsync($"SHOW CREATE TABLE {Dialect.Quote(table)}", cancellation);
+        if (created[0][1]!.Split('\n').FirstOrDefault(line => line.StartsWith(start, StringComparison.Ordinal))
+            is not { } definition)
+            return null;
+        var rest = definition[start.Length..].TrimEnd(',');
+        return $"ALTER TABLE {Dialect.Quote(table)} MODIFY {Dialect.Quote(column.Name)} "
+            + (type is null ? column.Declared + string.Join(" NULL", rest.Split(" NOT NULL", 2)) : type + rest);
+    }
+
     /// <summary>ON DUPLICATE KEY would update the row that collides in any other unique index.</summary>
     public override bool CanUpsert(Table table, IReadOnlyList<string> keys) =>
         table.UniqueKeys.Count == 1 && table.IsUniqueKey(keys);
@@ -74,6 +89,9 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         await QueryAsync("SELECT @@read_only", cancellation) is [["1" or "ON"]] ? [ReadOnly()] : [];
 
     public override ValueTask DisposeAsync() => _connection.DisposeAsync();
+
+    protected override string VersionQuery(TableName name) => "SELECT column_name, column_type "
+        + $"FROM information_schema.columns WHERE {Matching(name)} ORDER BY ordinal_position";
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
@@ -113,6 +131,8 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
                 running = ExecuteAsync(sql, cancellation);
             }
             await running;
+            if (isOwner)
+                await RequireSameColumnsAsync(steps, cancellation); // the writes have locked the tables' definitions
             await ExecuteAsync(isOwner ? "COMMIT" : "ROLLBACK", cancellation);
             return isOwner;
         }
@@ -149,11 +169,14 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         NamedColumn().Match(e.Message) is { Success: true } at ? at.Groups[1].Value : null)
     { ViolatesNotNull = e.Number is 1048 or 1364 };
 
-    private static Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, MySqlDialect.KindOf(row[1]!))
+    private string Matching(TableName name) =>
+        $"table_schema = {(name.Schema is null ? "DATABASE()" : Dialect.Literal(name.Schema))} "
+        + $"AND table_name = {Dialect.Literal(name.Name)}";
+
+    private Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, Dialect.Parse(row[2]!))
     {
-        Declared = row[2]!,
-        Scale = MySqlDialect.KindOf(row[1]!) is SqlKind.Integer or SqlKind.Decimal ? NumberOf(row[3]) : null,
-        IsComputed = row[4]?.Contains(" GENERATED", StringComparison.Ordinal) == true,
+        IsComputed = row[3]?.Contains(" GENERATED", StringComparison.Ordinal) == true,
+        KeepsType = row[1] == "bigint",
     };
 
     private async Task<int> ExecuteAsync(string sql, CancellationToken cancellation)

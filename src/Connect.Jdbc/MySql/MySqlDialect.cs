@@ -3,6 +3,8 @@ using System.Text;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.MySql;
 
@@ -20,25 +22,6 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
 
     protected override string TableOptions => " ENGINE=InnoDB DEFAULT CHARSET=utf8mb4";
 
-    public static SqlKind KindOf(string type) => type switch
-    {
-        "tinyint" or "smallint" or "mediumint" or "int" or "bigint" or "year" => SqlKind.Integer,
-        "float" or "double" => SqlKind.Float,
-        "decimal" => SqlKind.Decimal,
-        "binary" or "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" => SqlKind.Binary,
-        "char" or "varchar" or "tinytext" or "text" or "mediumtext" or "longtext" => SqlKind.Text,
-        "bit" => SqlKind.Bits,
-        "date" => SqlKind.Date,
-        "time" => SqlKind.Time,
-        "datetime" => SqlKind.Timestamp,
-        "timestamp" => SqlKind.ZonedTimestamp,
-        "json" => SqlKind.Json,
-        "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon"
-            or "geometrycollection" or "geomcollection" => SqlKind.Spatial,
-        "vector" => SqlKind.Vector,
-        _ => SqlKind.Other,
-    };
-
     public override string Quote(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
     public override bool Fits(string name) =>
@@ -48,68 +31,62 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         : $"'{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)
             .Replace("\0", @"\0", StringComparison.Ordinal)}'";
 
-    public override (string Type, SqlKind Kind) TypeOf(RecordField field)
+    public override string TypeOf(RecordField field) => field.Type.Kind switch
     {
-        var (schema, kind) = (field.Schema, field.Kind);
-        return kind switch
-        {
-            SqlKind.Boolean => ("boolean", SqlKind.Integer),
-            SqlKind.Integer when schema.DebeziumName() == "Year" => ("year", kind),
-            SqlKind.Integer => (schema.Type switch
-            {
-                "int8" => "tinyint",
-                "int16" => "smallint",
-                "int32" => "int",
-                _ => "bigint",
-            }, kind),
-            SqlKind.Duration => ("bigint", SqlKind.Integer),
-            SqlKind.Float => (schema.Type, kind),
-            SqlKind.Decimal => (DecimalType(schema, 65, 30, 30), kind),
-            SqlKind.Binary => (field.IsKey ? "varbinary(255)" : "longblob", kind),
-            SqlKind.Bits when schema.Number("length") is int bits and > 0 and <= 64 => ($"bit({bits})", kind),
-            SqlKind.Date => ("date", kind),
-            SqlKind.Time => ("time(6)", kind),
-            SqlKind.Timestamp or SqlKind.ZonedTimestamp => ("datetime(6)", SqlKind.Timestamp), // timestamp ends in 2038
-            SqlKind.Uuid => ("char(36)", SqlKind.Text),
-            SqlKind.ZonedTime or SqlKind.Interval => ("varchar(100)", SqlKind.Text),
-            SqlKind.Spatial => ("geometry", kind),
-            SqlKind.Shape when schema.DebeziumName() == "Point" => ("point", SqlKind.Spatial),
-            SqlKind.Json or SqlKind.Array or SqlKind.Map or SqlKind.Struct or SqlKind.Vector when !field.IsKey =>
-                ("json", SqlKind.Json),
+        LogicalKind.Boolean => "boolean",
+        LogicalKind.Integer when field.Type.Subtype == "Year" => "year",
+        LogicalKind.Integer => field.Type.Bits switch { 8 => "tinyint", 16 => "smallint", 32 => "int", _ => "bigint" },
+        LogicalKind.Duration => "bigint",
+        LogicalKind.Float => field.Type.Bits == 32 ? "float" : "double",
+        LogicalKind.Decimal when field.Schema.Type != "string" => DecimalType(field.Type, 65, 30, 30),
+        LogicalKind.Bytes => field.IsKey ? "varbinary(255)" : "longblob",
+        LogicalKind.Bits when field.Type.Length is > 0 and <= 64 => $"bit({field.Type.Length})",
+        LogicalKind.Date => "date",
+        LogicalKind.Time => "time(6)",
+        LogicalKind.Timestamp or LogicalKind.ZonedTimestamp => "datetime(6)", // timestamp ends in 2038
+        LogicalKind.Uuid => "char(36)",
+        LogicalKind.ZonedTime or LogicalKind.Interval => "varchar(100)",
+        LogicalKind.Geometry => "geometry",
+        LogicalKind.Shape when field.Type.Subtype == "Point" => "point",
+        LogicalKind.Json or LogicalKind.Array or LogicalKind.Map or LogicalKind.Struct or LogicalKind.Vector
+            when !field.IsKey => "json",
+        // Keys that differ in case or in trailing spaces are different rows in the source.
+        _ when field.IsKey => $"varchar({SourceLength(field, 768) ?? 255}) COLLATE "
+            + (isMariaDb ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin"),
+        _ => SourceLength(field, 255) is { } length ? $"varchar({length})" : "longtext",
+    };
 
-            // Keys that differ in case or in trailing spaces are different rows in the source.
-            _ when field.IsKey => ($"varchar({SourceLength(schema, 768) ?? 255}) COLLATE "
-                + (isMariaDb ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin"), SqlKind.Text),
-            _ => (SourceLength(schema, 255) is { } length ? $"varchar({length})" : "longtext", SqlKind.Text),
-        };
-    }
+    /// <summary>A year of one or two digits gets a century, and float(m,d) rounds to d digits.</summary>
+    public override Loss LossOf(DataType from, Value value, DataType to) => to.Kind == LogicalKind.Float
+        ? Fit.Check(from, value, to with { Kind = LogicalKind.Decimal })
+        : Fit.Check(from, value, to with { Range = (1, 99) }) == Loss.None ? Loss.Overflow : Loss.None;
 
-    public override string Adjust(SqlKind column, string text) =>
-        column is SqlKind.ZonedTimestamp or SqlKind.Timestamp ? text.TrimEnd('Z') : text;
+    public override string Adjust(DataType column, string text) =>
+        column.Kind == LogicalKind.ZonedTimestamp ? text.TrimEnd('Z') : text;
 
     /// <summary>Numbers are not quoted, because MySQL compares a string with a number as doubles.</summary>
     public override string Constant(Column column, string text) => column.Kind switch
     {
-        SqlKind.Integer or SqlKind.Decimal or SqlKind.Float => Number(text),
-        SqlKind.Binary => $"X'{text}'",
-        SqlKind.Bits =>
+        LogicalKind.Integer or LogicalKind.Decimal or LogicalKind.Float => Number(text),
+        LogicalKind.Bytes => $"X'{text}'",
+        LogicalKind.Bits =>
             text.All(c => c is '0' or '1') ? $"b'{text}'" : throw new FormatException("the value is not bits"),
-        SqlKind.Spatial when Shapes.Parts(text) is var (srid, wkb) =>
+        LogicalKind.Geometry when Shapes.Parts(text) is var (srid, wkb) =>
             $"X'{BinaryPrimitives.ReverseEndianness(srid):X8}{wkb}'", // the stored form, which has no axis order
-        SqlKind.Vector => $"{(isMariaDb ? "VEC_FromText" : "STRING_TO_VECTOR")}({Literal(text)})",
+        LogicalKind.Vector => $"{(isMariaDb ? "VEC_FromText" : "STRING_TO_VECTOR")}({Literal(text)})",
         _ => Literal(text),
     };
 
     public override string Holds(Column column, string constant) => column switch
     {
         { Type: "char" } => $"{Bytes(Quote(column.Name))} = {Bytes($"RTRIM({constant})")}",
-        { Kind: SqlKind.Text } => $"{Bytes(Quote(column.Name))} = {Bytes(constant)}",
+        { Kind: LogicalKind.String } => $"{Bytes(Quote(column.Name))} = {Bytes(constant)}",
         { Type: "binary" } => $"{Quote(column.Name)} = CAST({constant} AS {column.Declared})",
-        { Kind: SqlKind.Json or SqlKind.Date or SqlKind.Time or SqlKind.Timestamp or SqlKind.ZonedTimestamp } =>
+        { Kind: LogicalKind.Json } or { Logical.IsTemporal: true } =>
             $"{Quote(column.Name)} = CAST({constant} AS "
                 + $"{column.Declared.Replace("timestamp", "datetime", StringComparison.Ordinal)})",
         { Type: "float" } => $"{Quote(column.Name)} = CAST({constant} AS FLOAT)",
-        { Kind: SqlKind.Spatial } => $"HEX({Quote(column.Name)}) = HEX({constant})",
+        { Kind: LogicalKind.Geometry } => $"HEX({Quote(column.Name)}) = HEX({constant})",
         _ => $"{Quote(column.Name)} = {constant}",
     };
 
@@ -117,7 +94,7 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         $"ALTER TABLE {Quote(table)} MODIFY {Quote(column.Name)} {column.Declared} NULL";
 
     public override string Shown(Column column) =>
-        column.Kind is SqlKind.Binary or SqlKind.Bits or SqlKind.Spatial or SqlKind.Vector
+        column.Kind is LogicalKind.Bytes or LogicalKind.Bits or LogicalKind.Geometry or LogicalKind.Vector
             ? $"CONCAT('!', HEX({Quote(column.Name)}))" : $"CONCAT('!', CONVERT({Quote(column.Name)} USING utf8mb4))";
 
     /// <summary>The requests for a step, each of one or several statements.</summary>
@@ -142,6 +119,47 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
             _ => [$"DELETE FROM {table}"], // TRUNCATE would commit
         };
     }
+
+    protected override DataType TypeNamed(string name, int? size, int? scale) => name.Split(' ', '(')[0] switch
+    {
+        "tinyint" or "boolean" => Integer(name, 8),
+        "smallint" => Integer(name, 16),
+        "mediumint" => Integer(name, 24),
+        "int" => Integer(name, 32),
+        "bigint" => Integer(name, 64),
+        "year" => new(LogicalKind.Integer) { Range = (0, 2155), Subtype = name },
+        ("float" or "double") and var word => new(LogicalKind.Float)
+        {
+            Bits = word == "float" ? 32 : 64,
+            Scale = scale,
+            Subtype = scale is null ? null : word,
+        },
+        "decimal" => new(LogicalKind.Decimal) { Precision = size, Scale = scale },
+        "binary" or "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" =>
+            new(LogicalKind.Bytes) { Length = size },
+        "char" or "varchar" or "tinytext" or "text" or "mediumtext" or "longtext" =>
+            new(LogicalKind.String) { Length = size, IsPadded = name == "char" },
+        "bit" => new(LogicalKind.Bits),
+        "date" => new(LogicalKind.Date) { Range = FourDigitYears },
+        "time" => new(LogicalKind.Time) { Scale = size ?? 0 },
+        "datetime" => new(LogicalKind.Timestamp) { Scale = size ?? 0, Range = FourDigitYears },
+        "timestamp" => new(LogicalKind.ZonedTimestamp)
+        {
+            Scale = size ?? 0,
+            Range = (1, isMariaDb ? uint.MaxValue : int.MaxValue),
+        },
+        "json" => new(LogicalKind.Json) { Element = isMariaDb ? null : new(LogicalKind.Float) { Bits = 64 } },
+        "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon"
+            or "geometrycollection" or "geomcollection" => new(LogicalKind.Geometry),
+        "vector" => new(LogicalKind.Vector) { Element = new(LogicalKind.Float) { Bits = 32 } },
+        _ => new(LogicalKind.Other),
+    };
+
+    /// <summary>The largest unsigned numbers do not fit 64 bits with a sign, so they count as decimals.</summary>
+    private static DataType Integer(string name, int bits) =>
+        !name.Contains("unsigned", StringComparison.Ordinal) ? new(LogicalKind.Integer) { Bits = bits }
+        : bits < 64 ? new(LogicalKind.Integer) { Bits = bits + 1, Range = (0, (1L << bits) - 1) }
+        : new(LogicalKind.Decimal) { Precision = 20, Scale = 0 };
 
     private static string Bytes(string text) => $"CAST(CONVERT({text} USING utf8mb4) AS BINARY)";
 

@@ -1,6 +1,7 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Schemas.Types;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Postgres;
@@ -23,16 +24,17 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var table = $"to_regclass({Dialect.Literal(Dialect.Quote(name))})";
+        var version = await VersionAsync(name, cancellation);
         var columns = await QueryAsync($"""
             WITH RECURSIVE c AS (
-              SELECT attnum, attname, atttypid AS type, atttypmod AS mod, attgenerated, attidentity FROM pg_attribute
-              WHERE attrelid = {table} AND attnum > 0 AND NOT attisdropped
-              UNION ALL SELECT attnum, attname, typbasetype, typtypmod, attgenerated, attidentity
-              FROM c JOIN pg_type t ON t.oid = c.type WHERE typtype = 'd')
-            SELECT attname, format_type(type, -1), typname, typcategory, format_type(type, mod),
-              CASE WHEN typname IN ('varchar', 'bpchar') AND mod > 4 THEN mod - 4 END,
-              CASE WHEN typname = 'numeric' AND mod > 4 THEN (((mod - 4) & 2047) # 1024) - 1024 END,
-              attgenerated <> '', attidentity = 'a'
+              SELECT attnum, attname, atttypid AS type, atttypmod AS mod, attgenerated, attidentity, atttypid,
+                attcollation FROM pg_attribute WHERE attrelid = {table} AND attnum > 0 AND NOT attisdropped
+              UNION ALL SELECT attnum, attname, typbasetype, typtypmod, attgenerated, attidentity, atttypid,
+                attcollation FROM c JOIN pg_type t ON t.oid = c.type WHERE typtype = 'd')
+            SELECT attname, format_type(type, -1), typname, typtype, format_type(type, mod),
+              scale(0::money::numeric), atttypid <> type, attgenerated <> '', attidentity = 'a',
+              (SELECT collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation
+                WHERE oid = attcollation AND oid <> typcollation)
             FROM c JOIN pg_type t ON t.oid = c.type WHERE typtype <> 'd' ORDER BY attnum
             """, cancellation);
         if (columns.Count == 0)
@@ -52,6 +54,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             """, cancellation);
         return facts is not [var fact] ? null : new Table(name, [.. columns.Select(ColumnOf)])
         {
+            Version = version,
             UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
             TakesCopy = fact[0] == "t" && !columns.Exists(column => column[2] == "money"),
             Denied = fact[1]?.Split(',') ?? [],
@@ -62,6 +65,12 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND application_name IN "
         + $"({string.Join(", ", owners.Select(Dialect.Literal))})", cancellation);
 
+    public override Task<string?> AlterStatementAsync(
+        TableName table, Column column, string? type, CancellationToken cancellation) =>
+        Task.FromResult(type is null ? Dialect.DropNotNull(table, column)
+            : $"ALTER TABLE {Dialect.Quote(table)} ALTER COLUMN {Dialect.Quote(column.Name)} TYPE {type}"
+                + (column.Collation is { } collation ? $" COLLATE {collation}" : ""));
+
     public override bool CanUpsert(Table table, IReadOnlyList<string> keys) => table.IsUniqueKey(keys);
 
     public override async Task<bool> MayCreateAsync(TableName name, CancellationToken cancellation) => await QueryAsync(
@@ -70,6 +79,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
         await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]] ? [ReadOnly()] : [];
+
+    protected override string VersionQuery(TableName name) =>
+        "SELECT md5(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum)) FROM pg_attribute "
+        + $"WHERE attrelid = to_regclass({Dialect.Literal(Dialect.Quote(name))}) AND attnum > 0 AND NOT attisdropped";
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
@@ -98,7 +111,9 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
                 if (!await TryCopyAsync(step, cancellation))
                     await ExecuteAsync(step, cancellation);
             }
-            await RunAsync("COMMIT", cancellation);
+            // The writes have locked the tables. Changed columns cause a division by zero, which saves a round trip.
+            await RunAsync(string.Concat(TablesOf(steps).Select(table =>
+                $"SELECT 1 / (({VersionQuery(table.Name)}) = '{table.Version}')::int; ")) + "COMMIT", cancellation);
             return true;
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -116,15 +131,24 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     }
 
     /// <summary>The text of money depends on lc_monetary, so it is sent as a number, and never by COPY.</summary>
-    private static Column ColumnOf(string?[] row) => new(row[0]!, row[1]!, PostgresDialect.KindOf(row[2]!, row[3]!))
+    private Column ColumnOf(string?[] row)
     {
-        Type = row[2] == "money" ? "numeric::money" : row[1]!,
-        Declared = row[2] == "money" ? "numeric::money" : row[4]!,
-        MaxLength = NumberOf(row[5]),
-        Scale = NumberOf(row[6]),
-        IsComputed = row[7] == "t",
-        IsIdentity = row[8] == "t",
-    };
+        var isMoney = row[2] == "money";
+        var logical = row[3] switch
+        {
+            _ when isMoney => new DataType(LogicalKind.Decimal) { Scale = NumberOf(row[5]), Label = row[4] },
+            "b" => Dialect.Parse(row[4]!),
+            var form => new DataType(form == "c" ? LogicalKind.Struct : LogicalKind.Other) { Label = row[4] },
+        };
+        return new Column(row[0]!, isMoney ? "numeric::money" : row[1]!, logical)
+        {
+            Declared = isMoney ? "numeric::money" : row[4]!,
+            KeepsType = isMoney || row[6] == "t",
+            IsComputed = row[7] == "t",
+            IsIdentity = row[8] == "t",
+            Collation = row[9],
+        };
+    }
 
     private async Task ExecuteAsync(Step step, CancellationToken cancellation)
     {

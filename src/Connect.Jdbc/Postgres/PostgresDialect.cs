@@ -3,6 +3,7 @@ using System.Text;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Postgres;
 
@@ -16,30 +17,6 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
 
     public override bool FoldsNames => true;
 
-    /// <summary>The kind of a column, by pg_type's name and category.</summary>
-    public static SqlKind KindOf(string type, string category) => (type, category) switch
-    {
-        ("bool", _) => SqlKind.Boolean,
-        ("int2" or "int4" or "int8", _) => SqlKind.Integer,
-        ("float4" or "float8", _) => SqlKind.Float,
-        ("numeric", _) => SqlKind.Decimal,
-        ("bytea", _) => SqlKind.Binary,
-        ("date", _) => SqlKind.Date,
-        ("time", _) => SqlKind.Time,
-        ("timetz", _) => SqlKind.ZonedTime,
-        ("timestamp", _) => SqlKind.Timestamp,
-        ("timestamptz", _) => SqlKind.ZonedTimestamp,
-        ("interval", _) => SqlKind.Interval,
-        ("json" or "jsonb", _) => SqlKind.Json,
-        ("geometry" or "geography", _) => SqlKind.Spatial,
-        ("hstore", _) => SqlKind.Map,
-        (_, "S") => SqlKind.Text,
-        (_, "V") => SqlKind.Bits,
-        (_, "A") => SqlKind.Array,
-        (_, "C") => SqlKind.Struct,
-        _ => SqlKind.Other,
-    };
-
     public override string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
     public override bool Fits(string name) =>
@@ -49,20 +26,52 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
     public override string Literal(string text) =>
         $"E'{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)}'";
 
-    public override (string Type, SqlKind Kind) TypeOf(RecordField field) => TypeOf(field.Schema);
-
-    public override string Adjust(SqlKind column, string text) => column switch
+    public override string TypeOf(RecordField field) => field.Type.Kind switch
     {
-        SqlKind.Binary => @"\x" + text,
+        LogicalKind.Boolean => "boolean",
+        LogicalKind.Integer => field.Type.Bits switch { 64 => "bigint", 32 => "integer", _ => "smallint" },
+        LogicalKind.Float => field.Type.Bits == 32 ? "real" : "double precision",
+        LogicalKind.Decimal => field.Type.Precision is null ? "numeric" : DecimalType(field.Type, 1000, 1000, 0),
+        LogicalKind.Bytes => "bytea",
+        LogicalKind.Bits => field.Type.Length is > 0 and < 1 << 26 ? $"bit({field.Type.Length})" : "varbit",
+        LogicalKind.Date => "date",
+        LogicalKind.Time => "time",
+        LogicalKind.ZonedTime => "timetz",
+        LogicalKind.Timestamp => "timestamp",
+        LogicalKind.ZonedTimestamp => "timestamptz",
+        LogicalKind.Duration or LogicalKind.Interval => "interval",
+        LogicalKind.Uuid => "uuid",
+        LogicalKind.Json => "json",
+        LogicalKind.Xml => "xml",
+        LogicalKind.Shape => field.Type.Subtype!.ToLowerInvariant(),
+        LogicalKind.Geometry => extensionTypes.GetValueOrDefault(field.Type.Subtype!.ToLowerInvariant(), "text"),
+        LogicalKind.Vector when field.Schema.Items is null => extensionTypes.GetValueOrDefault("sparsevec", "text"),
+        LogicalKind.Vector => extensionTypes.GetValueOrDefault(
+            field.Type is { Subtype: "FloatVector", SourceType: not "VECTOR" } ? "halfvec" : "vector",
+            "double precision[]"),
+        LogicalKind.Array when !field.Type.IsInferred => TypeOf(new("", field.Schema.Items!, field.Read)) is var element
+            && (element == "jsonb" || element.EndsWith(']')) ? element : element + "[]",
+        LogicalKind.Array or LogicalKind.Map or LogicalKind.Struct => "jsonb",
+        _ when field.Type.Subtype == "Ltree" => extensionTypes.GetValueOrDefault("ltree", "text"),
+        _ when field.Type.Subtype == "Tsvector" => "tsvector",
+        _ => SourceLength(field, 10_485_760) is { } length ? $"varchar({length})" : "text",
+    };
+
+    public override Loss LossOf(DataType from, Value value, DataType to) =>
+        from.IsTemporal ? PostgresTypes.LossOf(from.ReadInterval(value), to.Subtype) : Loss.Guess;
+
+    public override string Adjust(DataType column, string text) => column.Kind switch
+    {
+        LogicalKind.Bytes => @"\x" + text,
         _ when text.Contains('\0', StringComparison.Ordinal) => throw new FormatException(NoNul),
-        SqlKind.Date or SqlKind.Timestamp or SqlKind.ZonedTimestamp => WithEra(text),
+        LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp => WithEra(text),
         _ => text,
     };
 
     public override string Constant(Column column, string text) => Literal(text);
 
     /// <summary>Compares the types' texts, because json, xml and the geometric types have no equality.</summary>
-    public override string Holds(Column column, string constant) => column.Kind == SqlKind.Decimal
+    public override string Holds(Column column, string constant) => column.Kind == LogicalKind.Decimal
         ? $"{Quote(column.Name)} = {constant}::{column.Declared}"
         : $"{Quote(column.Name)}::text = {constant}::{column.Declared}::text";
 
@@ -97,6 +106,8 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         };
     }
 
+    protected override DataType TypeNamed(string name, int? size, int? scale) => PostgresTypes.Named(name, size, scale);
+
     /// <summary>ISO 8601 has a year 0 and signs, and PostgreSQL has BC.</summary>
     private static string WithEra(string text)
     {
@@ -105,46 +116,5 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         var end = text.IndexOf('-', 1);
         return end < 0 ? text : string.Create(CultureInfo.InvariantCulture,
             $"{1 - long.Parse(text.AsSpan(0, end), CultureInfo.InvariantCulture):0000}{text[end..]} BC");
-    }
-
-    private (string Type, SqlKind Kind) TypeOf(Schema schema)
-    {
-        var (kind, name) = (SqlKinds.Of(schema), schema.DebeziumName());
-        (string, SqlKind) Extension(string type, string otherwise, SqlKind otherKind) =>
-            extensionTypes.TryGetValue(type, out var quoted) ? (quoted, KindOf(type, "U")) : (otherwise, otherKind);
-        return kind switch
-        {
-            SqlKind.Boolean => ("boolean", kind),
-            SqlKind.Integer =>
-                (schema.Type switch { "int64" => "bigint", "int32" => "integer", _ => "smallint" }, kind),
-            SqlKind.Float => (schema.Type == "float" ? "real" : "double precision", kind),
-            SqlKind.Decimal =>
-                (schema.Number("connect.decimal.precision") is null ? "numeric"
-                    : DecimalType(schema, 1000, 1000, 0), kind),
-            SqlKind.Binary => ("bytea", kind),
-            SqlKind.Bits =>
-                (schema.Number("length") is int bits and > 0 and < 1 << 26 ? $"bit({bits})" : "varbit", kind),
-            SqlKind.Date => ("date", kind),
-            SqlKind.Time => ("time", kind),
-            SqlKind.ZonedTime => ("timetz", kind),
-            SqlKind.Timestamp => ("timestamp", kind),
-            SqlKind.ZonedTimestamp => ("timestamptz", kind),
-            SqlKind.Duration or SqlKind.Interval => ("interval", SqlKind.Interval),
-            SqlKind.Uuid => ("uuid", SqlKind.Other),
-            SqlKind.Json => ("json", kind),
-            SqlKind.Xml => ("xml", SqlKind.Other),
-            SqlKind.Shape => (name.ToLowerInvariant(), SqlKind.Other),
-            SqlKind.Spatial => Extension(name.ToLowerInvariant(), "text", SqlKind.Text),
-            SqlKind.Vector when schema.Type == "struct" => Extension("sparsevec", "text", SqlKind.Text),
-            SqlKind.Vector =>
-                Extension(name == "FloatVector" ? "halfvec" : "vector", "double precision[]", SqlKind.Array),
-            SqlKind.Array when !schema.IsInferred && TypeOf(schema.Items!) is var (element, elementKind)
-                && (elementKind != SqlKind.Json || SqlKinds.Of(schema.Items!) == SqlKind.Json) =>
-                (elementKind == SqlKind.Array ? element : element + "[]", kind),
-            SqlKind.Array or SqlKind.Map or SqlKind.Struct => ("jsonb", SqlKind.Json),
-            _ when name == "Ltree" => Extension("ltree", "text", SqlKind.Text),
-            _ when name == "Tsvector" => ("tsvector", SqlKind.Other),
-            _ => (SourceLength(schema, 10_485_760) is { } length ? $"varchar({length})" : "text", SqlKind.Text),
-        };
     }
 }

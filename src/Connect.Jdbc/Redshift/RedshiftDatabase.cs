@@ -22,20 +22,12 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
-        // Redshift folds even quoted names, unless enable_case_sensitive_identifier is on.
-        var (schema, table) =
-            (name.Schema is null ? "current_schema()" : Dialect.Literal(name.Schema), Dialect.Literal(name.Name));
-        var columns = await QueryAsync($"""
-            SELECT a.attname, format_type(a.atttypid, NULL), format_type(a.atttypid, a.atttypmod),
-              CASE WHEN a.atttypid = 1700 AND a.atttypmod > 4 THEN (a.atttypmod - 4) % 65536 END
-            FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-            WHERE LOWER(n.nspname) = LOWER({schema}) AND LOWER(c.relname) = LOWER({table}) AND a.attnum > 0
-              AND NOT a.attisdropped ORDER BY a.attnum
-            """, cancellation);
-        return columns.Count == 0 ? null : new Table(name, [.. columns.Select(ColumnOf)]);
-
-        static Column ColumnOf(string?[] row) =>
-            new(row[0]!, row[1]!, RedshiftDialect.KindOf(row[1]!)) { Declared = row[2]!, Scale = NumberOf(row[3]) };
+        var columns = await QueryAsync(VersionQuery(name), cancellation);
+        return columns.Count == 0 ? null
+            : new Table(name, [.. columns.Select(row => new Column(row[0]!, row[1]!, Dialect.Parse(row[2]!)))])
+            {
+                Version = VersionOf(columns),
+            };
     }
 
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation)
@@ -57,6 +49,15 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         return base.DisposeAsync();
     }
 
+    /// <summary>Redshift folds even quoted names, unless enable_case_sensitive_identifier is on.</summary>
+    protected override string VersionQuery(TableName name) => $"""
+        SELECT a.attname, format_type(a.atttypid, NULL), format_type(a.atttypid, a.atttypmod)
+        FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+        WHERE LOWER(n.nspname) = LOWER({(name.Schema is null ? "current_schema()" : Dialect.Literal(name.Schema))})
+          AND LOWER(c.relname) = LOWER({Dialect.Literal(name.Name)}) AND a.attnum > 0 AND NOT a.attisdropped
+        ORDER BY a.attnum
+        """;
+
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
         await base.ConnectAsync(cancellation);
@@ -69,6 +70,7 @@ internal sealed class RedshiftDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     protected override async Task<bool> TransactAsync(
         IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation)
     {
+        await RequireSameColumnsAsync(steps, cancellation);
         foreach (var (index, step) in steps.Index().Where(step => step.Item.Operation != Operation.Truncate))
             await StageAsync(index, step, cancellation);
 

@@ -1,7 +1,10 @@
 using System.Text;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Redshift;
 
@@ -18,24 +21,6 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
 
     public override bool FoldsNames => true;
 
-    public static SqlKind KindOf(string type) => type switch
-    {
-        "boolean" => SqlKind.Boolean,
-        "smallint" or "integer" or "bigint" => SqlKind.Integer,
-        "real" or "double precision" => SqlKind.Float,
-        "numeric" => SqlKind.Decimal,
-        "binary varying" or "varbyte" => SqlKind.Binary,
-        "character" or "character varying" or "text" => SqlKind.Text,
-        "date" => SqlKind.Date,
-        "time without time zone" => SqlKind.Time,
-        "time with time zone" => SqlKind.ZonedTime,
-        "timestamp without time zone" => SqlKind.Timestamp,
-        "timestamp with time zone" => SqlKind.ZonedTimestamp,
-        "super" => SqlKind.Json,
-        "geometry" => SqlKind.Spatial,
-        _ => SqlKind.Other,
-    };
-
     public static string Stage(int step) => $"millrace_stage{step}";
 
     public static string CreateStage(int step, int columns) => $"CREATE TEMP TABLE {Stage(step)} "
@@ -50,37 +35,33 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
         $"'{(backslashEscapes ? text.Replace(@"\", @"\\", StringComparison.Ordinal) : text)
             .Replace("'", "''", StringComparison.Ordinal)}'";
 
-    public override (string Type, SqlKind Kind) TypeOf(RecordField field)
+    public override string TypeOf(RecordField field) => field.Type.Kind switch
     {
-        var (schema, kind) = (field.Schema, field.Kind);
-        return kind switch
-        {
-            SqlKind.Boolean => ("boolean", kind),
-            SqlKind.Integer =>
-                (schema.Type switch { "int64" => "bigint", "int32" => "integer", _ => "smallint" }, kind),
-            SqlKind.Duration => ("bigint", SqlKind.Integer),
-            SqlKind.Float => (schema.Type == "float" ? "real" : "double precision", kind),
-            SqlKind.Decimal => (DecimalType(schema, 38, 37, 18), kind),
-            SqlKind.Binary => ("varbyte", kind),
-            SqlKind.Date => ("date", kind),
-            SqlKind.Time => ("time", kind),
-            SqlKind.ZonedTime => ("timetz", kind),
-            SqlKind.Timestamp => ("timestamp", kind),
-            SqlKind.ZonedTimestamp => ("timestamptz", kind),
-            SqlKind.Uuid => ("varchar(36)", SqlKind.Text),
+        LogicalKind.Boolean => "boolean",
+        LogicalKind.Integer => field.Type.Bits switch { 64 => "bigint", 32 => "integer", _ => "smallint" },
+        LogicalKind.Duration => "bigint",
+        LogicalKind.Float => field.Type.Bits == 32 ? "real" : "double precision",
+        LogicalKind.Decimal when field.Schema.Type != "string" => DecimalType(field.Type, 38, 37, 18),
+        LogicalKind.Bytes => "varbyte",
+        LogicalKind.Date => "date",
+        LogicalKind.Time => "time",
+        LogicalKind.ZonedTime => "timetz",
+        LogicalKind.Timestamp => "timestamp",
+        LogicalKind.ZonedTimestamp => "timestamptz",
+        LogicalKind.Uuid => "varchar(36)",
+        // Lengths count bytes, of which a character has up to four.
+        _ => $"varchar({4 * SourceLength(field, MaxTextBytes / 4) ?? (field.IsKey ? 1024 : MaxTextBytes)})",
+    };
 
-            // Lengths count bytes, of which a character has up to four.
-            _ => ($"varchar({4 * SourceLength(schema, MaxTextBytes / 4) ?? (field.IsKey ? 1024 : MaxTextBytes)})",
-                SqlKind.Text),
-        };
-    }
+    public override Loss LossOf(DataType from, Value value, DataType to) =>
+        from.IsTemporal ? PostgresTypes.LossOf(from.ReadInterval(value), to.Subtype) : Loss.Guess;
 
-    public override string Adjust(SqlKind column, string text) =>
+    public override string Adjust(DataType column, string text) =>
         text.Contains('\0', StringComparison.Ordinal)
             ? throw new FormatException("Redshift cannot store the character NUL")
         : text.Length > MaxTextBytes / 3 && Encoding.UTF8.GetByteCount(text) > MaxTextBytes
             ? throw new FormatException($"the value's text exceeds Redshift's limit of {MaxTextBytes} bytes")
-        : column == SqlKind.Boolean ? text.ToLowerInvariant() switch
+        : column.Kind == LogicalKind.Boolean ? text.ToLowerInvariant() switch
         {
             "1" or "true" or "t" => "1",
             "0" or "false" or "f" => "0",
@@ -92,8 +73,8 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
 
     public override string Holds(Column column, string constant) => column.Kind switch
     {
-        SqlKind.Json => $"JSON_SERIALIZE({Quote(column.Name)}) = JSON_SERIALIZE({constant})",
-        SqlKind.Spatial => $"ST_AsEWKT({Quote(column.Name)}) = ST_AsEWKT({constant})",
+        LogicalKind.Json => $"JSON_SERIALIZE({Quote(column.Name)}) = JSON_SERIALIZE({constant})",
+        LogicalKind.Geometry => $"ST_AsEWKT({Quote(column.Name)}) = ST_AsEWKT({constant})",
         _ => SameKey(column, Quote(column.Name), constant),
     };
 
@@ -101,10 +82,10 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
 
     public override string Shown(Column column) => "'!' || " + column.Kind switch
     {
-        SqlKind.Boolean => $"CASE WHEN {Quote(column.Name)} THEN 'true' ELSE 'false' END",
-        SqlKind.Binary => $"TO_HEX({Quote(column.Name)})",
-        SqlKind.Json => $"JSON_SERIALIZE({Quote(column.Name)})",
-        SqlKind.Spatial => $"ST_AsEWKT({Quote(column.Name)})",
+        LogicalKind.Boolean => $"CASE WHEN {Quote(column.Name)} THEN 'true' ELSE 'false' END",
+        LogicalKind.Bytes => $"TO_HEX({Quote(column.Name)})",
+        LogicalKind.Json => $"JSON_SERIALIZE({Quote(column.Name)})",
+        LogicalKind.Geometry => $"ST_AsEWKT({Quote(column.Name)})",
         _ => $"CAST({Quote(column.Name)} AS varchar({MaxTextBytes - 1}))",
     };
 
@@ -134,14 +115,22 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
             };
     }
 
+    protected override DataType TypeNamed(string name, int? size, int? scale) => name switch
+    {
+        "binary varying" or "varbyte" => new(LogicalKind.Bytes) { Length = size },
+        "super" => new(LogicalKind.Json),
+        "geography" => new(LogicalKind.Other),
+        _ => PostgresTypes.Named(name, size, scale),
+    };
+
     /// <summary>Text is not cast, because a cast would cut it, whereas the assignment refuses it.</summary>
     private static string Converted(Column column, string text) => column.Kind switch
     {
-        SqlKind.Text => text,
-        SqlKind.Boolean => $"({text} = '1')",
-        SqlKind.Binary => $"FROM_HEX({text})",
-        SqlKind.Json => $"JSON_PARSE({text})",
-        SqlKind.Spatial => $"ST_GeomFromWKB(SPLIT_PART({text}, ';', 2), "
+        LogicalKind.String => text,
+        LogicalKind.Boolean => $"({text} = '1')",
+        LogicalKind.Bytes => $"FROM_HEX({text})",
+        LogicalKind.Json => $"JSON_PARSE({text})",
+        LogicalKind.Geometry => $"ST_GeomFromWKB(SPLIT_PART({text}, ';', 2), "
             + $"CAST(SUBSTRING(SPLIT_PART({text}, ';', 1), 6) AS integer))",
         _ => $"CAST({text} AS {column.Declared})",
     };

@@ -1,4 +1,5 @@
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Jdbc.Sql;
@@ -62,7 +63,19 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// <summary>Reads a table from the catalog; null if it does not exist.</summary>
     public abstract Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation);
 
+    /// <summary>Reads what <see cref="Table.Version"/> is now.</summary>
+    public async Task<string> VersionAsync(TableName name, CancellationToken cancellation) =>
+        VersionOf(await QueryAsync(VersionQuery(name), cancellation));
+
+    /// <summary>The statement that changes one thing about a column; null if the product has none.</summary>
+    /// <param name="type">The column's new type; null to allow NULL instead.</param>
+    public virtual Task<string?> AlterStatementAsync(
+        TableName table, Column column, string? type, CancellationToken cancellation) =>
+        Task.FromResult(type is null ? Dialect.DropNotNull(table, column) : null);
+
     /// <summary>Applies the steps and the offsets in one transaction, or nothing.</summary>
+    /// <exception cref="SinkRecordException">A row is refused, or a table is no longer as the steps know it.
+    /// </exception>
     public Task CommitAsync(IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation) =>
         GuardAsync(async () => await TransactAsync(steps, offsets, cancellation) ? 0
             : throw new SinkUnavailableException($"another task has taken over the partitions in {Place}"), steps);
@@ -86,7 +99,29 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     public bool IsAboutValues(ConnectorException error) =>
         error.InnerException is { } cause && Classify(cause)?.Kind == FailureKind.Poison;
 
+    public bool ViolatesNotNull(SinkRecordException refusal) =>
+        refusal.InnerException is { } cause && Classify(cause)?.ViolatesNotNull == true;
+
     public abstract ValueTask DisposeAsync();
+
+    /// <summary>A query whose result changes with the names and types of a table's columns.</summary>
+    protected abstract string VersionQuery(TableName name);
+
+    protected static string VersionOf(List<string?[]> rows) => string.Join('\0', rows.SelectMany(row => row));
+
+    protected static IEnumerable<Table> TablesOf(IReadOnlyList<Step> steps) =>
+        steps.Select(step => step.Table).DistinctBy(table => (table.Name, table.Version));
+
+    /// <summary>The values were checked against the columns as they were described. Other types may change them.
+    /// </summary>
+    protected async Task RequireSameColumnsAsync(IReadOnlyList<Step> steps, CancellationToken cancellation)
+    {
+        foreach (var table in TablesOf(steps))
+        {
+            if (VersionOf(await RunAsync(VersionQuery(table.Name), cancellation)) != table.Version)
+                throw new SinkRecordException($"the columns of table {table.Name} changed during the write");
+        }
+    }
 
     protected abstract Task ConnectAsync(CancellationToken cancellation);
 

@@ -1,7 +1,9 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Sql;
 
@@ -11,6 +13,9 @@ namespace Millrace.Connect.Jdbc.Sql;
 /// </summary>
 internal abstract partial class SqlDialect
 {
+    /// <summary>The years 1 to 9999, as <see cref="Temporal.Seconds"/>.</summary>
+    public static (long Min, long Max) FourDigitYears => (-62_135_596_800, 253_402_300_799);
+
     public abstract string Product { get; }
 
     /// <summary>Whether a name that is not quoted means its lower-case form.</summary>
@@ -33,11 +38,26 @@ internal abstract partial class SqlDialect
     public abstract string Literal(string text);
 
     /// <summary>The type of the column that is created for a field.</summary>
-    public abstract (string Type, SqlKind Kind) TypeOf(RecordField field);
+    public abstract string TypeOf(RecordField field);
 
-    /// <summary>The last change to the text of a value for a kind of column.</summary>
+    /// <summary>The values of a type, as the catalog or <see cref="TypeOf"/> names it.</summary>
+    public DataType Parse(string declared)
+    {
+        var sizes = Sizes().Match(declared);
+        var name = sizes.Success ? declared.Remove(sizes.Index, sizes.Length) : declared;
+        return TypeNamed(name, Size(1), Size(2)) with { Label = declared };
+
+        int? Size(int at) =>
+            int.TryParse(sizes.Groups[at].ValueSpan, CultureInfo.InvariantCulture, out var size) ? size : null;
+    }
+
+    /// <summary>What a type with a <see cref="DataType.Subtype"/> changes beyond the limits that it shares with others.
+    /// </summary>
+    public virtual Loss LossOf(DataType from, Value value, DataType to) => Loss.None;
+
+    /// <summary>The last change to the text of a value for a type of column.</summary>
     /// <exception cref="FormatException">The database has no such value.</exception>
-    public abstract string Adjust(SqlKind column, string text);
+    public abstract string Adjust(DataType column, string text);
 
     /// <summary>An expression that can be assigned to a column and compared with it, for a value's text.</summary>
     /// <exception cref="FormatException">The text is no value of the column's kind.</exception>
@@ -72,19 +92,21 @@ internal abstract partial class SqlDialect
     public virtual string? DropNotNull(TableName table, Column column) =>
         $"ALTER TABLE {Quote(table)} ALTER COLUMN {Quote(column.Name)} DROP NOT NULL";
 
-    /// <summary>The length that the source's column has, if its connector propagates types.</summary>
-    protected static int? SourceLength(Schema schema, int max) =>
-        schema.Parameter("__debezium.source.column.type")?.ToUpperInvariant()
-            is "VARCHAR" or "NVARCHAR" or "CHAR" or "NCHAR" or "BPCHAR"
-        && schema.Number("__debezium.source.column.length") is int length and > 0 && length <= max ? length : null;
+    /// <param name="name">The type's name without its sizes.</param>
+    /// <param name="size">The first number in its parentheses.</param>
+    /// <param name="scale">The second.</param>
+    protected abstract DataType TypeNamed(string name, int? size, int? scale);
 
-    /// <summary>The decimal type for a schema, within the product's limits.</summary>
-    protected static string DecimalType(Schema schema, int maxPrecision, int maxScale, int defaultScale)
+    /// <summary>The length that the source's column has, if its connector propagates types.</summary>
+    protected static int? SourceLength(RecordField field, int max) =>
+        field.Type is { Kind: LogicalKind.String, Length: { } length } && length <= max ? length : null;
+
+    /// <summary>The decimal type for a field, within the product's limits.</summary>
+    protected static string DecimalType(DataType type, int maxPrecision, int maxScale, int defaultScale)
     {
-        var scale = schema.Number("scale") ?? defaultScale;
-        var precision =
-            Math.Clamp(Math.Max(schema.Number("connect.decimal.precision") ?? maxPrecision, scale), 1, maxPrecision);
-        return $"decimal({precision},{Math.Clamp(scale, 0, maxScale)})";
+        var scale = type.Scale ?? defaultScale;
+        var digits = type.Precision - Math.Min(scale, 0) ?? maxPrecision;
+        return $"decimal({Math.Clamp(Math.Max(digits, scale), 1, maxPrecision)},{Math.Clamp(scale, 0, maxScale)})";
     }
 
     /// <summary>Returns a number's text, which is then safe to write without quotation marks.</summary>
@@ -95,25 +117,28 @@ internal abstract partial class SqlDialect
 
     private string Definition(string name, RecordField field, ValueText text, bool isNewTable)
     {
-        var (type, kind) = TypeOf(field);
+        var type = TypeOf(field);
         if (!field.IsKey && field.HasStandInDefault)
             return $"{Quote(name)} {type} NULL"; // also in a new table, which may still get records without the field
         var isRequired = isNewTable && (field.IsKey || field.Schema is { Optional: false, IsInferred: false });
         var definition = $"{Quote(name)} {type} {(isRequired ? "NOT NULL" : "NULL")}";
         if (field.IsKey || field.Schema.Default is not { } json || field.Schema.Type is "struct" or "array" or "map")
             return definition;
-        var column = new Column(name, type.Split('(', ' ')[0], kind) { Declared = type };
+        var column = new Column(name, type.Split('(', ' ')[0], Parse(type));
         try
         {
-            return text.Of(field.Schema, field.Kind, Value.OfJson(json), column) is { } value
-                && (value.Length > 0 || kind == SqlKind.Text) ? $"{definition} DEFAULT {Default(column, value)}"
-                : definition;
+            return text.Of(field.Schema, Value.OfJson(json), column.Logical) is { } value
+                && (value.Length > 0 || column.Kind == LogicalKind.String)
+                ? $"{definition} DEFAULT {Default(column, value)}" : definition;
         }
         catch (FormatException)
         {
             return definition; // the product has no such value, as MySQL has no infinite date
         }
     }
+
+    [GeneratedRegex(@"\(([0-9]+)(?:,(-?[0-9]+))?\)")]
+    private static partial Regex Sizes();
 
     [GeneratedRegex(@"\A[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?\z")]
     private static partial Regex Numeral();

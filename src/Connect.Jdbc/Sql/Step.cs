@@ -56,7 +56,7 @@ internal sealed class Layout(Table table, RecordField[] fields, Column[] columns
         List<int>? missing = null;
         for (var i = Keys.Count; i < fields.Length; i++)
         {
-            if (record.IsUnavailable(fields[i].Read(record)))
+            if (fields[i].Read(record).IsUnchanged)
                 (missing ??= []).Add(i);
         }
         return missing is null ? this : new Layout(table, Without(fields, missing), Without(columns, missing), text);
@@ -78,24 +78,20 @@ internal readonly record struct Row(SinkRecord Record, Layout Layout)
         {
             for (var i = Layout.Keys.Count; i < Layout.Fields.Length; i++)
             {
-                if (Record.IsUnavailable(Layout.Fields[i].Read(Record))
-                    && Kept?.ContainsKey(Layout.Columns[i].Name) != true)
+                if (Layout.Fields[i].Read(Record).IsUnchanged && Kept?.ContainsKey(Layout.Columns[i].Name) != true)
                     return i;
             }
             return -1;
         }
     }
 
-    /// <summary>The value for a column. The TOAST placeholder stays visible where a column can hold it.</summary>
     /// <exception cref="SinkRecordException">The column is part of the key, and the value is null.</exception>
     public Value ValueAt(int index)
     {
         var field = Layout.Fields[index];
         var value = field.Read(Record);
-        if (field.IsKey)
-            return value.IsNull ? throw Refused(index, "the field is part of the primary key, and is null") : value;
-        var showsPlaceholder = Layout.Columns[index].Kind is SqlKind.Text or SqlKind.Binary && !value.IsUnchanged;
-        return showsPlaceholder || !Record.IsUnavailable(value) ? value : default;
+        return field.IsKey && value.IsNull ? throw Refused(index, "the field is part of the primary key, and is null")
+            : value;
     }
 
     /// <summary>The text for a column; null for NULL.</summary>
@@ -107,23 +103,23 @@ internal readonly record struct Row(SinkRecord Record, Layout Layout)
     public string ConstantAt(int index, SqlDialect dialect) =>
         At(index, dialect, static (dialect, column, text) => dialect.Constant(column, text)) ?? "NULL";
 
-    public SinkRecordException Refused(int index, string reason) => new(reason, Layout.Fields[index].Name, Record);
+    public SinkRecordException Refused(int index, string reason, Exception? cause = null) =>
+        new(reason, Layout.Fields[index].Name, Record, cause);
 
     private string? At<T>(int index, T state, Func<T, Column, string, string> finish)
     {
         var (field, column) = (Layout.Fields[index], Layout.Columns[index]);
         try
         {
-            if (Kept is not null && Record.IsUnavailable(field.Read(Record))
-                && Kept.TryGetValue(column.Name, out var kept))
+            if (Kept is not null && field.Read(Record).IsUnchanged && Kept.TryGetValue(column.Name, out var kept))
                 return kept is null ? null : finish(state, column, kept);
-            return Layout.Text.Of(field.Schema, field.Kind, ValueAt(index), column) is { } text
+            return Layout.Text.Of(field.Schema, ValueAt(index), column.Logical) is { } text
                 ? finish(state, column, text) : null;
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentException
             or System.Text.Json.JsonException)
         {
-            throw Refused(index, e.Message);
+            throw Refused(index, e.Message, e);
         }
     }
 }

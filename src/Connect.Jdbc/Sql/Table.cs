@@ -6,6 +6,9 @@ namespace Millrace.Connect.Jdbc.Sql;
 /// <summary>A target table, as the database's catalog described it.</summary>
 internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
 {
+    /// <summary>Changes with the names and types of the columns.</summary>
+    public required string Version { get; init; }
+
     /// <summary>The column names of each unique index that an upsert can use.</summary>
     public IReadOnlyList<string[]> UniqueKeys { get; init; } = [];
 

@@ -18,11 +18,7 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var quoted = Dialect.Literal(Dialect.Quote(name));
-        var columns = await QueryAsync($"""
-            SELECT name, TYPE_NAME(CASE WHEN system_type_id = 240 THEN user_type_id ELSE system_type_id END),
-              max_length, precision, scale, is_computed, is_identity, collation_name
-            FROM sys.columns WHERE object_id = OBJECT_ID({quoted}) ORDER BY column_id
-            """, cancellation);
+        var columns = await QueryAsync(VersionQuery(name), cancellation);
         if (columns.Count == 0)
             return null;
         var keys = await QueryAsync($"""
@@ -34,9 +30,21 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
             + $"WHERE HAS_PERMS_BY_NAME({quoted}, 'OBJECT', p) = 0", cancellation);
         return new Table(name, [.. columns.Select(ColumnOf)])
         {
+            Version = VersionOf(columns),
             UniqueKeys = [.. keys.GroupBy(key => key[0], key => key[1]!).Select(key => key.ToArray())],
             Denied = [.. denied.Select(row => row[0]!)],
         };
+    }
+
+    /// <summary>ALTER COLUMN resets the collation and whether NULL is allowed, unless it repeats them.</summary>
+    public override async Task<string?> AlterStatementAsync(
+        TableName table, Column column, string? type, CancellationToken cancellation)
+    {
+        var isRequired = type is not null && await QueryAsync(
+            $"SELECT COLUMNPROPERTY(OBJECT_ID({Dialect.Literal(Dialect.Quote(table))}), "
+            + $"{Dialect.Literal(column.Name)}, 'AllowsNull')", cancellation) is [["0"]];
+        return $"ALTER TABLE {Dialect.Quote(table)} ALTER COLUMN {Dialect.Quote(column.Name)} {type ?? column.Declared}"
+            + (column.Collation is { } collation ? $" COLLATE {collation}" : "") + (isRequired ? " NOT NULL" : " NULL");
     }
 
     public override async Task<bool> MayCreateAsync(TableName name, CancellationToken cancellation) => await QueryAsync(
@@ -46,6 +54,12 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
         "SELECT DATABASEPROPERTYEX(DB_NAME(), 'Updateability')", cancellation) is [["READ_ONLY"]] ? [ReadOnly()] : [];
 
     public override ValueTask DisposeAsync() => driver.DisposeAsync();
+
+    protected override string VersionQuery(TableName name) => $"""
+        SELECT name, TYPE_NAME(CASE WHEN system_type_id = 240 THEN user_type_id ELSE system_type_id END),
+          max_length, precision, scale, is_computed, is_identity, collation_name
+        FROM sys.columns WHERE object_id = OBJECT_ID({Dialect.Literal(Dialect.Quote(name))}) ORDER BY column_id
+        """;
 
     protected override Task ConnectAsync(CancellationToken cancellation) => SendAsync(new DriverRequest(
         Settings.Driver.ConnectionString, "SET XACT_ABORT, NOCOUNT, ANSI_WARNINGS ON; SET LOCK_TIMEOUT 60000;"),
@@ -57,6 +71,7 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
     protected override async Task<bool> TransactAsync(
         IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation)
     {
+        await RequireSameColumnsAsync(steps, cancellation);
         foreach (var (index, step) in steps.Index().Where(step => step.Item.Operation != Operation.Truncate))
         {
             List<string?[]> rows =
@@ -103,22 +118,21 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
             NamedColumn().Match(error.Message) is { Success: true } at ? at.Groups[1].Value : null)
         { ViolatesNotNull = response.Number == 515 };
 
-    private static Column ColumnOf(string?[] row)
+    private Column ColumnOf(string?[] row)
     {
-        var (type, bytes, kind) = (row[1]!, NumberOf(row[2]), SqlServerDialect.KindOf(row[1]!));
+        var (type, bytes) = (row[1]!, NumberOf(row[2]));
         var length = bytes is -1 ? null : type is "nchar" or "nvarchar" ? bytes / 2 : bytes;
-        return new Column(row[0]!, type, kind)
+        var declared = type switch
         {
-            Declared = type switch
-            {
-                "char" or "varchar" or "nchar" or "nvarchar" or "binary" or "varbinary" =>
-                    length is null ? $"{type}(max)" : $"{type}({length})",
-                "decimal" or "numeric" => $"{type}({row[3]},{row[4]})",
-                "time" or "datetime2" or "datetimeoffset" => $"{type}({row[4]})",
-                _ => type,
-            },
-            MaxLength = type is "char" or "varchar" or "nchar" or "nvarchar" ? length : null,
-            Scale = kind is SqlKind.Integer or SqlKind.Decimal ? NumberOf(row[4]) : null,
+            "char" or "varchar" or "nchar" or "nvarchar" or "binary" or "varbinary" =>
+                length is null ? $"{type}(max)" : $"{type}({length})",
+            "decimal" or "numeric" => $"{type}({row[3]},{row[4]})",
+            "time" or "datetime2" or "datetimeoffset" => $"{type}({row[4]})",
+            _ => type,
+        };
+        return new Column(row[0]!, type, Dialect.Parse(declared))
+        {
+            KeepsType = type is "money" or "smallmoney",
             IsComputed = row[5] == "1" || type == "timestamp",
             IsIdentity = row[6] == "1",
             Collation = row[7],

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
-using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.SqlServer;
 
@@ -14,29 +14,10 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
     /// <summary>The number of the error that a fenced task's transaction raises.</summary>
     public const int Fenced = 59_001;
 
-    private static readonly Schema AnyDecimal = Schema.Struct("io.debezium.data.VariableScaleDecimal", 1);
 
     public override string Product => "SQL Server";
 
     protected override string AddKeyword => "ADD";
-
-    public static SqlKind KindOf(string type) => type switch
-    {
-        "bit" => SqlKind.Boolean,
-        "tinyint" or "smallint" or "int" or "bigint" => SqlKind.Integer,
-        "real" or "float" => SqlKind.Float,
-        "decimal" or "numeric" or "money" or "smallmoney" => SqlKind.Decimal,
-        "binary" or "varbinary" or "image" => SqlKind.Binary,
-        "char" or "varchar" or "nchar" or "nvarchar" or "text" or "ntext" => SqlKind.Text,
-        "date" => SqlKind.Date,
-        "time" => SqlKind.Time,
-        "datetime" or "datetime2" or "smalldatetime" => SqlKind.Timestamp,
-        "datetimeoffset" => SqlKind.ZonedTimestamp,
-        "json" => SqlKind.Json,
-        "xml" => SqlKind.Xml,
-        "geometry" or "geography" => SqlKind.Spatial,
-        _ => SqlKind.Other,
-    };
 
     public static string Stage(int step) => $"#millrace{step}";
 
@@ -57,38 +38,42 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         is var parts && parts is [var whole] ? $"N'{whole}'"
         : $"(CAST(N'' AS nvarchar(max)) + N'{string.Join("' + N'", parts)}')";
 
-    public override (string Type, SqlKind Kind) TypeOf(RecordField field)
+    public override string TypeOf(RecordField field) => field.Type.Kind switch
     {
-        var (schema, kind) = (field.Schema, field.Kind);
-        return kind switch
-        {
-            SqlKind.Boolean => ("bit", kind),
-            SqlKind.Integer => (schema.Type switch { "int64" => "bigint", "int32" => "int", _ => "smallint" }, kind),
-            SqlKind.Duration => ("bigint", SqlKind.Integer),
-            SqlKind.Float => (schema.Type == "float" ? "real" : "float", kind),
-            SqlKind.Decimal => (DecimalType(schema, 38, 38, 18), kind),
-            SqlKind.Binary or SqlKind.Bits => (field.IsKey ? "varbinary(255)" : "varbinary(max)", SqlKind.Binary),
-            SqlKind.Date => ("date", kind),
-            SqlKind.Time => ("time(7)", kind),
-            SqlKind.Timestamp => ("datetime2(7)", kind),
-            SqlKind.ZonedTimestamp => ("datetimeoffset(7)", kind),
-            SqlKind.Uuid => ("uniqueidentifier", SqlKind.Other),
-            SqlKind.Xml when !field.IsKey => ("xml", kind),
-            SqlKind.Spatial => ("geometry", kind),
-            _ when field.IsKey =>
-                ($"nvarchar({SourceLength(schema, 450) ?? 255}) COLLATE Latin1_General_100_BIN2", SqlKind.Text),
-            _ => (SourceLength(schema, 2000) is { } length ? $"nvarchar({2 * length})" : "nvarchar(max)", SqlKind.Text),
-        };
+        LogicalKind.Boolean => "bit",
+        LogicalKind.Integer => field.Type.Bits switch { 64 => "bigint", 32 => "int", _ => "smallint" },
+        LogicalKind.Duration => "bigint",
+        LogicalKind.Float => field.Type.Bits == 32 ? "real" : "float",
+        LogicalKind.Decimal when field.Schema.Type != "string" => DecimalType(field.Type, 38, 38, 18),
+        LogicalKind.Bytes or LogicalKind.Bits => field.IsKey ? "varbinary(255)" : "varbinary(max)",
+        LogicalKind.Date => "date",
+        LogicalKind.Time => "time(7)",
+        LogicalKind.Timestamp => "datetime2(7)",
+        LogicalKind.ZonedTimestamp => "datetimeoffset(7)",
+        LogicalKind.Uuid => "uniqueidentifier",
+        LogicalKind.Xml when !field.IsKey => "xml",
+        LogicalKind.Geometry => "geometry",
+        _ when field.IsKey => $"nvarchar({SourceLength(field, 450) ?? 255}) COLLATE Latin1_General_100_BIN2",
+        _ => SourceLength(field, 2000) is { } length ? $"nvarchar({2 * length})" : "nvarchar(max)",
+    };
+
+    /// <summary>A smalldatetime has minutes, and a datetime three hundred steps in a second.</summary>
+    public override Loss LossOf(DataType from, Value value, DataType to)
+    {
+        if (Fit.Check(from, value, to) is Loss.Guess or Loss.Infinity)
+            return Loss.None;
+        var time = from.ReadTemporal(value);
+        var isStep = to.Subtype == "datetime" ? time.Nanos / 1_000_000 % 10 is 0 or 3 or 7 : time.Seconds % 60 == 0;
+        return isStep ? Loss.None : Loss.Rounding;
     }
 
-    /// <summary>A conversion would make 0 or 1900 of an empty string, and takes an exponent only for floats.</summary>
-    public override string Adjust(SqlKind column, string text) => column switch
+    /// <summary>A conversion would make 0 or 1900 of an empty string.</summary>
+    public override string Adjust(DataType column, string text) => column.Kind switch
     {
-        SqlKind.Float => Number(text),
-        SqlKind.Integer or SqlKind.Decimal => Plain(text, column == SqlKind.Integer),
-        _ when text.AsSpan().IsWhiteSpace() && (column.IsTemporal() || column == SqlKind.Boolean) =>
+        _ when column.IsNumeric => Number(text),
+        _ when text.AsSpan().IsWhiteSpace() && (column.IsTemporal || column.Kind == LogicalKind.Boolean) =>
             throw new FormatException("the value is empty"),
-        SqlKind.Spatial when Shapes.Parts(text) is var (srid, wkb) => $"{srid:D10}{wkb}",
+        LogicalKind.Geometry when Shapes.Parts(text) is var (srid, wkb) => $"{srid:D10}{wkb}",
         _ => text,
     };
 
@@ -96,18 +81,18 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
 
     public override string Holds(Column column, string constant) => column.Kind switch
     {
-        SqlKind.Spatial => $"{Quote(column.Name)}.STAsBinary() = {constant}.STAsBinary()",
-        SqlKind.Text or SqlKind.Xml or SqlKind.Json => $"{Bytes(Quote(column.Name))} = "
+        LogicalKind.Geometry => $"{Quote(column.Name)}.STAsBinary() = {constant}.STAsBinary()",
+        LogicalKind.String or LogicalKind.Xml or LogicalKind.Json => $"{Bytes(Quote(column.Name))} = "
             + Bytes($"CONVERT({column.Declared}, {constant})"),
-        SqlKind.Binary => $"CONVERT(varbinary(max), {Quote(column.Name)}) = "
+        LogicalKind.Bytes => $"CONVERT(varbinary(max), {Quote(column.Name)}) = "
             + $"CONVERT({(column.Type == "binary" ? column.Declared : "varbinary(max)")}, {constant})",
         _ => $"{Quote(column.Name)} = CONVERT({column.Declared}, {constant})",
     };
 
     public override string Shown(Column column) => "N'!' + " + column.Kind switch
     {
-        SqlKind.Binary => $"CONVERT(nvarchar(max), CONVERT(varbinary(max), {Quote(column.Name)}), 2)",
-        SqlKind.Spatial => $"{Quote(column.Name)}.STAsText()",
+        LogicalKind.Bytes => $"CONVERT(nvarchar(max), CONVERT(varbinary(max), {Quote(column.Name)}), 2)",
+        LogicalKind.Geometry => $"{Quote(column.Name)}.STAsText()",
         _ => $"CONVERT(nvarchar(max), {Quote(column.Name)}) COLLATE DATABASE_DEFAULT",
     };
 
@@ -143,21 +128,41 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
     public string Recovery(IReadOnlyList<Step> steps) => "IF @@TRANCOUNT > 0 ROLLBACK;" + string.Concat(
         steps.Where(SetsIdentity).Select(step => $" SET IDENTITY_INSERT {Quote(step.Table.Name)} OFF;"));
 
-    private static string Bytes(string value) => $"CONVERT(varbinary(max), CONVERT(nvarchar(max), {value}))";
-
-    private static string Plain(string text, bool isInteger)
+    protected override DataType TypeNamed(string name, int? size, int? scale) => name.Split(' ', '(')[0] switch
     {
-        var plain = Number(text).AsSpan().ContainsAny('e', 'E') ? Logical.Text(AnyDecimal, Value.Of(text))! : text;
-        return isInteger && plain.Contains('.') ? plain.TrimEnd('0').TrimEnd('.') : plain;
-    }
+        "bit" => new(LogicalKind.Boolean),
+        "tinyint" => new(LogicalKind.Integer) { Bits = 9, Range = (0, 255) },
+        "smallint" => new(LogicalKind.Integer) { Bits = 16 },
+        "int" => new(LogicalKind.Integer) { Bits = 32 },
+        "bigint" => new(LogicalKind.Integer) { Bits = 64 },
+        "real" => new(LogicalKind.Float) { Bits = 32 },
+        "float" => new(LogicalKind.Float) { Bits = 64 },
+        "decimal" or "numeric" => new(LogicalKind.Decimal) { Precision = size, Scale = scale },
+        "money" or "smallmoney" => new(LogicalKind.Decimal) { Scale = 4 },
+        "binary" or "varbinary" or "image" => new(LogicalKind.Bytes) { Length = size },
+        "char" or "varchar" or "nchar" or "nvarchar" or "text" or "ntext" =>
+            new(LogicalKind.String) { Length = size, IsPadded = name is "char" or "nchar" },
+        "date" => new(LogicalKind.Date) { Range = FourDigitYears },
+        "time" => new(LogicalKind.Time) { Scale = size },
+        "datetime2" => new(LogicalKind.Timestamp) { Scale = size, Range = FourDigitYears },
+        "datetime" => new(LogicalKind.Timestamp) { Scale = 3, Subtype = name },
+        "smalldatetime" => new(LogicalKind.Timestamp) { Scale = 0, Subtype = name },
+        "datetimeoffset" => new(LogicalKind.ZonedTimestamp) { Scale = size, Range = FourDigitYears },
+        "json" => new(LogicalKind.Json),
+        "xml" => new(LogicalKind.Xml),
+        "geometry" or "geography" => new(LogicalKind.Geometry),
+        _ => new(LogicalKind.Other),
+    };
+
+    private static string Bytes(string value) => $"CONVERT(varbinary(max), CONVERT(nvarchar(max), {value}))";
 
     /// <summary>Text and bytes keep their full length, so that the assignment refuses what is too long.</summary>
     private static string Converted(Column column, string text) => column.Kind switch
     {
-        SqlKind.Text => column.Collation is { } collation ? $"({text} COLLATE {collation})" : text,
-        SqlKind.Binary => $"CONVERT(varbinary(max), {text}, 2)",
-        SqlKind.Timestamp => $"CONVERT({column.Declared}, CONVERT(datetime2(7), {text}))",
-        SqlKind.Spatial => $"{column.Type}::STGeomFromWKB(CONVERT(varbinary(max), STUFF({text}, 1, 10, N''), 2), "
+        LogicalKind.String => column.Collation is { } collation ? $"({text} COLLATE {collation})" : text,
+        LogicalKind.Bytes => $"CONVERT(varbinary(max), {text}, 2)",
+        LogicalKind.Timestamp => $"CONVERT({column.Declared}, CONVERT(datetime2(7), {text}))",
+        LogicalKind.Geometry => $"{column.Type}::STGeomFromWKB(CONVERT(varbinary(max), STUFF({text}, 1, 10, N''), 2), "
             + $"CONVERT(int, LEFT({text}, 10)))",
         _ => $"CONVERT({column.Declared}, {text})",
     };

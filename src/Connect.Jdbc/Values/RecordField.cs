@@ -1,13 +1,18 @@
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Values;
 
 /// <summary>A value of a record that becomes a column: a field of its row or key, a header, or a coordinate.</summary>
 internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, Value> Read)
 {
-    public SqlKind Kind { get; } = SqlKinds.Of(Schema);
+    private static readonly Schema UnchangedNames = Schema.String.AsOptional() with { IsInferred = true };
+
+    /// <summary>The type that the field's column should have. JSON's digits are not rounded to a float.</summary>
+    public DataType Type { get; init; } =
+        Schema.Logical is { Kind: LogicalKind.Float, IsInferred: true } ? new(LogicalKind.Decimal) : Schema.Logical;
 
     public bool IsKey { get; init; }
 
@@ -15,8 +20,8 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
     /// Whether the default is the epoch or the nil UUID, which Debezium reports for a function such as now().
     /// </summary>
     public bool HasStandInDefault => Schema.Default is { } json && Value.OfJson(json) is { IsNull: false } value
-        && (Kind == SqlKind.Uuid ? Guid.TryParse(value.Text, out var id) && id == Guid.Empty
-            : Kind is >= SqlKind.Date and <= SqlKind.ZonedTimestamp && Times.IsEpoch(value));
+        && (Type.Kind == LogicalKind.Uuid ? Guid.TryParse(value.Text, out var id) && id == Guid.Empty
+            : Type.Kind is >= LogicalKind.Date and <= LogicalKind.ZonedTimestamp && IsEpoch(value));
 
     /// <summary>The fields of the primary key, for this record and all others with its schemas.</summary>
     /// <exception cref="SinkRecordException">The record does not have them.</exception>
@@ -58,17 +63,29 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
             throw new SinkRecordException("the record's value is not a struct, so it has no columns. Wrap it with the "
                 + "transform HoistField", record: record);
         var keys = KeysOf(settings, record);
-        return
-        [
-            .. keys,
-            .. Members(record, r => r.Row).Where(field =>
-                settings.Includes(record.Topic, field.Name) && !keys.Exists(key => key.Name == field.Name)),
-        ];
+        var topic = record.Topic;
+        Func<string, bool> isWritten = name => settings.Includes(topic, name) && !keys.Exists(key => key.Name == name);
+        var others = Members(record, r => r.Row).Where(field => isWritten(field.Name)).ToList();
+        if (settings.IsKeyed)
+            return [.. keys, .. others];
+
+        // An appended row has no earlier value to keep. The column that says so is needed only with its first value.
+        List<RecordField> all = [.. keys, .. others.Select(field => field with
+        {
+            Read = r => field.Read(r) is { IsUnchanged: false } value ? value : default,
+        })];
+        if (!all.Exists(field => field.Name == SinkRecord.UnchangedColumn))
+            all.Add(new RecordField(SinkRecord.UnchangedColumn, UnchangedNames, r => r.UnchangedFields(isWritten)));
+        return all;
     }
 
     /// <summary>One value that is equal for records of the same key.</summary>
     public static Value KeyOf(IReadOnlyList<RecordField> keys, SinkRecord record) =>
         keys is [var only] ? only.Read(record) : Value.OfItems([.. keys.Select(key => key.Read(record))]);
+
+    private static bool IsEpoch(Value value) => value.Kind == DataKind.Integer ? value.AsInt64 == 0
+        : value.Kind == DataKind.String && Temporal.TryParse(value.Utf8.Span, out var time)
+            && time is { Seconds: 0, Nanos: 0, OffsetSeconds: null or 0 };
 
     private static IEnumerable<RecordField> Members(SinkRecord record, Func<SinkRecord, Struct?> owner) =>
         (owner(record)?.Schema.Fields ?? []).Select(

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Values;
 
@@ -16,7 +17,7 @@ internal static class Shapes
     {
         var details = shape["extensions"].IsNull ? []
             : shape["extensions"].Entries.ToDictionary(entry => entry.Key.Text!, entry => entry.Value.Text);
-        return (isSpatialColumn ? null : details.GetValueOrDefault("type") ?? shape.Schema.DebeziumName()) switch
+        return (isSpatialColumn ? null : details.GetValueOrDefault("type") ?? shape.Schema.Logical.Subtype) switch
         {
             "Point" => $"({shape["x"]},{shape["y"]})",
             "Line" => $"{{{shape["a"]},{shape["b"]},{shape["c"]}}}",

@@ -1,130 +1,214 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Millrace.Connect.Jdbc.Sql;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Values;
 
 /// <summary>
 /// Turns a field's value into the text that a column's type parses: exact numbers, ISO 8601, hexadecimal bytes, JSON
-/// and PostgreSQL's literals. A value that would be misread or rounded throws <see cref="FormatException"/>.
+/// and PostgreSQL's literals. A value that would change throws <see cref="ConversionException"/>, unless its loss is
+/// allowed.
 /// </summary>
 /// <param name="zone">The zone in which an instant is written to a column without one.</param>
-/// <param name="adjust">The dialect's last change to the text for a kind of column.</param>
-internal sealed class ValueText(TimeZoneInfo zone, Func<SqlKind, string, string> adjust)
+internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, Loss allowed)
 {
-    public string? Of(Schema schema, SqlKind kind, Value value, Column column)
+    public string? Of(Schema schema, Value value, DataType to)
     {
         if (value.IsNull)
             return null;
-        if (kind == column.Kind && value.Verbatim is { } verbatim)
-            return verbatim;
-        var text = kind == SqlKind.Array && column.Kind == SqlKind.Array
-            ? adjust(SqlKind.Array, ArrayLiteral(schema, value, column.Type)) : Of(schema, kind, value, column.Kind);
-        if (text.Length > column.MaxLength && text.TrimEnd(' ').EnumerateRunes().Count() > column.MaxLength)
-            throw new FormatException($"the value is too long for the column's type {column.Declared}");
-        if (column.Scale is { } scale && value.Kind != DataKind.Integer && (kind != SqlKind.Float || scale == 0)
-            && text.AsSpan().ContainsAny('.', 'e', 'E') && FractionDigits(text) > scale)
-            throw new FormatException($"the column's type {column.Declared} would round the value");
+        var from = schema.Logical;
+        if (value.Verbatim is { } verbatim)
+            return IsSourceType(from, to) ? verbatim : throw new FormatException(Value.VerbatimProblem);
+        var text = to.Kind switch
+        {
+            LogicalKind.Integer or LogicalKind.Decimal or LogicalKind.Float => NumberText(from, value, to),
+            _ when to.IsTemporal => TimeText(from, value, to),
+            LogicalKind.Bytes => Convert.ToHexString(Bytes(schema, value, to).Span),
+            _ => Checked(schema, value, to, OtherText(schema, value, to)),
+        };
+        if (to.Subtype is not null)
+            Require(from, to, dialect.LossOf(from, value, to));
+        return dialect.Adjust(to, text);
+    }
+
+    /// <summary>Whether a column parses the text that a source database has for a field.</summary>
+    private static bool IsSourceType(DataType from, DataType to) => from.Kind == to.Kind || to.Kind == LogicalKind.Other
+        || (from.Kind, to.Kind) is (LogicalKind.Duration, LogicalKind.Interval)
+        || to is { Kind: LogicalKind.String, Length: null };
+
+    private void Require(DataType from, DataType to, Loss loss)
+    {
+        if ((loss & ~allowed) is var refused and not Loss.None)
+            throw new ConversionException(from, to, refused);
+    }
+
+    private string NumberText(DataType from, Value value, DataType to)
+    {
+        if (from.Kind == LogicalKind.Decimal && to.Kind == LogicalKind.Decimal)
+        {
+            var exact = from.ReadNumber(value);
+            Require(from, to, Fit.Check(exact, to));
+            return exact.ToString();
+        }
+        Fit.Require(from, value, to, allowed);
+        if (value.Kind == DataKind.Boolean)
+            return value.AsBoolean ? "1" : "0";
+        if (value.Kind == DataKind.Integer || (value.Kind == DataKind.Number && to.Kind == LogicalKind.Float))
+            return value.Text!;
+        var number = from.ReadNumber(value);
+        return to.Kind == LogicalKind.Integer ? number.At(0).ToString(CultureInfo.InvariantCulture)
+            : to.Kind == LogicalKind.Float && number.Special is null ? from.Text(value)! : number.ToString();
+    }
+
+    private string TimeText(DataType from, Value value, DataType to)
+    {
+        if (value.Kind is DataKind.Integer or DataKind.Number && !from.IsTemporal)
+            throw new FormatException($"a value of type {from} does not fit type {to}: it is a number without a "
+                + "logical type, so its unit is unknown. Read the topic with schemas, or use TimestampConverter");
+        if (to.Kind == LogicalKind.Interval)
+            return IntervalText(from, value, to);
+        if (!from.IsTemporal && Fit.Check(from, value, to) is var loss and (Loss.Guess or Loss.Mismatch))
+        {
+            Require(from, to, loss);
+            return value.Text!;
+        }
+        var time = from.ReadTemporal(value);
+        if (from.IsInstant && time.Infinity == 0 && to.Kind is LogicalKind.Date or LogicalKind.Timestamp)
+            time = InZone(time.ToUtc());
+        Require(from, to, Fit.Check(time, to));
+        if (time.Infinity != 0 && !to.HasInfinity)
+            time = to.Range is var (min, max) ? new Temporal(to.Kind, time.Infinity < 0 ? min : max, 0, null)
+                : throw new ConversionException(from, to, Loss.Mismatch);
+        var isZoned = to.Kind is LogicalKind.ZonedTime or LogicalKind.ZonedTimestamp;
+        time = time with { Kind = to.Kind, OffsetSeconds = isZoned ? time.OffsetSeconds ?? 0 : null };
+        return (to.Kind == LogicalKind.ZonedTimestamp ? time.ToUtc() : time).ToString();
+    }
+
+    private string IntervalText(DataType from, Value value, DataType to)
+    {
+        // Text such as "1 day" has only one reading, which the database knows.
+        var loss = Fit.Check(from, value, to);
+        Require(from, to, from.IsTemporal ? loss : loss & ~Loss.Guess);
+        return from.Kind == LogicalKind.Interval ? from.ReadInterval(value).ToString()
+            : from.IsTemporal ? from.ReadTemporal(value).ToString() : value.Text!;
+    }
+
+    /// <summary>The local time of an instant in UTC. Years that .NET lacks have the offset of its nearest.</summary>
+    private Temporal InZone(Temporal utc)
+    {
+        var (min, max) = SqlDialect.FourDigitYears;
+        var offset = zone.GetUtcOffset(DateTimeOffset.FromUnixTimeSeconds(Math.Clamp(utc.Seconds, min, max)));
+        return utc with { Seconds = utc.Seconds + (long)offset.TotalSeconds, OffsetSeconds = null };
+    }
+
+    /// <summary>With a guess, JSON without a schema has Base64, and any other text is its own bytes.</summary>
+    private ReadOnlyMemory<byte> Bytes(Schema schema, Value value, DataType to)
+    {
+        var from = schema.Logical;
+        Fit.Require(from, value, to, allowed);
+        return from.Kind switch
+        {
+            LogicalKind.Bytes => value.AsBytes,
+            LogicalKind.Bits => value.AsBytes.ToArray().Reverse().ToArray(), // the event's bytes are little-endian
+            LogicalKind.Geometry or LogicalKind.Shape when value.Struct is { } shape => shape["wkb"].AsBytes,
+            LogicalKind.String when from.IsInferred => value.AsBytes,
+            _ => Encoding.UTF8.GetBytes(Logical.Text(schema, value)!),
+        };
+    }
+
+    private string OtherText(Schema schema, Value value, DataType to) => (schema.Logical.Kind, to.Kind) switch
+    {
+        (LogicalKind.Json or LogicalKind.Map or LogicalKind.Struct, LogicalKind.Map) =>
+            Literals.Hstore(Value.OfJson(Logical.Text(schema, value)!)),
+        (LogicalKind.Boolean, not (LogicalKind.String or LogicalKind.Json)) => value.AsBoolean ? "1" : "0",
+        (LogicalKind.Integer, LogicalKind.Bits) => Convert.ToString(value.AsInt64, 2),
+        (LogicalKind.String, LogicalKind.Json) when schema.IsInferred && !IsJson(value) =>
+            Encoding.UTF8.GetString(value.ToJson()),
+        (LogicalKind.Bits, _) => Literals.Bits(value, schema.Logical.Length),
+        (LogicalKind.Date or LogicalKind.Time or LogicalKind.Timestamp or LogicalKind.Duration, _) =>
+            schema.Logical.ReadTemporal(value) is var time && time.Infinity == 0 && value.Kind == DataKind.String
+                ? value.Text!.TrimEnd('Z') : time.ToString(),
+        (LogicalKind.ZonedTime or LogicalKind.ZonedTimestamp or LogicalKind.Interval, _) => schema.Logical.Text(value)!,
+        (LogicalKind.Geometry or LogicalKind.Shape, not LogicalKind.Json) => Shapes.Text(
+            value.Struct ?? throw new FormatException("the value is not a geometry"), to.Kind == LogicalKind.Geometry),
+        (LogicalKind.Vector, not LogicalKind.Json) when value.Struct is { } sparse => Literals.SparseVector(sparse),
+        (LogicalKind.Array or LogicalKind.Vector, LogicalKind.Array) => ArrayText(schema, value, to.Element),
+        (LogicalKind.Struct, LogicalKind.Struct) => "(" + string.Join(',', value.Struct!.Schema.Fields!.Zip(
+            value.Struct.Values, (field, member) => member.IsNull ? "" : Member(field.Schema, member, null))) + ")",
+        _ => Logical.Text(schema, value)!,
+    };
+
+    /// <summary>Checks the limits of the types for which <see cref="OtherText"/> has made a text.</summary>
+    private string Checked(Schema schema, Value value, DataType to, string text)
+    {
+        var from = schema.Logical;
+        if (to.Kind == LogicalKind.Boolean)
+            Fit.Require(from, value, to, allowed);
+        else if (to.Kind == LogicalKind.String && text.Length > to.Length)
+            Require(from, to, Fit.Check(DataType.Of(null), Value.Of(text), to));
+        else if (to is { Kind: LogicalKind.Json, Element: { } number } && LongNumber().IsMatch(text))
+            Require(from, to, LossOfNumbers(text, number));
+        else if (to is { Kind: not (LogicalKind.Json or LogicalKind.Array), Element: { } element }
+            && value.Kind == DataKind.Array && (from.Kind != LogicalKind.Vector || element.Bits < 32))
+            foreach (var item in value.Items)
+                Require(from, to, Fit.Check(DataType.Of(schema.Items), item, element));
         return text;
     }
 
-    private string Of(Schema schema, SqlKind kind, Value value, SqlKind column) => adjust(column, kind switch
+    /// <summary>Whole numbers of 64 bits are stored as they are, and all others in the given type.</summary>
+    private static Loss LossOfNumbers(string json, DataType to)
     {
-        _ when column == SqlKind.Binary => Convert.ToHexString(Bytes(schema, kind, value).Span),
-        _ when column == SqlKind.Map && kind is SqlKind.Json or SqlKind.Map or SqlKind.Struct => Hstore(
-            Value.OfJson(Logical.Text(schema, value)!)),
-        SqlKind.Boolean => column is SqlKind.Text or SqlKind.Json ? value.Text! : value.AsBoolean ? "1" : "0",
-        SqlKind.Integer when column.IsTemporal() => throw new FormatException("the value is a number without a logical "
-            + "type, so its unit is unknown. Read the topic with schemas, or convert it with TimestampConverter"),
-        SqlKind.Integer when column == SqlKind.Bits => Convert.ToString(value.AsInt64, 2),
-        SqlKind.Text when column.IsNumeric() => value.Text switch
+        var loss = Loss.None;
+        var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(json), new JsonReaderOptions { MaxDepth = 1000 });
+        while (reader.Read())
         {
-            "NAN" => "NaN",
-            "POSITIVE_INFINITY" => "Infinity",
-            "NEGATIVE_INFINITY" => "-Infinity",
-            var text => text!,
-        },
-        SqlKind.Text when column == SqlKind.Json && schema.IsInferred && !IsJson(value) =>
-            Encoding.UTF8.GetString(value.ToJson()),
-        SqlKind.Bits => BitString(schema, value),
-        _ when kind.IsTemporal() => column.IsNumeric() && value.Kind == DataKind.Integer ? value.Text!
-            : Times.Text(schema, kind, value, column, zone),
-        SqlKind.Spatial or SqlKind.Shape when column != SqlKind.Json => Shapes.Text(value.Struct
-            ?? throw new FormatException("the value is not a geometry"), column == SqlKind.Spatial),
-        SqlKind.Vector when value.Struct is { } sparse && column != SqlKind.Json => "{" + string.Join(',',
-            sparse["vector"].Entries.Select(entry => $"{entry.Key}:{entry.Value}")) + $"}}/{sparse["dimensions"]}",
-        SqlKind.Array or SqlKind.Vector when column == SqlKind.Array => ArrayLiteral(schema, value),
-        SqlKind.Struct when column == SqlKind.Struct => "(" + string.Join(',', value.Struct!.Schema.Fields!
-            .Zip(value.Struct.Values, (field, member) => member.IsNull ? "" : Member(field.Schema, member))) + ")",
-        _ => Logical.Text(schema, value)!,
-    });
-
-    private static ReadOnlyMemory<byte> Bytes(Schema schema, SqlKind kind, Value value) => kind switch
-    {
-        SqlKind.Binary => value.AsBytes,
-        SqlKind.Bits => value.AsBytes.ToArray().Reverse().ToArray(), // the event's bytes are little-endian
-        SqlKind.Spatial or SqlKind.Shape when value.Struct is { } shape => shape["wkb"].AsBytes,
-        SqlKind.Text when schema.IsInferred => value.AsBytes,
-        _ => Encoding.UTF8.GetBytes(Logical.Text(schema, value)!),
-    };
-
-    private static int FractionDigits(string text)
-    {
-        var (unscaled, scale) = Logical.Decimal(null, Value.Of(text));
-        var digits = unscaled.ToString(CultureInfo.InvariantCulture);
-        return unscaled.IsZero ? 0 : scale - (digits.Length - digits.TrimEnd('0').Length);
+            if (reader.TokenType == JsonTokenType.Number && !reader.TryGetInt64(out _) && !reader.TryGetUInt64(out _))
+                loss |= Fit.Check(DataType.Of(null), Value.OfJson(reader.ValueSpan.ToArray()), to);
+        }
+        return loss;
     }
 
     private static bool IsJson(Value text)
     {
         try
         {
-            System.Text.Json.JsonDocument.Parse(text.Utf8).Dispose();
+            JsonDocument.Parse(text.Utf8).Dispose();
             return true;
         }
-        catch (System.Text.Json.JsonException)
+        catch (JsonException)
         {
             return false;
         }
     }
 
-    private static string BitString(Schema schema, Value value)
+    private string ArrayText(Schema schema, Value array, DataType? element)
     {
-        const int MaxBits = 83_886_080; // PostgreSQL's limit; Debezium gives a larger length for no limit
-        var bits = string.Concat(value.AsBytes.ToArray().Reverse().Select(b => $"{b:B8}")).TrimStart('0');
-        return bits.PadLeft(schema.Number("length") is int length and > 0 and <= MaxBits ? length : 1, '0');
-    }
-
-    private static string Quoted(string text) =>
-        $"\"{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
-
-    private static string Hstore(Value map) => string.Join(',', map.Entries.Select(
-        entry => $"{Quoted(entry.Key.Text!)}=>{(entry.Value.Text is { } text ? Quoted(text) : "NULL")}"));
-
-    /// <param name="columnType">PostgreSQL's name of the array's type; empty for a member of another value.</param>
-    private string ArrayLiteral(Schema schema, Value array, string columnType = "")
-    {
-        // Events have these elements as geometries and as JSON, which their types do not parse.
-        SqlKind? element = columnType.Split('.')[^1] switch
-        {
-            "lseg[]" or "box[]" or "path[]" or "polygon[]" => SqlKind.Shape,
-            "hstore[]" => SqlKind.Map,
-            _ => null,
-        };
         var items = array.Items.Select(item => item.Kind switch
         {
             DataKind.Null => "NULL",
-            DataKind.Array => ArrayLiteral(schema.Items ?? schema, item, columnType),
+            DataKind.Array when element is not ({ Kind: LogicalKind.Json } or { Element: not null }) =>
+                ArrayText(schema.Items ?? schema, item, element),
             _ => Member(schema.Items ?? Schema.String, item, element),
         });
-        return "{" + string.Join(columnType == "box[]" ? ';' : ',', items) + "}";
+        return "{" + string.Join(element?.Label == "box" ? ';' : ',', items) + "}";
     }
 
-    /// <summary>An element of an array or a composite. Without a column's kind it is taken to have its own.</summary>
-    private string Member(Schema schema, Value value, SqlKind? column = null)
-    {
-        var kind = SqlKinds.Of(schema);
-        return Quoted(Of(schema, kind, value, column ?? kind));
-    }
+    /// <summary>An element of an array or a composite. If its type is unknown, it is taken to be of its own kind.
+    /// </summary>
+    private string Member(Schema schema, Value value, DataType? to) => Literals.Quoted(Of(schema, value,
+        to is { Kind: not LogicalKind.Other } or { Element: not null } ? to : schema.Logical.Kind switch
+        {
+            LogicalKind.Integer or LogicalKind.Float => new DataType(LogicalKind.Other),
+            LogicalKind.Duration => new DataType(LogicalKind.Interval) { HasInfinity = true },
+            var kind => new DataType(kind) { HasInfinity = true },
+        })!);
+
+    /// <summary>Finds each number that a double may not hold.</summary>
+    [GeneratedRegex("[0-9.]{16}|[0-9][eE][+-]?[0-9]{3}")]
+    private static partial Regex LongNumber();
 }

@@ -17,6 +17,9 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     private readonly HashSet<ChangeKind> _reported = [];
     private readonly UnchangedValues _unchanged = new(database);
 
+    /// <summary>The tables as the last plan has seen them, even if it was not completed.</summary>
+    public HashSet<Table> Used { get; } = new(ReferenceEqualityComparer.Instance);
+
     /// <summary>What a record does in the target; null if the settings leave it out.</summary>
     public static Operation? OperationOf(JdbcSettings settings, SinkRecord record) => record.Kind switch
     {
@@ -42,6 +45,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
         var byTable = new OrderedDictionary<TableName, List<Change>>();
         var (last, changes) = (default(Table), new List<Change>());
         _unchanged.BeginBatch();
+        Used.Clear();
         foreach (var record in records)
         {
             var applied = OperationOf(_settings, record);
@@ -56,9 +60,12 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
                 continue;
             if (!ReferenceEquals(layout.Table, last) && !byTable.TryGetValue(layout.Table.Name, out changes))
                 byTable[layout.Table.Name] = changes = [];
-            last = layout.Table;
+            if (!ReferenceEquals(layout.Table, last))
+                Used.Add(last = layout.Table);
             changes.Add(new Change(operation, new Row(record, layout), IsSkipped: applied is null));
         }
+        if (!Used.All(tables.IsLatest))
+            return await PlanAsync(records, cancellation); // a later record has changed the table of an earlier one
         var steps = new List<Step>();
         foreach (var run in byTable.Values.SelectMany(Runs))
             AddSteps(run[0].Operation is Operation.Insert or Operation.Truncate ? run

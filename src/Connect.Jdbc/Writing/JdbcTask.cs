@@ -8,17 +8,23 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// <summary>Writes each batch with its offsets in one transaction of an open session, which it owns.</summary>
 internal sealed class JdbcTask : ISinkTask
 {
+    /// <summary>Each further attempt follows a change of a column.</summary>
+    private const int MaxAttempts = 100;
     private readonly Database _database;
     private readonly IReadOnlyList<TopicPartition> _partitions;
+    private readonly Tables _tables;
     private readonly BatchPlanner _planner;
+    private readonly Widening? _widening;
     private readonly OffsetTable? _offsets;
 
-    public JdbcTask(Database database, IReadOnlyList<TopicPartition> partitions, Action<Notice> log)
+    public JdbcTask(
+        Database database, IReadOnlyList<TopicPartition> partitions, Action<Notice> log, Action<Finding>? found = null)
     {
         (_database, _partitions) = (database, partitions);
-        var tables = new Tables(database, log);
-        _planner = new BatchPlanner(database, tables, log);
-        _offsets = database.Settings.OffsetsTable.Length > 0 ? new OffsetTable(database, tables) : null;
+        _tables = new Tables(database, log) { NewColumns = found is null ? null : new NewColumns(found) };
+        _planner = new BatchPlanner(database, _tables, log);
+        _widening = database.Settings.AddsColumns ? new Widening(database, _tables, log) : null;
+        _offsets = database.Settings.OffsetsTable.Length > 0 ? new OffsetTable(database, _tables) : null;
     }
 
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation) =>
@@ -26,9 +32,24 @@ internal sealed class JdbcTask : ISinkTask
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
-        var steps = await _planner.PlanAsync(batch.Records, cancellation);
-        await _database.CommitAsync(steps, _offsets?.Advance(batch.Ranges), cancellation);
-        _planner.CommitBatch();
+        for (var attempt = 1; ; attempt++)
+        {
+            List<Step> steps = [];
+            try
+            {
+                steps = await _planner.PlanAsync(batch.Records, cancellation);
+                await _database.CommitAsync(steps, _offsets?.Advance(batch.Ranges), cancellation);
+                _planner.CommitBatch();
+                return;
+            }
+            catch (SinkRecordException refusal) when (attempt < MaxAttempts)
+            {
+                var hasChanged = await _tables.RefreshAsync(_planner.Used, cancellation)
+                    || (_widening is not null && await _widening.TryAsync(refusal, steps, cancellation));
+                if (!hasChanged)
+                    throw;
+            }
+        }
     }
 
     public Task SetOffsetsAsync(IReadOnlyDictionary<TopicPartition, long?> offsets, CancellationToken cancellation) =>

@@ -23,7 +23,10 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     private readonly Dictionary<string, TableName> _names = [];
     private readonly HashSet<string> _partiallyKeyed = [];
 
-    public ValueText Text { get; } = new(database.Settings.Zone, database.Dialect.Adjust);
+    public ValueText Text { get; } = new(database.Dialect, database.Settings.Zone, database.Settings.AllowedLosses);
+
+    /// <summary>Receives the findings about columns whose older rows may differ from the source's.</summary>
+    public NewColumns? NewColumns { get; init; }
 
     public TableName OffsetsName => Qualified(TableName.Of(_settings.OffsetsTable.Split('.')));
 
@@ -48,6 +51,25 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                 (record.Row ?? record.Before)?.Schema);
         return _layouts.TryGetValue(shape, out var layout) && !HasUntypedValue(layout, record) ? new(layout)
             : new(BindAnewAsync(record, shape, cancellation));
+    }
+
+    /// <summary>Whether no later description of a table has replaced this one.</summary>
+    public bool IsLatest(Table table) =>
+        !_tables.TryGetValue(table.Name, out var known) || known.Version == table.Version;
+
+    /// <summary>Forgets the tables whose columns have changed. Returns whether there are any.</summary>
+    public async Task<bool> RefreshAsync(IEnumerable<Table> tables, CancellationToken cancellation)
+    {
+        var hasChanged = false;
+        foreach (var table in tables)
+        {
+            if (await database.VersionAsync(table.Name, cancellation) == table.Version)
+                continue;
+            _tables.Remove(table.Name);
+            _layouts.Clear();
+            hasChanged = true;
+        }
+        return hasChanged;
     }
 
     /// <summary>Runs DDL that another task may be running too, and returns the table as it is afterwards.</summary>
@@ -113,6 +135,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             throw new SinkRecordException($"the record has no field for a column of table {name}", record: record);
         if (bound.Find(b => b.Field.IsKey && b.Column is not { IsComputed: false }).Field is { } key)
             throw new SinkRecordException($"table {name} has no writable column for this key field", key.Name, record);
+        if (shape.Operation is Operation.Upsert or Operation.Update)
+            NewColumns?.Bound(table!, record, written.Select(b => b.Column!));
         if (_layouts.Count > MaxCached)
             _layouts.Clear();
         Column[] columns = [.. written.Select(b => b.Column!)];
@@ -146,6 +170,8 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                     $"table {name} has no such column. Set {_settings.EvolveSetting}, or add it: {sql}", field.Name,
                         record);
             ReportStandInDefault(name, column, field);
+            if (_settings.IsKeyed && !field.Schema.IsInferred)
+                NewColumns?.Added(name, column);
         }
         return table;
     }
@@ -175,7 +201,11 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     {
         if (_tables.Count > MaxCached)
             _tables.Clear();
-        return await database.DescribeAsync(name, cancellation) is { } table ? _tables[name] = table : null;
+        if (await database.DescribeAsync(name, cancellation) is not { } table)
+            return null;
+        if (!IsLatest(table))
+            _layouts.Clear();
+        return _tables[name] = table;
     }
 
     private Column? Find(Table table, string name) => table.Columns.FirstOrDefault(column => column.Name == name)

@@ -1,7 +1,9 @@
 using Millrace.Client;
+using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Writing;
 
@@ -37,8 +39,7 @@ internal sealed class UnchangedValues(Database database)
         if (_planned.GetValueOrDefault(record.Partition)?.Key == record.Key.Text)
             return;
         var texts = written?.Kept;
-        var columns = table.Columns.Where(column => column.Kind is SqlKind.Text or SqlKind.Json
-            or SqlKind.Binary or SqlKind.Array or SqlKind.Map or SqlKind.Other).ToList();
+        var columns = table.Columns.Where(MayBeKept).ToList();
         if (texts is null && isStored && columns.Count > 0 && await QueryAsync(
             Select(string.Join(", ", columns.Select(database.Dialect.Shown)), delete), cancellation) is [var stored])
             texts = columns.Zip(stored).ToDictionary(pair => pair.First.Name, pair => pair.Second?[1..]);
@@ -68,6 +69,14 @@ internal sealed class UnchangedValues(Database database)
     public static SinkRecordException Refusal(Row row) => row.Refused(row.FirstUnknown,
         "the record stands for an unchanged TOAST value, but the table has no row to keep it from. Set REPLICA "
         + "IDENTITY FULL on the source table, and have the source send the row again with an incremental snapshot");
+
+    /// <summary>Whether a column may have a large value, whose text the database reads back as it was.</summary>
+    private bool MayBeKept(Column column) => column.Kind switch
+    {
+        LogicalKind.String or LogicalKind.Json or LogicalKind.Bytes or LogicalKind.Other => true,
+        LogicalKind.Boolean or LogicalKind.Integer or LogicalKind.Float => false,
+        _ => !column.Logical.IsTemporal && database.Settings.Url.Product == Product.Postgres,
+    };
 
     private static string? Header(SinkRecord record, string name) =>
         record.Headers.LastOrDefault(header => header.Name == name)?.Value.Text;

@@ -30,7 +30,7 @@ public static class Documents
 
     /// <summary>Writes a record's row. An unchanged field has its stored value, or is left out.</summary>
     /// <param name="stored">The members of the stored document.</param>
-    /// <param name="merges">Whether stored members that the row does not have are kept.</param>
+    /// <param name="merges">Whether stored members that the row does not have are kept, also in inner objects.</param>
     public static void Write(
         SinkRecord record, JsonOutput output, IReadOnlyDictionary<string, Value>? stored = null, bool merges = false)
     {
@@ -40,10 +40,14 @@ public static class Documents
         for (var i = 0; i < row.Values.Count; i++)
         {
             var field = row.Schema.Fields![i];
-            if (!row.Values[i].IsUnchanged)
-                Member(field.Name, field.Schema, row.Values[i]);
-            else if (stored is not null && stored.TryGetValue(field.Name, out var kept))
+            Value kept = default;
+            var isStored = stored?.TryGetValue(field.Name, out kept) == true;
+            if (row.Values[i].IsUnchanged && isStored)
                 Member(field.Name, null, kept);
+            else if (merges && kept.Kind == DataKind.Map)
+                Member(field.Name, null, Merged(kept, AsWritten(field.Schema, row.Values[i])));
+            else if (!row.Values[i].IsUnchanged)
+                Member(field.Name, field.Schema, row.Values[i]);
         }
         if (merges && stored is not null)
         {
@@ -78,5 +82,23 @@ public static class Documents
         {
             return null;
         }
+    }
+
+    private static Value AsWritten(Schema schema, Value value)
+    {
+        var output = new JsonOutput();
+        Logical.WriteJson(schema, value, output);
+        return Value.OfJson(output.ToArray());
+    }
+
+    /// <summary>Objects are merged member by member. Any other value replaces the stored one.</summary>
+    private static Value Merged(Value stored, Value given)
+    {
+        if (stored.Kind != DataKind.Map || given.Kind != DataKind.Map)
+            return given;
+        var members = new OrderedDictionary<Value, Value>();
+        foreach (var (name, value) in stored.Entries.Concat(given.Entries))
+            members[name] = members.TryGetValue(name, out var earlier) ? Merged(earlier, value) : value;
+        return Value.OfEntries([.. members]);
     }
 }

@@ -78,6 +78,9 @@ public sealed record SinkContext(
     /// <summary>The connector's name, under which a target keeps its offsets.</summary>
     public string Name => Config.Name;
 
+    /// <summary>Receives what the task finds out about its target, for the connector's status and the log.</summary>
+    public Action<Finding>? Found { get; init; }
+
     /// <summary>How the task reaches the cluster that it reads.</summary>
     public required ClientSettings Cluster { get; init; }
 

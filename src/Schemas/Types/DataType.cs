@@ -33,6 +33,10 @@ public sealed record DataType(LogicalKind Kind)
     /// <summary>A target's smallest and largest integer, or <see cref="Temporal.Seconds"/>.</summary>
     public (long Min, long Max)? Range { get; init; }
 
+    /// <summary>The type of a target's elements: those of an array or vector, or the numbers of a JSON document.
+    /// </summary>
+    public DataType? Element { get; init; }
+
     /// <summary>Whether a target takes infinite times, or decimals that are infinite or NaN.</summary>
     public bool HasInfinity { get; init; }
 
@@ -48,7 +52,7 @@ public sealed record DataType(LogicalKind Kind)
     /// <summary>The column's type in the source database, in upper case, if the connector propagates it.</summary>
     public string? SourceType { get; init; }
 
-    /// <summary>Tells Debezium's types of one kind apart, such as Point and Circle; null for all other types.</summary>
+    /// <summary>Tells Debezium's or a target's types of one kind apart, such as Point and Circle.</summary>
     public string? Subtype { get; init; }
 
     /// <summary>A target's own name of the type, for messages.</summary>
@@ -129,6 +133,12 @@ public sealed record DataType(LogicalKind Kind)
     public bool IsEncoded(Value value) => !value.IsNull && (Kind == LogicalKind.Decimal
         ? IsUnscaledBytes || value.Kind != DataKind.String
         : IsTemporal && Kind != LogicalKind.Duration && value.Kind != DataKind.String);
+
+    /// <summary>Whether this target type is of the same kind as another, and holds each of its values.</summary>
+    public bool Covers(DataType other) => Kind == other.Kind && !(Bits < other.Bits)
+        && (Length is null || Length >= other.Length) && (Scale is null || Scale >= other.Scale)
+        && (Precision is null || Precision - Scale >= other.Precision - other.Scale)
+        && (Element is null || (other.Element is not null && Element.Covers(other.Element)));
 
     public override string ToString() => Label ?? Kind switch
     {

@@ -111,7 +111,7 @@ public static class Fit
     /// <summary>A boolean counts as 0 or 1, and a time that is a number as that number.</summary>
     private static Loss OfNumber(DataType from, Value value, DataType to)
     {
-        if (value.Kind == DataKind.Boolean || from.Kind == LogicalKind.Bits)
+        if (value.Kind == DataKind.Boolean || from.Kind is LogicalKind.Bits or LogicalKind.Bytes)
             return If(value.Kind != DataKind.Boolean, Loss.Mismatch);
         if (to.Kind == LogicalKind.Float)
             return to.Bits == 16 ? OfHalf(value) : OfFloat(from, value, isSingle: to.Bits == 32);
@@ -143,6 +143,8 @@ public static class Fit
         if (!isSingle && value.Kind == DataKind.Number && value.Utf8.Length <= SafeDoubleDigits
             && !value.Utf8.Span.ContainsAny("eE"u8))
             return Loss.None;
+        if (value.Kind == DataKind.Number && IsShortest(value, isSingle))
+            return Loss.None;
         var number = from.ReadNumber(value);
         if (number.Special is not null || number.Unscaled.IsZero)
             return Loss.None;
@@ -155,6 +157,16 @@ public static class Fit
         return If(given != Significant(isSingle ? ((float)stored).ToString(culture) : stored.ToString(culture))
             && (given.Length > MaxDoubleDigits
                 || given != Significant(stored.ToString($"E{given.Length - 1}", culture))), Loss.Rounding);
+    }
+
+    /// <summary>Most fractions were printed from a float, which this shows without big numbers.</summary>
+    private static bool IsShortest(Value number, bool isSingle)
+    {
+        Span<byte> text = stackalloc byte[32];
+        var culture = CultureInfo.InvariantCulture;
+        var isPrinted = isSingle ? ((float)number.AsDouble).TryFormat(text, out var length, default, culture)
+            : number.AsDouble.TryFormat(text, out length, default, culture);
+        return isPrinted && text[..length].SequenceEqual(number.Utf8.Span);
     }
 
     private static string Significant(string number) =>

@@ -9,7 +9,7 @@ internal static class TargetComparison
         if (target.Delivery == Delivery.Keyed)
             return Compare(topic.Table.Values, rows.Select(r => r.Row), row => row.Id);
 
-        // A log cannot keep a column: it may have the placeholder or null for an unchanged TOAST value.
+        // A log cannot keep a column: it has null or nothing for an unchanged TOAST value.
         var expected = topic.Upserts.Concat(target.KeepsDeletes ? topic.Deletes : []).ToList();
         var unchanged = expected.Where(row => row.Body == ContractRow.Unavailable).Select(row => row.Seq).ToHashSet();
         rows = [.. rows.Select(r => r.Row.Body is null && unchanged.Contains(r.Row.Seq)

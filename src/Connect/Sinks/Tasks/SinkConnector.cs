@@ -21,7 +21,6 @@ internal sealed class SinkConnector(
     private static readonly TimeSpan PreflightInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromHours(1);
     private readonly ClientSettings _cluster = config.Cluster(bootstrapServers, $"connector-{config.Name}");
-    private readonly ConnectorFindings _findings = new();
     private readonly CancellationTokenSource _stop = new();
 
     /// <summary>The time of the record at each lagging partition's offset; null if only markers follow.</summary>
@@ -30,11 +29,13 @@ internal sealed class SinkConnector(
     private volatile bool _isResting;
     private Task _watching = Task.CompletedTask;
 
+    public ConnectorFindings Findings { get; } = new();
+
     public ConnectorStatus Status =>
         new(_isResting ? ConnectorState.Stopped : ConnectorState.Streaming, "", 0, 0, "", null)
         {
             Topics = _lags,
-            Findings = _findings.Current,
+            Findings = Findings.Current,
             DeadLetterTopic = config.DeadLetterTopic,
         };
 
@@ -43,10 +44,13 @@ internal sealed class SinkConnector(
         _watching = Task.WhenAll(WatchAsync(_stop.Token), GuardDeadLettersAsync(_stop.Token));
         foreach (var ignored in config.Ignored)
             log(ignored);
+        plugin.Running[config.Name] = this;
+        IReadOnlyList<Finding> found = [];
         while (true)
         {
-            var found = await plugin.PreflightAsync(config, bootstrapServers, cancellation);
-            _findings.Replace(_ => true, found, log);
+            var earlier = found;
+            found = await plugin.PreflightAsync(config, bootstrapServers, cancellation);
+            Findings.Replace(earlier.Contains, found, log);
             if (found.All(finding => finding.Severity == Severity.Hint))
                 return;
             await Task.Delay(PreflightInterval, cancellation);
@@ -66,6 +70,7 @@ internal sealed class SinkConnector(
 
     public async ValueTask DisposeAsync()
     {
+        plugin.Running.TryRemove(KeyValuePair.Create(config.Name, this));
         await _stop.CancelAsync();
         await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stop.Dispose();
@@ -101,7 +106,7 @@ internal sealed class SinkConnector(
     {
         var partitions = await subscription.PartitionsAsync(cancellation);
         if (partitions.Count > 0 && !config.List("topics").Except(partitions.Select(id => id.Topic)).Any())
-            _findings.Replace(finding => finding.Name == "topic_missing", [], log); // long before the next preflight
+            Findings.Replace(finding => finding.Name == "topic_missing", [], log); // long before the next preflight
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
         var committed = await new GroupOffsets(router, config.GroupId).FetchAsync(cancellation);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
@@ -15,6 +16,9 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
     private const int ListedOffsets = 20_000;
     private static readonly TimeSpan PreflightTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>The connectors that run on this node, by name.</summary>
+    internal ConcurrentDictionary<string, SinkConnector> Running { get; } = new();
+
     public IEnumerable<ConfigDefinition> Properties => SinkConfig.PropertiesOf(sink);
 
     public ConnectorConfig Validate(IReadOnlyDictionary<string, string> properties) => SinkConfig.Of(sink, properties);
@@ -27,8 +31,15 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
 
     public int TaskCount(ConnectorConfig config) => config.Int("tasks.max");
 
-    public IConnectorTask CreateTask(ConnectorConfig config, int id, string bootstrapServers, Action<Notice> log) =>
-        new SinkTask(sink, ContextOf(config, bootstrapServers, id, log));
+    public IConnectorTask CreateTask(ConnectorConfig config, int id, string bootstrapServers, Action<Notice> log)
+    {
+        var context = ContextOf(config, bootstrapServers, id, log);
+        return new SinkTask(sink, context with
+        {
+            // A task that runs on another node than its connector has only the log.
+            Found = finding => (Running.GetValueOrDefault(config.Name)?.Findings ?? new()).Add(finding, context.Log),
+        });
+    }
 
     public Task<IReadOnlyList<TableChoice>> TablesAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<TableChoice>>([]);

@@ -45,7 +45,7 @@ internal sealed class JdbcRig : IAsyncDisposable
             properties[pair[0]] = pair[1];
         _sink = new JdbcSink(JdbcFlavor.Debezium);
         Config = new SinkPlugin(_sink).Validate(properties);
-        _pipeline = new SinkPipeline(Config, _ => { });
+        _pipeline = new SinkPipeline(Config, _ => { }, _sink);
         Connect = () => _sink.ConnectAsync(Config, Cancellation);
     }
 
@@ -58,6 +58,8 @@ internal sealed class JdbcRig : IAsyncDisposable
     public ConnectorConfig Config { get; }
 
     public List<string> Log { get; } = [];
+
+    public List<Finding> Findings { get; } = [];
 
     /// <summary>Opens a session.</summary>
     public Func<Task<Database>> Connect { get; set; }
@@ -80,7 +82,7 @@ internal sealed class JdbcRig : IAsyncDisposable
     /// <summary>Opens a task and claims the partition. The caller owns the task.</summary>
     public async Task<(JdbcTask Task, long? Stored)> OpenAsync()
     {
-        var task = new JdbcTask(await Connect(), [Partition], notice => Log.Add(notice.Text));
+        var task = new JdbcTask(await Connect(), [Partition], notice => Log.Add(notice.Text), Findings.Add);
         var stored = await task.StoredOffsetsAsync(Cancellation);
         return (task, stored.TryGetValue(Partition, out var offset) ? offset : null);
     }

@@ -93,7 +93,7 @@ public sealed class SqlServerTests
         await using var rig = Rig();
         _server.NextFailure = new DriverResponse(null, "no NULL in column 'n', table 't'", number, isLost);
         var error = await Assert.ThrowsAsync(kind, () => rig.WriteAsync(rig.Record(1, """{"n":1}""")));
-        Assert.Equal(isLost ? 0 : 1, Find<RollbackTransactionStatement>(_server.Statements[^1]).Count);
+        Assert.Equal(isLost ? 0 : 1, _server.Statements.SelectMany(Find<RollbackTransactionStatement>).Count());
         Assert.Equal(number == 515 ? "n" : null, (error as SinkRecordException)?.Field);
     }
 

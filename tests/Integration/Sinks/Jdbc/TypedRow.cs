@@ -52,6 +52,25 @@ internal static class TypedRow
             .. Fields, ("status", Of("string", null, """ "default":"it's new" """), "\"set\""),
             ("amount", Of("int32", null, """ "default":5 """), "6"),
         ];
+        return Join(fields);
+    }
+
+    /// <summary>A row of fields, each given as its name, its type and its JSON with spaces between.</summary>
+    /// <remarks>A type in upper case is one of Debezium's times, and a pair of numbers a decimal's sizes.</remarks>
+    public static string With(params string[] fields) => Join(fields.Select(field => field.Split(' ', 3)).Select(
+        parts => (parts[0], parts[1].Split(',') switch
+        {
+            ["Date"] => Of("int32", Time + "Date"),
+            ["ZonedTime" or "ZonedTimestamp" or "Interval"] => Of("string", Time + parts[1]),
+            [[>= 'A' and <= 'Z', ..] name] => Of("int64", Time + name),
+            [var digits, var scale] => Of("bytes", Connect + "Decimal",
+                $$""" "parameters":{"scale":"{{scale}}","connect.decimal.precision":"{{digits}}"} """),
+            [[.. var element, '[', ']']] => Of("array", null, $$""" "items":{{{Of(element)}}} """),
+            _ => Of(parts[1]),
+        }, parts[2])).ToArray());
+
+    private static string Join((string Field, string Schema, string Json)[] fields)
+    {
         var schema = string.Join(',', fields.Select(field => $"{{{field.Schema},\"field\":\"{field.Field}\"}}"));
         var payload = string.Join(',', fields.Select(field => $"\"{field.Field}\":{field.Json}"));
         return $"{{\"schema\":{{\"type\":\"struct\",\"fields\":[{schema}]}},\"payload\":{{{payload}}}}}";

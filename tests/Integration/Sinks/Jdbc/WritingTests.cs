@@ -31,7 +31,7 @@ public sealed class Databases(Servers servers) : IAsyncDisposable
 }
 
 /// <summary>The relational sink's tasks against real PostgreSQL, MySQL and MariaDB.</summary>
-public sealed class WritingTests(Databases databases) : IClassFixture<Databases>
+public sealed partial class WritingTests(Databases databases) : IClassFixture<Databases>
 {
     private const string Toast = ContractRow.Unavailable;
 
@@ -119,7 +119,8 @@ public sealed class WritingTests(Databases databases) : IClassFixture<Databases>
     public async Task ToastValuesFollowAChangedKeyOrTheRecordIsRefused(string product, bool deletes)
     {
         var target = await databases.OfAsync(product);
-        await using var rig = new JdbcRig(target, $"delete.enabled={(deletes ? "true" : "false")}");
+        await using var rig = new JdbcRig(target, $"delete.enabled={(deletes ? "true" : "false")}",
+            "conversion.losses.allowed=guess");
         var isPostgres = product == "postgres";
         await target.QueryAsync($"CREATE TABLE {rig.Table} (id int PRIMARY KEY, body text, doc json, "
             + $"raw {(isPostgres ? "bytea" : "blob")})");

@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Http.Search;
 using Millrace.Connect.Sinks;
+using Millrace.Integration.Sinks.Jdbc;
 using static Millrace.Integration.Sinks.Stores.StoreRig;
 
 namespace Millrace.Integration.Sinks.Stores;
@@ -53,5 +54,32 @@ public sealed class SearchTests
             () => WriteAsync(task, rig.Record("4", """{"n":"private"}""")));
         Assert.Equal("n", refusal.Field);
         Assert.DoesNotContain("private", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task TheSchemaGivesTheMappingAndAnUpsertMergesObjects()
+    {
+        await using var search = await StoreTarget.StartAsync(new SearchTarget());
+        await using var rig = new StoreRig(new SearchSink(), search.Properties, "value.converter.schemas.enable=true");
+        await search.SendAsync(HttpMethod.Put, rig.Topic,
+            """{"mappings":{"properties":{"whole":{"type":"long"},"single":{"type":"float"}}}}""");
+        var task = await rig.OpenAsync();
+        SinkRecord Product(string id, string price, string note, string whole) => rig.Record(id, TypedRow.With(
+            $"price double {price}", $"note string \"{note}\"", $"whole double {whole}", "single double 1.0"));
+        await WriteAsync(task, Product("1", "10", "2026-01-01", "1.0"));
+        await WriteAsync(task, Product("2", "10.99", "call back", "2.0"), rig.Record("3", TypedRow.Json()));
+        var refusal =
+            await Assert.ThrowsAsync<SinkRecordException>(() => WriteAsync(task, Product("4", "1", "", "2.5")));
+        Assert.Equal(("whole", "mapping_rounds"), (refusal.Field, Assert.Single(rig.Found.Distinct())));
+        await search.ReadAsync(rig.Topic);
+        foreach (var query in (string[])["price:{10.5 TO 11}", "note:call", "zoned:[2039-12-31 TO 2040-01-01}"])
+            Assert.Equal(1, (int)(await search.SendAsync(
+                HttpMethod.Get, $"{rig.Topic}/_count?q={Uri.EscapeDataString(query)}"))["count"]!);
+
+        await using var merging = new StoreRig(new SearchSink(), search.Properties, "write.method=upsert");
+        await WriteAsync(await merging.OpenAsync(), merging.Record("1", """{"address":{"city":"Oslo","zip":"0150"}}"""),
+            merging.Record("1", """{"address":{"zip":"0151"}}"""));
+        Assert.Equal("""{"address":{"city":"Oslo","zip":"0151"}}""",
+            (await search.SendAsync(HttpMethod.Get, $"{merging.Topic}/_source/1")).ToJsonString());
     }
 }

@@ -35,6 +35,9 @@ internal sealed class StoreRig : IAsyncDisposable
 
     public TopicPartition Partition => new(Topic, 0);
 
+    /// <summary>The names of the tasks' findings.</summary>
+    public List<string> Found { get; } = [];
+
     public static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     public static Task WriteAsync(ISinkTask task, params SinkRecord[] records) => task.WriteAsync(
@@ -54,7 +57,12 @@ internal sealed class StoreRig : IAsyncDisposable
     public async Task<ISinkTask> OpenAsync()
     {
         var task = await _sink.OpenAsync(
-            new SinkContext(Config, 0, [Partition], _ => { }) { Cluster = null!, WorkerBootstrapServers = "" },
+            new SinkContext(Config, 0, [Partition], _ => { })
+            {
+                Cluster = null!,
+                WorkerBootstrapServers = "",
+                Found = finding => Found.Add(finding.Name),
+            },
             Cancellation);
         _opened.Add(task);
         await task.StoredOffsetsAsync(Cancellation);

@@ -14,6 +14,7 @@ using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using static System.StringComparison;
 
 namespace Millrace.Unit.Connect.Sinks;
@@ -65,7 +66,7 @@ public sealed class SinkSetupTests
         var field = new RecordField("c", new Schema(type) { Name = $"io.debezium.{name}", Default = standard },
             _ => default);
         var (dialect, table) = (new PostgresDialect(new Dictionary<string, string>()), new TableName(null, "t"));
-        var text = new ValueText(TimeZoneInfo.Utc, dialect.Adjust);
+        var text = new ValueText(dialect, TimeZoneInfo.Utc, Loss.None);
         Assert.Equal(isConstant, dialect.AddColumn(table, "c", field, text).Contains("DEFAULT", Ordinal));
         Assert.Equal(isConstant, dialect.CreateTable(table, [("c", field)], text).Contains("NOT NULL", Ordinal));
     }
