@@ -77,25 +77,11 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         _ => Literal(text),
     };
 
-    public override string Holds(Column column, string constant) => column switch
-    {
-        { Type: "char" } => $"{Bytes(Quote(column.Name))} = {Bytes($"RTRIM({constant})")}",
-        { Kind: LogicalKind.String } => $"{Bytes(Quote(column.Name))} = {Bytes(constant)}",
-        { Type: "binary" } => $"{Quote(column.Name)} = CAST({constant} AS {column.Declared})",
-        { Kind: LogicalKind.Json } or { Logical.IsTemporal: true } =>
-            $"{Quote(column.Name)} = CAST({constant} AS "
-                + $"{column.Declared.Replace("timestamp", "datetime", StringComparison.Ordinal)})",
-        { Type: "float" } => $"{Quote(column.Name)} = CAST({constant} AS FLOAT)",
-        { Kind: LogicalKind.Geometry } => $"HEX({Quote(column.Name)}) = HEX({constant})",
-        _ => $"{Quote(column.Name)} = {constant}",
-    };
-
     public override string DropNotNull(TableName table, Column column) =>
         $"ALTER TABLE {Quote(table)} MODIFY {Quote(column.Name)} {column.Declared} NULL";
 
-    public override string Shown(Column column) =>
-        column.Kind is LogicalKind.Bytes or LogicalKind.Bits or LogicalKind.Geometry or LogicalKind.Vector
-            ? $"CONCAT('!', HEX({Quote(column.Name)}))" : $"CONCAT('!', CONVERT({Quote(column.Name)} USING utf8mb4))";
+    public override string AsText(Column column) => column.Kind == LogicalKind.Bytes ? $"HEX({Quote(column.Name)})"
+        : $"CONVERT({Quote(column.Name)} USING utf8mb4)";
 
     /// <summary>The requests for a step, each of one or several statements.</summary>
     public IEnumerable<string> Statements(Step step)
@@ -160,8 +146,6 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         !name.Contains("unsigned", StringComparison.Ordinal) ? new(LogicalKind.Integer) { Bits = bits }
         : bits < 64 ? new(LogicalKind.Integer) { Bits = bits + 1, Range = (0, (1L << bits) - 1) }
         : new(LogicalKind.Decimal) { Precision = 20, Scale = 0 };
-
-    private static string Bytes(string text) => $"CAST(CONVERT({text} USING utf8mb4) AS BINARY)";
 
     private static IEnumerable<string> Joined(
         IEnumerable<Row> rows, string start, Func<StringBuilder, Row, StringBuilder> append, string between, string end)

@@ -70,12 +70,7 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
 
     public override string Constant(Column column, string text) => Literal(text);
 
-    /// <summary>Compares the types' texts, because json, xml and the geometric types have no equality.</summary>
-    public override string Holds(Column column, string constant) => column.Kind == LogicalKind.Decimal
-        ? $"{Quote(column.Name)} = {constant}::{column.Declared}"
-        : $"{Quote(column.Name)}::text = {constant}::{column.Declared}::text";
-
-    public override string Shown(Column column) => $"'!' || {Quote(column.Name)}::text";
+    public override string AsText(Column column) => $"{Quote(column.Name)}::text";
 
     /// <summary>The statement for a step whose columns are the parameters, each an array of text.</summary>
     public string Statement(Step step)

@@ -71,22 +71,13 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
 
     public override string Constant(Column column, string text) => Converted(column, Literal(text));
 
-    public override string Holds(Column column, string constant) => column.Kind switch
-    {
-        LogicalKind.Json => $"JSON_SERIALIZE({Quote(column.Name)}) = JSON_SERIALIZE({constant})",
-        LogicalKind.Geometry => $"ST_AsEWKT({Quote(column.Name)}) = ST_AsEWKT({constant})",
-        _ => SameKey(column, Quote(column.Name), constant),
-    };
-
     public override string? DropNotNull(TableName table, Column column) => null;
 
-    public override string Shown(Column column) => "'!' || " + column.Kind switch
+    public override string AsText(Column column) => column.Kind switch
     {
-        LogicalKind.Boolean => $"CASE WHEN {Quote(column.Name)} THEN 'true' ELSE 'false' END",
         LogicalKind.Bytes => $"TO_HEX({Quote(column.Name)})",
         LogicalKind.Json => $"JSON_SERIALIZE({Quote(column.Name)})",
-        LogicalKind.Geometry => $"ST_AsEWKT({Quote(column.Name)})",
-        _ => $"CAST({Quote(column.Name)} AS varchar({MaxTextBytes - 1}))",
+        _ => $"CAST({Quote(column.Name)} AS varchar({MaxTextBytes}))",
     };
 
     /// <summary>Equality ignores trailing spaces, and OCTET_LENGTH does not.</summary>

@@ -63,11 +63,9 @@ internal abstract partial class SqlDialect
     /// <exception cref="FormatException">The text is no value of the column's kind.</exception>
     public abstract string Constant(Column column, string text);
 
-    /// <summary>A condition that a column, which is not null, holds what writing the constant stores.</summary>
-    public abstract string Holds(Column column, string constant);
-
-    /// <summary>An exclamation mark followed by the column as text, for reports.</summary>
-    public abstract string Shown(Column column);
+    /// <summary>An expression for a column of text, JSON or bytes, in the form in which a value for it is written.
+    /// </summary>
+    public abstract string AsText(Column column);
 
     /// <summary>A condition that a key column equals an expression.</summary>
     public virtual string SameKey(Column column, string stored, string given) => $"{stored} = {given}";

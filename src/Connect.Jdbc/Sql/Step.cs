@@ -113,7 +113,7 @@ internal readonly record struct Row(SinkRecord Record, Layout Layout)
         {
             if (Kept is not null && field.Read(Record).IsUnchanged && Kept.TryGetValue(column.Name, out var kept))
                 return kept is null ? null : finish(state, column, kept);
-            return Layout.Text.Of(field.Schema, ValueAt(index), column.Logical) is { } text
+            return Layout.Text.Of(field.SchemaIn(Record), ValueAt(index), column.Logical) is { } text
                 ? finish(state, column, text) : null;
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentException

@@ -79,22 +79,9 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
 
     public override string Constant(Column column, string text) => Converted(column, Literal(text));
 
-    public override string Holds(Column column, string constant) => column.Kind switch
-    {
-        LogicalKind.Geometry => $"{Quote(column.Name)}.STAsBinary() = {constant}.STAsBinary()",
-        LogicalKind.String or LogicalKind.Xml or LogicalKind.Json => $"{Bytes(Quote(column.Name))} = "
-            + Bytes($"CONVERT({column.Declared}, {constant})"),
-        LogicalKind.Bytes => $"CONVERT(varbinary(max), {Quote(column.Name)}) = "
-            + $"CONVERT({(column.Type == "binary" ? column.Declared : "varbinary(max)")}, {constant})",
-        _ => $"{Quote(column.Name)} = CONVERT({column.Declared}, {constant})",
-    };
-
-    public override string Shown(Column column) => "N'!' + " + column.Kind switch
-    {
-        LogicalKind.Bytes => $"CONVERT(nvarchar(max), CONVERT(varbinary(max), {Quote(column.Name)}), 2)",
-        LogicalKind.Geometry => $"{Quote(column.Name)}.STAsText()",
-        _ => $"CONVERT(nvarchar(max), {Quote(column.Name)}) COLLATE DATABASE_DEFAULT",
-    };
+    public override string AsText(Column column) => column.Kind == LogicalKind.Bytes
+        ? $"CONVERT(nvarchar(max), CONVERT(varbinary(max), {Quote(column.Name)}), 2)"
+        : $"CONVERT(nvarchar(max), {Quote(column.Name)}) COLLATE DATABASE_DEFAULT";
 
     /// <summary>
     /// Equality ignores trailing spaces. With the lengths, such a key is refused and overwrites no row.
@@ -153,8 +140,6 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         "geometry" or "geography" => new(LogicalKind.Geometry),
         _ => new(LogicalKind.Other),
     };
-
-    private static string Bytes(string value) => $"CONVERT(varbinary(max), CONVERT(nvarchar(max), {value}))";
 
     /// <summary>Text and bytes keep their full length, so that the assignment refuses what is too long.</summary>
     private static string Converted(Column column, string text) => column.Kind switch

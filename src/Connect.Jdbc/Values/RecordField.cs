@@ -16,6 +16,9 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
 
     public bool IsKey { get; init; }
 
+    /// <summary>The field's place in the row; null if it comes from elsewhere.</summary>
+    public int? RowIndex { get; init; }
+
     /// <summary>
     /// Whether the default is the epoch or the nil UUID, which Debezium reports for a function such as now().
     /// </summary>
@@ -65,7 +68,8 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
         var keys = KeysOf(settings, record);
         var topic = record.Topic;
         Func<string, bool> isWritten = name => settings.Includes(topic, name) && !keys.Exists(key => key.Name == name);
-        var others = Members(record, r => r.Row).Where(field => isWritten(field.Name)).ToList();
+        var others = Members(record, r => r.Row).Select((field, index) => field with { RowIndex = index })
+            .Where(field => isWritten(field.Name)).ToList();
         if (settings.IsKeyed)
             return [.. keys, .. others];
 
@@ -78,6 +82,9 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
             all.Add(new RecordField(SinkRecord.UnchangedColumn, UnchangedNames, r => r.UnchangedFields(isWritten)));
         return all;
     }
+
+    /// <summary>A value that was filled in from an earlier record has that record's schema.</summary>
+    public Schema SchemaIn(SinkRecord record) => RowIndex is { } at ? record.Row!.Schema.Fields![at].Schema : Schema;
 
     /// <summary>One value that is equal for records of the same key.</summary>
     public static Value KeyOf(IReadOnlyList<RecordField> keys, SinkRecord record) =>

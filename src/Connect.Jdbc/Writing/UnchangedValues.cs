@@ -41,8 +41,8 @@ internal sealed class UnchangedValues(Database database)
         var texts = written?.Kept;
         var columns = table.Columns.Where(MayBeKept).ToList();
         if (texts is null && isStored && columns.Count > 0 && await QueryAsync(
-            Select(string.Join(", ", columns.Select(database.Dialect.Shown)), delete), cancellation) is [var stored])
-            texts = columns.Zip(stored).ToDictionary(pair => pair.First.Name, pair => pair.Second?[1..]);
+            Select(string.Join(", ", columns.Select(database.Dialect.AsText)), delete), cancellation) is [var stored])
+            texts = columns.Zip(stored).ToDictionary(pair => pair.First.Name, pair => pair.Second);
         _planned[record.Partition] = new OldRow(record.Key.Text, written?.Record, texts);
     }
 

@@ -57,7 +57,7 @@ internal sealed class Widening(Database database, Tables tables, Action<Notice> 
             return null;
         try
         {
-            tables.Text.Of(field.Schema, field.Read(record), wider);
+            tables.Text.Of(field.SchemaIn(record), field.Read(record), wider);
             return type;
         }
         catch (FormatException)

@@ -129,19 +129,27 @@ public sealed record SinkRecord
         return names is null ? default : Value.OfUtf8(Value.OfItems([.. names]).ToJson());
     }
 
-    /// <summary>Returns the record with its unchanged fields taken from the previous record of its key.</summary>
+    /// <summary>
+    /// Returns the record with its unchanged fields taken from the previous record of its key. Each keeps the schema
+    /// that it had there.
+    /// </summary>
     public SinkRecord After(SinkRecord previous)
     {
         if (Kind != ChangeKind.Upsert || previous.Kind != ChangeKind.Upsert || Row is not { } row
             || previous.Row is not { } old)
             return this;
         Value[]? filled = null;
+        Field[]? retyped = null;
         for (var i = 0; i < row.Values.Count; i++)
         {
-            if (row.Values[i].IsUnchanged && old.Schema.IndexOf(row.Schema.Fields![i].Name) is var at and >= 0)
-                (filled ??= [.. row.Values])[i] = old.Values[at];
+            if (!row.Values[i].IsUnchanged || old.Schema.IndexOf(row.Schema.Fields![i].Name) is not (var at and >= 0))
+                continue;
+            (filled ??= [.. row.Values])[i] = old.Values[at];
+            if (old.Schema.Fields![at] != row.Schema.Fields[i])
+                (retyped ??= [.. row.Schema.Fields])[i] = old.Schema.Fields[at];
         }
-        return filled is null ? this : this with { Row = new Struct(row.Schema, filled) };
+        var schema = retyped is null ? row.Schema : row.Schema with { Fields = retyped };
+        return filled is null ? this : this with { Row = new Struct(schema, filled) };
     }
 
     /// <summary>Names the record without its content, which may be secret.</summary>

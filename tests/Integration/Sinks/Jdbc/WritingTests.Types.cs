@@ -119,6 +119,16 @@ public sealed partial class WritingTests
     }
 
     [Fact]
+    public async Task AValueFromAnEarlierRecordKeepsItsType()
+    {
+        var target = await databases.OfAsync("postgres");
+        await using var rig = new JdbcRig(target, WithSchemas);
+        await rig.WriteAsync(
+            rig.Record(1, TypedRow.With("v bytes \"AP9c\"")), rig.Record(1, TypedRow.With($"v string \"{Toast}\"")));
+        Assert.Equal([@"\x00ff5c"], await TextsAsync(target, rig, "v", "id = 1"));
+    }
+
+    [Fact]
     public async Task AColumnThatIsNewInTheSourceIsAFinding()
     {
         await using var rig = new JdbcRig(await databases.OfAsync("postgres"), WithSchemas);
