@@ -1,7 +1,7 @@
-using System.Globalization;
 using System.Text;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
@@ -110,18 +110,16 @@ internal sealed class AvroText(bool hasMetadata, bool scrubs)
 
     private void WriteProperties(Schema schema)
     {
-        var logical = schema.Name switch
+        var logical = !schema.Logical.IsConnectTime ? null : schema.Logical.Kind switch
         {
-            LogicalTypes.Date => "date",
-            LogicalTypes.Time => "time-millis",
-            LogicalTypes.Timestamp => "timestamp-millis",
-            _ => null,
+            LogicalKind.Date => "date",
+            LogicalKind.Time => "time-millis",
+            _ => "timestamp-millis",
         };
         if (LogicalTypes.IsDecimal(schema))
         {
             var scale = LogicalTypes.ScaleOf(schema);
-            var precision = int.TryParse(schema.Parameters!.FirstOrDefault(p => p.Key == Precision).Value,
-                CultureInfo.InvariantCulture, out var given) && given > 0 ? given : DefaultPrecision;
+            var precision = schema.Logical.Precision is > 0 and var given ? given : DefaultPrecision;
             _output.Raw(FormattableString.Invariant($",\"scale\":{scale},\"precision\":{precision}"));
 
             // Avro's decimal has no such scales, and some readers refuse the whole schema then.

@@ -94,7 +94,7 @@ public sealed record Coercion
                 return to.Type == "float" && double.IsFinite(value.AsDouble) && !float.IsFinite(FloatOf(value))
                     ? throw new OverflowException() : double.IsNaN(value.AsDouble) ? Value.Of("NaN") : value;
             case "int8" or "int16" or "int32" or "int64":
-                var number = (isOther ? TimeUnits.Convert(to, from, value) : null)
+                var number = (isOther ? TimeUnits.Convert(to.Logical, DataType.Of(from), value) : null)
                     ?? (from is null && to.Type == "int64" ? Digits(value) : null) ?? value.AsInt64;
                 return Value.Of(to.Type switch
                 {

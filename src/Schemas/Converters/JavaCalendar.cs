@@ -1,3 +1,5 @@
+using Millrace.Schemas.Types;
+
 namespace Millrace.Schemas.Converters;
 
 /// <summary>
@@ -13,9 +15,9 @@ internal static class JavaCalendar
     {
         // Years begin in March here, so that the leap day is the last one.
         var months = year * 12 + month - 3;
-        year = Floor(months, 12);
-        var julian = year * 365 + Floor(year, 4) + (153 * (months - year * 12) + 2) / 5 + day - 719_471;
-        var gregorian = julian - Floor(year, 100) + Floor(year, 400) + 2;
+        year = Gregorian.Floor(months, 12);
+        var julian = year * 365 + Gregorian.Floor(year, 4) + (153 * (months - year * 12) + 2) / 5 + day - 719_471;
+        var gregorian = julian - Gregorian.Floor(year, 100) + Gregorian.Floor(year, 400) + 2;
         return gregorian >= FirstGregorianDay ? gregorian : julian;
     }
 
@@ -30,6 +32,4 @@ internal static class JavaCalendar
         var ofMonth = (int)(day - DayOf(year, month, 1)) + 1;
         return (year, month, (year, month) == (1582, 10) && day >= FirstGregorianDay ? ofMonth + 10 : ofMonth);
     }
-
-    public static long Floor(long number, long divisor) => number / divisor - (number % divisor < 0 ? 1 : 0);
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
@@ -27,7 +28,7 @@ public sealed partial class JavaDateFormat
 
     public string Format(long ms)
     {
-        var days = JavaCalendar.Floor(ms, DayMs);
+        var days = Gregorian.Floor(ms, DayMs);
         var output = new StringBuilder();
         foreach (var (letter, text) in _parts)
             output.Append(letter == Literal ? text : Part(letter, text.Length, days, ms - days * DayMs));

@@ -108,7 +108,7 @@ internal sealed class JsonSchemaCodec : Codec
     {
         DataKind.String when JsonSchemaTypes.IsAny(schema) => OfJsonText(value),
         DataKind.Bytes when isNumeric && LogicalTypes.IsDecimal(schema) =>
-            Value.OfJson(LogicalTypes.DecimalText(schema, value.Text!)),
+            Value.OfJson(LogicalTypes.DecimalText(schema, value)),
         DataKind.Struct => Value.Of(new Struct(schema,
             [.. value.Struct!.Values.Select((member, i) => Lowered(schema.Fields![i].Schema, member, isNumeric))])),
         DataKind.Array => Value.OfItems([.. value.Items.Select(item => Lowered(schema.Items!, item, isNumeric))]),

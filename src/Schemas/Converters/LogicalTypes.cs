@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
@@ -17,9 +18,9 @@ internal static class LogicalTypes
     private static readonly JavaDateFormat IsoTime = new("HH:mm:ss.SSS'Z'");
     private static readonly JavaDateFormat IsoTimestamp = new("yyyy-MM-dd'T'HH:mm:ss.SSS'Z'");
 
-    public static bool IsKafkas(Schema schema) => schema.Name is Date or Time or Timestamp || IsDecimal(schema);
+    public static bool IsKafkas(Schema schema) => schema.Logical.IsConnectTime || IsDecimal(schema);
 
-    public static bool IsDecimal(Schema? schema) => schema is { Type: "bytes", Name: Package + "Decimal" };
+    public static bool IsDecimal(Schema? schema) => schema is { Type: "bytes", Logical.IsUnscaledBytes: true };
 
     public static Schema Decimal(int scale, int? precision) => Schema.Bytes.Named(Package + "Decimal", 1,
     [
@@ -30,37 +31,31 @@ internal static class LogicalTypes
 
     /// <summary>Returns a schema that another program has described, after checking its parameters.</summary>
     /// <exception cref="FormatException">It is a decimal without a scale.</exception>
-    public static Schema Check(Schema schema) => !IsDecimal(schema) || (schema.Parameters is { } parameters
-        && int.TryParse(parameters.FirstOrDefault(p => p.Key == "scale").Value, CultureInfo.InvariantCulture, out _))
-        ? schema : throw new FormatException("its schema has a decimal without a scale");
+    public static Schema Check(Schema schema) => !IsDecimal(schema) || schema.Logical.Scale is not null ? schema
+        : throw new FormatException("its schema has a decimal without a scale");
 
-    public static int ScaleOf(Schema schema) =>
-        int.Parse(schema.Parameters!.First(p => p.Key == "scale").Value, CultureInfo.InvariantCulture);
-
-    public static BigInteger Unscaled(string base64) => new(Convert.FromBase64String(base64), isBigEndian: true);
+    public static int ScaleOf(Schema schema) => Check(schema).Logical.Scale.GetValueOrDefault();
 
     /// <summary>Milliseconds since 1970 of a Date, Time or Timestamp; null for other types.</summary>
-    public static long? Milliseconds(Schema schema, Value value) => schema.Name is not (Date or Time or Timestamp)
-        || value.Kind != DataKind.Integer ? null : schema.Name == Date ? value.AsInt64 * DayMs : value.AsInt64;
+    public static long? Milliseconds(Schema schema, Value value) =>
+        schema.Logical.IsConnectTime && value.Kind == DataKind.Integer
+            ? value.AsInt64 * (schema.Logical.NanosPerUnit / 1_000_000) : null;
 
     /// <summary>The text that Connect makes of a value for headers and casts. As in Kafka, the value and not its type
     /// chooses between date, time and timestamp; unlike there, a day before 1970 keeps its date.</summary>
     public static string? Text(Schema schema, Value value) => value.IsNull ? null
-        : IsDecimal(schema) ? DecimalText(schema, value.Text!)
+        : IsDecimal(schema) ? DecimalText(schema, value)
         : Milliseconds(schema, value) is not { } ms ? value.Text
         : (ms is >= 0 and < DayMs ? IsoTime : ms % DayMs == 0 ? IsoDate : IsoTimestamp).Format(ms);
 
     /// <summary>BigDecimal.toString(): plain, unless the scale is negative or the number is below 10^-6.</summary>
-    public static string DecimalText(Schema schema, string base64)
+    public static string DecimalText(Schema schema, Value value)
     {
-        var (unscaled, scale) = (Unscaled(base64), ScaleOf(schema));
-        var sign = unscaled.Sign < 0 ? "-" : "";
-        var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture);
-        var exponent = digits.Length - 1 - scale;
-        if (scale < 0 || exponent < -6)
-            return sign + (digits.Length > 1 ? digits.Insert(1, ".") : digits)
+        var number = schema.Logical.ReadNumber(value);
+        var digits = BigInteger.Abs(number.Unscaled).ToString(CultureInfo.InvariantCulture);
+        var exponent = digits.Length - 1 - number.Scale;
+        return number.Scale >= 0 && exponent >= -6 ? number.ToString()
+            : (number.Unscaled.Sign < 0 ? "-" : "") + (digits.Length > 1 ? digits.Insert(1, ".") : digits)
                 + exponent.ToString("'E+'0;'E-'0", CultureInfo.InvariantCulture);
-        digits = digits.PadLeft(scale + 1, '0');
-        return sign + (scale == 0 ? digits : digits.Insert(digits.Length - scale, "."));
     }
 }

@@ -45,7 +45,7 @@ internal static class NumericDecimals
         if (reader.TokenType == JsonTokenType.String && LogicalTypes.IsDecimal(schema))
         {
             output.Raw(json[copied..(int)reader.TokenStartIndex]);
-            output.Raw(LogicalTypes.DecimalText(schema!, reader.GetString()!));
+            output.Raw(LogicalTypes.DecimalText(schema!, Value.OfBytes(reader.GetBytesFromBase64())));
             copied = (int)reader.BytesConsumed;
         }
         if (reader.TokenType is not (JsonTokenType.StartArray or JsonTokenType.StartObject))

@@ -1,6 +1,7 @@
 using System.Text;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
@@ -141,12 +142,12 @@ internal sealed class ProtobufText(bool keepsNull, bool wrapsNull, bool scrubs)
         if (schema.Fields is not null)
             return Nested(scope, SchemaNames.Split(schema.Name ?? Unnamed).Name, Body(schema, earlier));
         var scalar = schema.Type switch { "int8" or "int16" => "int32", "boolean" => "bool", _ => schema.Type };
-        var (type, file) = schema.Name switch
+        var (type, file) = schema.Logical switch
         {
-            _ when LogicalTypes.IsDecimal(schema) => ("confluent.type.Decimal", "confluent/type/decimal"),
-            LogicalTypes.Date => ("google.type.Date", "google/type/date"),
-            LogicalTypes.Time => ("google.type.TimeOfDay", "google/type/timeofday"),
-            LogicalTypes.Timestamp => ("google.protobuf.Timestamp", "google/protobuf/timestamp"),
+            { IsUnscaledBytes: true } => ("confluent.type.Decimal", "confluent/type/decimal"),
+            { IsConnectTime: true, Kind: LogicalKind.Date } => ("google.type.Date", "google/type/date"),
+            { IsConnectTime: true, Kind: LogicalKind.Time } => ("google.type.TimeOfDay", "google/type/timeofday"),
+            { IsConnectTime: true } => ("google.protobuf.Timestamp", "google/protobuf/timestamp"),
             _ when isWrapped => ($"google.protobuf.{Pascal(scalar)}Value", "google/protobuf/wrappers"),
             _ => (scalar, null),
         };

@@ -11,7 +11,7 @@ internal sealed class StringConverter : IRecordConverter
     private static readonly Schema Optional = Schema.String.AsOptional();
 
     public byte[]? Write(Schema? schema, Value value) => value.IsNull ? null : Encoding.UTF8.GetBytes(
-        LogicalTypes.IsDecimal(schema) ? LogicalTypes.DecimalText(schema!, value.Text!)
+        LogicalTypes.IsDecimal(schema) ? LogicalTypes.DecimalText(schema!, value)
         : schema is not null && LogicalTypes.Milliseconds(schema, value) is { } ms ? JavaDate.Format(ms)
         : Printed(value));
 

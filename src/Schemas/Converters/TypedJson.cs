@@ -1,7 +1,7 @@
-using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
@@ -68,11 +68,9 @@ internal readonly struct TypedJson(ReadOnlyMemory<byte> json, bool replaceNull)
     /// <summary>Turns a decimal that was written with decimal.format=NUMERIC into its unscaled bytes.</summary>
     private static Value Rescaled(Schema schema, string? field, Value number)
     {
-        var (unscaled, scale) = Logical.Decimal(null, number);
-        var shift = Logical.Decimal(schema, Value.OfBytes(default)).Scale - scale;
-        var (scaled, rest) = shift >= 0 ? (unscaled * BigInteger.Pow(10, shift), 0)
-            : BigInteger.DivRem(unscaled, BigInteger.Pow(10, -shift));
-        return rest.IsZero ? Value.OfBytes(scaled.ToByteArray(isBigEndian: true))
+        var exact = DataType.Of(null).ReadNumber(number);
+        var scale = LogicalTypes.ScaleOf(schema);
+        return exact.HasScale(scale) ? Value.OfBytes(exact.At(scale).ToByteArray(isBigEndian: true))
             : throw new FieldException(field, "the decimal has more digits than its schema's scale");
     }
 

@@ -1,6 +1,6 @@
 using System.Numerics;
-using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 using static Millrace.Streams.Flink.FlinkText;
@@ -24,21 +24,23 @@ internal static class EncodedValues
         || (type.Element is { } element && IsEncoded(element)) || type.Fields.Any(field => IsEncoded(field.Type));
 
     public static (string Type, FlinkTerm Value)? OfAvro(string field, Column column, Schema schema) =>
-        (Logical.TypeOf(schema), column.Type.Kind) switch
+        (schema.Logical, column.Type.Kind) switch
         {
-            (LogicalType.Date, TypeKind.Date) => ("DATE", new(field)),
-            (LogicalType.Timestamp, _) when column.Type.IsTimestamp => ("BIGINT", new(
-                schema.Name!.Contains("Nano") ? TimeTerms.FromMicros($"({TimeTerms.Floor(field, 1000)} / 1000)")
-                : schema.Name.Contains("Micro") ? TimeTerms.FromMicros(field) : TimeTerms.FromMillis(field))),
-            (LogicalType.ZonedTimestamp, _) when column.Type.IsTimestamp => ("STRING", new(TimeTerms.Parsed(field))),
-            (LogicalType.Decimal, TypeKind.Numeric) when int.TryParse(
-                schema.Parameters?.FirstOrDefault(it => it.Key == "scale").Value, out var scale)
-                && scale is >= 0 and <= MaxDigits => (Type(SqlType.Numeric, scale),
+            ({ Kind: LogicalKind.Date, NanosPerUnit: > 0 }, TypeKind.Date) => ("DATE", new(field)),
+            ({ Kind: LogicalKind.Timestamp, Scale: { } digits }, _) when column.Type.IsTimestamp => ("BIGINT", new(
+                digits == 9 ? TimeTerms.FromMicros($"({TimeTerms.Floor(field, 1000)} / 1000)")
+                : digits == 6 ? TimeTerms.FromMicros(field) : TimeTerms.FromMillis(field))),
+            ({ Kind: LogicalKind.ZonedTimestamp }, _) when column.Type.IsTimestamp && schema.Type == "string" =>
+                ("STRING", new(TimeTerms.Parsed(field))),
+            ({ Kind: LogicalKind.Decimal, Scale: >= 0 and <= MaxDigits and int scale }, TypeKind.Numeric) => (
+                Type(SqlType.Numeric, scale),
                 column.Type.Precision is null ? new FlinkTerm(field, scale)
                 : new($"CAST({field} AS {Type(column.Type)})", column.Type.Scale ?? 0)),
-            (LogicalType.Json, TypeKind.Json) => ("STRING", new(field)),
-            (LogicalType.None or LogicalType.Uuid or LogicalType.Json, _) => null,
-            _ => throw Refused($"the encoding of {column.Type}, in column \"{column.Name}\","),
+            ({ Kind: LogicalKind.Json }, TypeKind.Json) => ("STRING", new(field)),
+            ({ NanosPerUnit: > 0 } or { Kind: LogicalKind.ZonedTime or LogicalKind.ZonedTimestamp }, _) =>
+                throw Unreadable(column),
+            ({ Kind: LogicalKind.Decimal }, _) when schema.Type != "string" => throw Unreadable(column),
+            _ => null,
         };
 
     /// <param name="schema">Returns the text of the event's schema, which is NULL if it has none.</param>
@@ -86,4 +88,7 @@ internal static class EncodedValues
 
         static string Power(int radix, int exponent) => $"CAST('{BigInteger.Pow(radix, exponent)}' AS DECIMAL(30, 0))";
     }
+
+    private static Exception Unreadable(Column column) =>
+        Refused($"the encoding of {column.Type}, in column \"{column.Name}\",");
 }

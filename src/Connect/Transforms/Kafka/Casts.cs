@@ -1,8 +1,8 @@
 using System.Globalization;
-using System.Numerics;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms.Kafka;
 
@@ -51,8 +51,8 @@ internal static class Casts
         }
         if (!LogicalTypes.IsDecimal(from))
             return long.Parse(text, NumberStyles.AllowLeadingSign, Invariant);
-        var (unscaled, scale) = (LogicalTypes.Unscaled(value.Text!), LogicalTypes.ScaleOf(from));
-        var power = BigInteger.Pow(10, Math.Abs(scale));
+        var (unscaled, scale) = from.Logical.ReadNumber(value);
+        var power = ExactNumber.PowerOfTen(Math.Abs(scale));
         return long.CreateTruncating(scale < 0 ? unscaled * power : unscaled / power);
     }
 

@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Numerics;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms.Kafka;
 
@@ -39,10 +39,8 @@ internal sealed class MaskField(TransformOptions options) : PartTransform(option
             "boolean" => Value.OfJson("false"),
             "array" => Value.OfJson("[]"),
             "map" => Value.OfJson("{}"),
-            "bytes" when LogicalTypes.IsDecimal(schema) => Value.Of(Convert.ToBase64String(
-                (new BigInteger(number) * BigInteger.Pow(10, Math.Max(0, LogicalTypes.ScaleOf(schema)))
-                    + new BigInteger(number % 1 * (decimal)Math.Pow(10, Math.Min(LogicalTypes.ScaleOf(schema), 28))))
-                .ToByteArray(isBigEndian: true))),
+            "bytes" when LogicalTypes.IsDecimal(schema) => Value.OfBytes(
+                ExactNumber.Parse(Invariant(number)).At(LogicalTypes.ScaleOf(schema)).ToByteArray(isBigEndian: true)),
             "string" or "bytes" => Value.Of(""),
             "float" or "double" => Casts.Convert(Schema.String, Value.Of(Invariant(number)), schema.Type),
             _ => Value.OfJson(Invariant(decimal.Truncate(number))),
