@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Postgres.Tables;
 
@@ -24,10 +25,9 @@ internal static partial class DefaultValue
         if (expression.StartsWith("nextval(", StringComparison.Ordinal))
             return "0";
         if (Now.Any(now => expression.Contains(now, StringComparison.Ordinal)) && !expression.Contains('\''))
-            return type.Schema.Name?.Contains(".time.", StringComparison.Ordinal) == true
-                || type.Schema.Name?.StartsWith("org.apache.kafka.connect.data.", StringComparison.Ordinal) == true
+            return type.Schema is { Logical.IsTemporal: true } or { Type: "bytes", Logical.Kind: LogicalKind.Decimal }
                 ? type.Zero : null;
-        if (expression is "gen_random_uuid()" or "uuid_generate_v4()" && type.Schema.Name == "io.debezium.data.Uuid")
+        if (expression is "gen_random_uuid()" or "uuid_generate_v4()" && type.Schema.Logical.Kind == LogicalKind.Uuid)
             return "\"00000000-0000-0000-0000-000000000000\"";
         return Literal(expression) is { } literal ? Written(literal, type) : null;
     }

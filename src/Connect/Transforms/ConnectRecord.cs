@@ -1,3 +1,4 @@
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -6,8 +7,6 @@ namespace Millrace.Connect.Transforms;
 /// <summary>A record passing through the transforms. Immutable; a transform returns a new one.</summary>
 internal sealed record ConnectRecord(string Topic)
 {
-    private const string EnvelopeSuffix = ".Envelope";
-
     /// <summary>An explicit partition; null to partition by key.</summary>
     public int? Partition { get; init; }
 
@@ -30,8 +29,7 @@ internal sealed record ConnectRecord(string Topic)
     /// <summary>
     /// The value if it is a row's change event; null for heartbeats, messages and transaction boundaries.
     /// </summary>
-    public Struct? Envelope =>
-        ValueSchema?.Name?.EndsWith(EnvelopeSuffix, StringComparison.Ordinal) == true ? Value.Struct : null;
+    public Struct? Envelope => EventNames.IsEnvelope(ValueSchema) ? Value.Struct : null;
 
     public string? Operation => Envelope?["op"].Text;
 

@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Transforms.Expressions;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Transforms;
 
@@ -73,7 +74,7 @@ internal sealed class ScriptScope
     /// that conditions use.
     /// </summary>
     public Scope Of(ConnectRecord record) => !_topics.IsMatch(record.Topic)
-        || record.ValueSchema?.Name?.StartsWith("io.debezium.connector.common.", StringComparison.Ordinal) == true
+        || EventNames.IsHeartbeatOrTransaction(record.ValueSchema)
         ? Scope.Keep : record.Value.IsNull ? _tombstones : Scope.Evaluate;
 
     public static Expression Parse(TransformOptions options, string name)

@@ -29,7 +29,7 @@ internal sealed class ChangeLayout
         After = schema.IndexOf("after");
         var source = At(_source) is { Type: "struct" } block ? block : null;
         var hasOperation = At(_operation)?.Type == "string";
-        var isNamed = schema.Name?.EndsWith(".Envelope", StringComparison.Ordinal) == true;
+        var isNamed = EventNames.IsEnvelope(schema);
         _hasDocuments = source?.IndexOf("connector") >= 0 || source?.IndexOf("collection") >= 0
             || (At(After) ?? At(Before))?.Logical.Kind == LogicalKind.Json;
 
@@ -38,7 +38,7 @@ internal sealed class ChangeLayout
             : source is not null && (schema.IsInferred ? Before >= 0 || After >= 0 : Before >= 0 && After >= 0);
         _mayBeEnvelope = hasOperation && hasParts && MayBeRow(At(Before)) && MayBeRow(At(After));
         _isControl = schema.Name is { } name
-            ? name.StartsWith("io.debezium.connector.", StringComparison.Ordinal) && name.Split('.')[^1]
+            ? EventNames.IsOfConnector(schema) && name.Split('.')[^1]
                 is "Heartbeat" or "TransactionMetadataValue" or "MessageValue" or "SchemaChangeValue"
             : hasOperation && source is not null && At(schema.IndexOf("message"))?.IndexOf("prefix") >= 0;
 

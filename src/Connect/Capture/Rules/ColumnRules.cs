@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Capture.Rules;
 
@@ -124,8 +125,7 @@ internal sealed partial class ColumnRules
     private static TableColumn Hidden(TableColumn column, string text) => column
         .Hidden(IsText(column.Type) ? text : column.NotNull ? column.Type.Zero : "null").With([("masked", "true")]);
 
-    public static bool IsText(ColumnType type) => type.Schema.Type == "string"
-        && type.Schema.Name?.StartsWith("io.debezium.time.", StringComparison.Ordinal) != true;
+    public static bool IsText(ColumnType type) => type.Schema.Type == "string" && !type.Schema.Logical.IsTemporal;
 
     [GeneratedRegex(@"^column\.(?<kind>mask\.with|truncate\.to)\.(?<n>\d+)\.chars$")]
     private static partial Regex Chars();

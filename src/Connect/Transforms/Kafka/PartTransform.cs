@@ -1,4 +1,5 @@
 using Millrace.Protocol;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Transforms.Kafka;
@@ -62,7 +63,7 @@ internal abstract class PartTransform(TransformOptions options) : ITransform
     protected void WarnIfMissing(ConnectRecord record, Struct row, IReadOnlyList<string> fields)
     {
         // Heartbeats, transaction markers and logical messages have no columns.
-        if (row.Schema.Name?.StartsWith("io.debezium.connector.", StringComparison.Ordinal) == true)
+        if (EventNames.IsOfConnector(row.Schema))
             return;
         for (var i = 0; i < fields.Count && _missing.Count < MaxMissing; i++)
         {
