@@ -30,6 +30,10 @@ internal static class TimeUnits
             && (kind != LogicalKind.Time ? time.HasDate
                 : time is { Kind: LogicalKind.Time, Seconds: >= 0 and <= Temporal.SecondsPerDay }))
             return time.ToUtc().TotalNanos;
+        if (text.Text!.Split('-', 'T', ' ') is [var y, var m, var d, ..]
+            && int.TryParse(y, out var year) && int.TryParse(m, out var month) && int.TryParse(d, out var day)
+            && Gregorian.TryDayOf(year, month, day) is null)
+            throw new FormatException($"{year}-{month}-{day} is not a date");
         throw new FormatException("the value is neither a whole number nor a text such as " + kind switch
         {
             LogicalKind.Time => "13:05:00.250",

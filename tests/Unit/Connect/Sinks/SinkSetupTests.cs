@@ -7,6 +7,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Postgres;
+using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Mongo;
 using Millrace.Connect.Objects.Layout;

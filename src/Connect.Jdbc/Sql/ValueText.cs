@@ -2,12 +2,12 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
-namespace Millrace.Connect.Jdbc.Values;
+namespace Millrace.Connect.Jdbc.Sql;
 
 /// <summary>
 /// Turns a field's value into the text that a column's type parses: exact numbers, ISO 8601, hexadecimal bytes, JSON
