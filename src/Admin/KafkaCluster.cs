@@ -41,6 +41,7 @@ public sealed class KafkaCluster : IDisposable
         Records = new RecordAdmin(_router, Topics, Schemas);
         Configs = new Configs(_router);
         Replication = new ReplicationAdmin(_router, Topics, Configs);
+        Voters = new VoterAdmin(_router);
         Elections = new ElectionAdmin(_router);
         Acls = new Acls(_router);
         Users = new Users(_router);
@@ -67,6 +68,8 @@ public sealed class KafkaCluster : IDisposable
     public Configs Configs { get; }
 
     public ReplicationAdmin Replication { get; }
+
+    public VoterAdmin Voters { get; }
 
     public ElectionAdmin Elections { get; }
 

@@ -5,6 +5,7 @@ using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Etcd.Gateway;
 using Millrace.Broker.Etcd.Members;
 using Millrace.Broker.Etcd.Tunnels;
+using Millrace.Broker.Io.Disk;
 using Millrace.Broker.Io.Logins;
 using Millrace.Broker.Io.Tls;
 using Millrace.Protocol;
@@ -19,13 +20,17 @@ internal sealed class EtcdStore : IQuorumStore
 {
     private const string Prefix = "/millrace";
     private static readonly TimeSpan OwnMemberCheck = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _tasks = [];
     private readonly Action<Notice> _log;
     private readonly EtcdKeyValues _keys;
     private readonly EtcdClient _client;
+    private readonly List<EtcdEndpoint> _external = [];
+    private readonly VoterEndpoints? _voters;
     private readonly bool _isExternal;
+    private volatile bool _hasCallFailed;
     private volatile string? _failure;
     private volatile string? _lastRefusal;
 
@@ -34,41 +39,50 @@ internal sealed class EtcdStore : IQuorumStore
     {
         _log = log;
         _isExternal = settings.EtcdEndpoints.Count > 0;
+        settings.Known.Start(StoredVoters(dataDirectory));
         if (_isExternal)
         {
             var addresses = settings.EtcdEndpoints.Select(ParseEndpoint).ToList();
             _keys = new EtcdKeyValues(PrefixOf(addresses));
             var identity = addresses.Exists(address => address.Scheme == "https") ? tls?.OfEtcd() : null;
-            _client = new EtcdClient(addresses.ConvertAll(address => identity is null || address.Scheme == "http"
+            _external = addresses.ConvertAll(address => identity is null || address.Scheme == "http"
                 ? new EtcdEndpoint(address)
-                : EtcdEndpoint.Secured(address, identity)));
+                : EtcdEndpoint.Secured(address, identity));
+            _client = new EtcdClient(() => _external);
         }
         else
         {
             var security = settings.ControllerProtocol == SecurityProtocol.Plaintext ? null
                 : new TunnelSecurity(
                     settings.ControllerProtocol.UsesTls ? new TunnelTls(settings, tls!) : null, logins);
-            var member = Member = settings.IsVoter ? new Member(settings, dataDirectory, security, log) : null;
-            var ofBroker = Greeting.Of(settings);
-            var remote = settings.Voters.Where(voter => voter.Id != settings.NodeId).Select(voter =>
-                EtcdEndpoint.Through(
-                    async stop => (await Tunnel.DialAsync(voter, Own(), Purpose.Client, security, stop)).Stream));
+            var process = Guid.NewGuid().ToString("N");
+            var discovery = new VoterDiscovery(settings);
+            if (settings.IsController)
+                Member = new Member(settings, dataDirectory, Plain, discovery, security, log);
+            var survey = new VoterSurvey(settings, discovery, Own, security);
+            _voters = new VoterEndpoints(settings, discovery, Own, security);
             _keys = new EtcdKeyValues($"{Prefix}:");
-            _client = new EtcdClient(member is null ? [.. remote] : [member.Endpoint, .. remote]);
-            var survey = new VoterSurvey(settings, Own, security);
-            Run(survey.ConfirmAsync);
-            if (member is not null)
+            _client = new EtcdClient(() => Member is not null && settings.Known.Newest.IsVoter(settings.NodeId)
+                ? [Member.Endpoint, .. _voters.All]
+                : [.. _voters.All]);
+            Run(stop => FollowVotersAsync(survey, stop));
+            if (Member is { } member)
             {
+                var members = new EtcdMembers(settings, survey, _voters, _client, _keys, _stop.Token);
+                Members = members;
                 Run(stop => member.RunAsync(survey, stop));
                 Run(member.Watch.RunAsync);
+                Run(_ => members.CheckOwnAddressAsync(log));
                 Run(stop => RepeatAsync(OwnMemberCheck, PreferOwnMemberAsync, stop));
             }
 
-            Greeting Own() => member?.Greeting ?? ofBroker;
+            Greeting Plain() => Greeting.Of(settings.NodeId, process, settings.Known.Newest);
+
+            Greeting Own() => Member?.Greeting ?? Plain();
         }
 
         var maintenance = new EtcdMaintenance(_client, Member?.Endpoint, log);
-        if (settings.IsVoter)
+        if (settings.IsController)
             Run(stop => RepeatAsync(maintenance.Interval, maintenance.RunOnceAsync, stop));
     }
 
@@ -76,7 +90,9 @@ internal sealed class EtcdStore : IQuorumStore
 
     public string? WhyMemberIsDown => Member?.Watch.WhyDown;
 
-    /// <summary>This node's etcd member; null if it runs none.</summary>
+    public IQuorumMembers? Members { get; }
+
+    /// <summary>This node's etcd member; null unless it is a controller that needs one as a voter.</summary>
     public Member? Member { get; }
 
     /// <summary>Starts the store without waiting for a quorum. The data directory must be locked.</summary>
@@ -143,9 +159,19 @@ internal sealed class EtcdStore : IQuorumStore
     public void Dispose()
     {
         _stop.Cancel();
-        _client.Dispose();
+        _external.ForEach(endpoint => endpoint.Dispose());
+        _voters?.Dispose();
+        Member?.Endpoint.Dispose();
         Task.WaitAll(_tasks);
         Member?.Dispose();
+    }
+
+    private static VoterList? StoredVoters(string dataDirectory)
+    {
+        var disk = new FileDisk(dataDirectory);
+        var voters = Membership.Read(disk)?.Voters;
+        disk.CloseIdle();
+        return voters;
     }
 
     /// <summary>An endpoint is HOST:PORT or a URL. The URL's path separates clusters that share an etcd.</summary>
@@ -186,11 +212,34 @@ internal sealed class EtcdStore : IQuorumStore
         }
     }));
 
+    /// <summary>Finds the voters, and again when calls fail: they may have changed while this node was cut off.
+    /// </summary>
+    private async Task FollowVotersAsync(VoterSurvey survey, CancellationToken stop)
+    {
+        await survey.ConfirmAsync(stop);
+        await RepeatAsync(SearchInterval, SearchAsync, stop);
+
+        async Task SearchAsync(CancellationToken cancellation)
+        {
+            try
+            {
+                if (Interlocked.Exchange(ref _hasCallFailed, false))
+                    await survey.AskAllAsync(cancellation);
+            }
+            catch (RefusedNodeException)
+            {
+                // This node has found its cluster, so it is the others that do not belong.
+            }
+        }
+    }
+
     private async Task PreferOwnMemberAsync(CancellationToken stop)
     {
+        if (!Member!.Watch.IsVoting)
+            return;
         try
         {
-            await Member!.Endpoint.CallAsync("kv/range", _keys.Range("", "\0"), stop);
+            await Member.Endpoint.CallAsync("kv/range", _keys.Range("", "\0"), stop);
             _client.PreferFirst();
         }
         catch (EtcdException)
@@ -207,6 +256,8 @@ internal sealed class EtcdStore : IQuorumStore
         }
         catch (EtcdException failure)
         {
+            _hasCallFailed = true;
+
             // The voters report their own members, but only this line says why an operator's etcd is out of reach.
             var isReported = failure.IsLasting || (_isExternal && failure.WasNeverSent);
             if (isReported && failure.Message != _lastRefusal && !_stop.IsCancellationRequested)

@@ -28,6 +28,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("FollowerPromotesItself", "two leaders", 1)]
     [InlineData("NoDivergenceCheck", "the replicas differ", 21)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 6)]
+    [InlineData("VoterChangesAreNotCompared", "a change of the voters is lost", 3)]
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
     [InlineData("RestoredEtcdIsTrusted", "was given twice", 39)]
     [InlineData("RestoredDiskIsTrusted", "are lost on leader", 13)]

@@ -64,6 +64,8 @@ internal enum Rare
     StoreAway,
     Reassigned,
     ReassignmentCancelled,
+    VoterAdded,
+    VoterRemoved,
     TombstoneRemoved,
     ReserveReached,
     DirectoryFailed,

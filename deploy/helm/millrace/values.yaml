@@ -5,7 +5,8 @@ image: millrace:latest
 # 'millrace cluster decommission' for the nodes with the highest ids. Pod N has the node id N + 1.
 nodes: 3
 
-# The first nodes also vote in the metadata quorum. This number cannot change after the installation.
+# The first nodes also vote in the metadata quorum. After raising this number, run 'millrace cluster voter add' for
+# each further one; before lowering it, 'millrace cluster voter remove'.
 voters: 3
 
 storage:

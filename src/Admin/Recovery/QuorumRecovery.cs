@@ -16,7 +16,7 @@ public sealed class QuorumRecovery(KafkaCluster cluster)
 {
     private const sbyte Controllers = 2;
 
-    /// <summary>The voters that a broker's settings name; none for a single node.</summary>
+    /// <summary>The voters that a broker knows; none for a single node.</summary>
     public async Task<IReadOnlyList<HostPort>> FindVotersAsync(CancellationToken cancellation = default)
     {
         const string Voters = "controller.quorum.voters";
@@ -48,8 +48,12 @@ public sealed class QuorumRecovery(KafkaCluster cluster)
     public async Task<QuorumSurvey> SurveyAsync(IReadOnlyList<HostPort> seeds, CancellationToken cancellation = default)
     {
         var replies = (await Task.WhenAll(seeds.Select(seed => AskAsync(seed, cancellation)))).ToList();
-        var first = replies.Where(reply => reply.Report is not null).MaxBy(reply => reply.Report!.Phase)
-            ?? throw new ClusterUnreachableException($"No voter reports its state: {replies[0].Failure}")
+
+        // The voters may have been changed, and the node with the newest metadata knows them best.
+        var first = replies.Where(reply => reply is { Report: not null, Response.Brokers.Count: > 0 })
+            .MaxBy(reply => (reply.Report!.Phase, reply.Report.Own.Epoch, reply.Report.Own.EndOffset))
+            ?? throw new ClusterUnreachableException(
+                $"No voter reports its state: {replies[0].Failure ?? $"{replies[0].Address} has found no voters"}")
             {
                 HasRemedy = true,
             };

@@ -6,7 +6,8 @@ namespace Millrace.Broker.Etcd.Gateway;
 /// Calls an etcd cluster through one of its members, and changes to the next when that one fails. Thread-safe.
 /// <para>1. A call is sent at most once, so a write is never applied twice.</para>
 /// </summary>
-internal sealed class EtcdClient(IReadOnlyList<EtcdEndpoint> endpoints) : IDisposable
+/// <param name="present">Returns the members to use now. The caller owns them.</param>
+internal sealed class EtcdClient(Func<IReadOnlyList<EtcdEndpoint>> present)
 {
     private int _current;
 
@@ -25,15 +26,16 @@ internal sealed class EtcdClient(IReadOnlyList<EtcdEndpoint> endpoints) : IDispo
     public Task StreamAsync(string path, JsonObject request, Func<JsonNode?, bool> take, CancellationToken stop) =>
         UseAsync(endpoint => endpoint.StreamAsync(path, request, take, stop), stop);
 
-    public void Dispose()
+    /// <summary>Runs calls on one member. They are repeated on the next only if one could not be sent.</summary>
+    /// <exception cref="EtcdException">A call failed or timed out.</exception>
+    public async Task UseAsync(Func<EtcdEndpoint, Task> call, CancellationToken stop)
     {
-        foreach (var endpoint in endpoints)
-            endpoint.Dispose();
-    }
-
-    private async Task UseAsync(Func<EtcdEndpoint, Task> call, CancellationToken stop)
-    {
+        var endpoints = present();
+        if (endpoints.Count == 0)
+            throw new EtcdException("no voter has been found") { WasNeverSent = true };
         var first = Volatile.Read(ref _current);
+        if (first >= endpoints.Count)
+            Volatile.Write(ref _current, first = 0);
         for (var tried = 1; ; tried++)
         {
             var index = (first + tried - 1) % endpoints.Count;

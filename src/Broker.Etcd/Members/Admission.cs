@@ -20,19 +20,29 @@ internal sealed record Admitted(string Founders, IReadOnlyList<int> Members, int
 /// <para>2. A voter acts as a founder only on the disk that it had at the founding.</para>
 /// <para>3. Any other empty voter replaces its former member by a new one, which needs a quorum of the others. It does
 /// so only if the voter's address leads to itself, so a duplicate cannot remove a running member.</para>
+/// <para>4. A node that joins the voters adds a learner, which does not count for the majority.</para>
+/// <para>5. The only voter of a setting waits before it founds a cluster. It may be one of several by now, which call.
+/// </para>
 /// </summary>
-internal sealed class Admission(ClusterSettings settings, VoterSurvey survey, Greeting own, Action<Notice> log)
+internal sealed class Admission(VoterSurvey survey, Func<Greeting> greeting, Action<Notice> log)
 {
     private static readonly TimeSpan FirstReport = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LoneFoundingDelay = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>Returns null if the list of voters turns out not to have this node.</summary>
     /// <exception cref="RefusedNodeException">This node does not belong in the cluster.</exception>
-    public async Task<Admitted> RunAsync(CancellationToken stop)
+    public async Task<Admitted?> RunAsync(CancellationToken stop)
     {
         var watch = Stopwatch.StartNew();
         for (var reportAt = FirstReport; ; await Task.Delay(VoterSurvey.Interval, stop))
         {
-            var (admitted, obstacle) = await TryAsync(await survey.AskAllAsync(stop), stop);
+            var (list, responses) = await survey.AskAllAsync(stop);
+            if (!list.Keeps(greeting().Node))
+                return null;
+            if (list is { Epoch: 0, Voters.Count: 1 } && watch.Elapsed < LoneFoundingDelay)
+                continue;
+            var (admitted, obstacle) = await TryAsync(list, responses, stop);
             if (admitted is not null)
                 return admitted;
             if (watch.Elapsed < reportAt)
@@ -43,24 +53,26 @@ internal sealed class Admission(ClusterSettings settings, VoterSurvey survey, Gr
     }
 
     private async Task<(Admitted? Admitted, string? Obstacle)> TryAsync(
-        VoterResponse[] responses, CancellationToken stop)
+        VoterList list, VoterResponse[] responses, CancellationToken stop)
     {
-        var all = settings.Voters.Select(voter => voter.Id).ToList();
-        var members = Array.FindAll(responses, it => it is { Problem: null, Greeting.Founders.Length: > 0 });
-        var problem = responses.Select(it => it.Problem).FirstOrDefault(it => it is not null);
-        if (members.Length == 0)
+        var own = greeting();
+        var all = list.Voters.Select(voter => voter.Id).ToList();
+        var voters = Array.FindAll(responses, it => list.IsVoter(it.Voter.Id));
+        var members = Array.FindAll(voters, it => it is { Problem: null, Greeting.HasData: true });
+        var problem = voters.Select(it => it.Problem).FirstOrDefault(it => it is not null);
+        if (members.Length == 0 && list.IsVoter(own.Node))
         {
-            var founders = responses.OrderBy(it => it.Voter.Id).Select(it => it.Greeting?.AsFounder);
+            var founders = voters.Select(it => it.Greeting?.AsFounder);
             return problem is null
                 ? (new Admitted(string.Join(',', founders), all, null), null)
                 : (null, $"a new cluster needs all its voters, but {problem}");
         }
 
         if (Array.Find(members, it => it.Greeting!.Founders.Split(',').Contains(own.AsFounder)) is { } founder)
-            return (new Admitted(founder.Greeting!.Founders, all, null), null);
+            return (new Admitted(founder.Greeting!.Founders, Greeting.IdsOf(founder.Greeting.Founders), null), null);
         if (responses.Single(it => it.Voter.Id == own.Node).Problem is { } ofOwnAddress)
-            return (null, $"it must reach itself at its address in controller.quorum.voters, but {ofOwnAddress}");
-        if (members.Length * 2 <= responses.Length)
+            return (null, $"it must reach itself at its address in the list of voters, but {ofOwnAddress}");
+        if (members.Length * 2 <= voters.Length)
         {
             return (null, "it can rejoin only while a majority of the voters runs with its data"
                 + (problem is null ? "" : $", but {problem}"));
@@ -70,7 +82,7 @@ internal sealed class Admission(ClusterSettings settings, VoterSurvey survey, Gr
         {
             try
             {
-                var joined = await ReplaceAsync(sponsor.Voter, stop);
+                var joined = await ReplaceAsync(list, own, sponsor.Voter, stop);
                 return (new Admitted(sponsor.Greeting!.Founders, joined, sponsor.Voter.Id), null);
             }
             catch (EtcdException failure)
@@ -83,17 +95,22 @@ internal sealed class Admission(ClusterSettings settings, VoterSurvey survey, Gr
     }
 
     /// <summary>Removes this voter's former member, adds a new one, and returns the node ids of all members.</summary>
-    private async Task<List<int>> ReplaceAsync(Voter sponsor, CancellationToken stop)
+    private async Task<List<int>> ReplaceAsync(VoterList list, Greeting own, Voter sponsor, CancellationToken stop)
     {
         using var etcd = EtcdEndpoint.Through(async cancellation =>
             (await Tunnel.DialAsync(sponsor, own, Purpose.Client, survey.Security, cancellation)).Stream);
-        if (Find(await etcd.CallAsync("cluster/member/list", [], stop), own.Node) is { } former)
-            await etcd.CallAsync("cluster/member/remove", new() { ["ID"] = $"{former["ID"]}" }, stop);
-        var request = new JsonObject { ["peerURLs"] = new JsonArray(JsonValue.Create(MemberFolder.PeerUrl(own.Node))) };
-        var added = await etcd.CallAsync("cluster/member/add", request, stop);
-        return [.. settings.Voters.Select(voter => voter.Id).Where(id => Find(added, id) is not null)];
-    }
+        foreach (var member in await ListedMember.AllAsync(etcd, stop))
+        {
+            // A cancelled addition can leave a learner behind, and etcd allows only one.
+            if (member.NodeId == own.Node || (member.IsLearner && list.Find(member.NodeId) is null))
+                await member.RemoveAsync(etcd, stop);
+        }
 
-    private static JsonNode? Find(JsonNode response, int node) => response["members"]?.AsArray()
-        .FirstOrDefault(member => $"{member!["peerURLs"]?[0]}" == MemberFolder.PeerUrl(node));
+        var request = new JsonObject
+        {
+            ["peerURLs"] = new JsonArray(JsonValue.Create(MemberFolder.PeerUrl(own.Node))),
+            ["isLearner"] = !list.IsVoter(own.Node),
+        };
+        return ListedMember.In(await etcd.CallAsync("cluster/member/add", request, stop)).ConvertAll(it => it.NodeId);
+    }
 }

@@ -7,7 +7,12 @@ using Millrace.Protocol;
 
 namespace Millrace.Broker.Etcd.Members;
 
-/// <summary>A voter's own etcd member: admits it to the cluster, runs it, and restarts it when it dies.</summary>
+/// <summary>
+/// A controller's own etcd member: while the node is a voter, admits it to the cluster, runs it, and restarts it when
+/// it dies.
+/// <para>1. Its data is discarded only when etcd or the store says that it is removed, never by a node's own list.
+/// </para>
+/// </summary>
 internal sealed class Member : IDisposable
 {
     private const int MinBackoffMs = 100;
@@ -15,7 +20,7 @@ internal sealed class Member : IDisposable
     private const int LogPollMs = 10;
 
     private readonly ClusterSettings _settings;
-    private readonly Greeting _greeting;
+    private readonly Func<Greeting> _greeting;
     private readonly Action<Notice> _log;
     private readonly string[] _command;
     private readonly MemberFolder _folder;
@@ -23,17 +28,17 @@ internal sealed class Member : IDisposable
     private volatile EtcdProcess? _process;
 
     /// <exception cref="RefusedNodeException">etcd is missing, or the member's folder cannot be used.</exception>
-    public Member(ClusterSettings settings, string dataDirectory, TunnelSecurity? security, Action<Notice> log)
+    public Member(
+        ClusterSettings settings, string dataDirectory, Func<Greeting> greeting, VoterDiscovery discovery,
+        TunnelSecurity? security, Action<Notice> log)
     {
-        (_settings, _log) = (settings, log);
-        _greeting = Greeting.Of(settings);
+        (_settings, _greeting, _log) = (settings, greeting, log);
         _command = EtcdProcess.Command(Environment.GetEnvironmentVariable("PATH") ?? "");
         try
         {
             _folder = new MemberFolder(dataDirectory);
-            CheckVoters(_folder.State.Founders);
-            _tunnels = new MemberTunnels(_folder, () => Greeting, security, log);
-            _tunnels.Listen(settings.Voters.Where(voter => voter.Id != settings.NodeId));
+            _tunnels = new MemberTunnels(_folder, settings.Known, discovery, () => Greeting, security, log);
+            _tunnels.Listen(settings.NodeId);
         }
         catch (Exception failure) when (failure is IOException or SocketException or UnauthorizedAccessException)
         {
@@ -41,7 +46,7 @@ internal sealed class Member : IDisposable
         }
 
         Endpoint = EtcdEndpoint.Through(stop => Tunnel.ConnectAsync(_folder.Address(MemberFolder.ClientSocket), stop));
-        Watch = new MemberWatch(Endpoint, log);
+        Watch = new MemberWatch(Endpoint, () => settings.Known.Newest.Keeps(settings.NodeId), log);
     }
 
     public EtcdEndpoint Endpoint { get; }
@@ -53,36 +58,35 @@ internal sealed class Member : IDisposable
         get
         {
             var state = _folder.State;
-            return _greeting with { Disk = state.Disk, Founders = state.Founders };
+            return _greeting() with { Disk = state.Disk, Founders = state.Founders, IsVoting = Watch.IsVoting };
         }
     }
 
     /// <summary>The id of the running etcd process; 0 if there is none.</summary>
     public int ProcessId => _process is { Exited.IsCompleted: false, Id.IsCompleted: true } it ? it.Id.Result : 0;
 
+    private bool HasLeft => _settings.Known is { HasJoined: true } known
+        && known.InForce.Find(_settings.NodeId) is null && known.Newest.Find(_settings.NodeId) is null;
+
     /// <summary>Serves a connection that another node made to the controller listener.</summary>
     public void Accept(Socket socket) => _ = _tunnels.ServeAsync(socket);
 
-    /// <summary>Keeps the member running until <paramref name="stop"/> is cancelled.</summary>
+    /// <summary>Keeps the member running while the node is a voter, until <paramref name="stop"/> is cancelled.
+    /// </summary>
     /// <exception cref="RefusedNodeException">This node does not belong in the cluster.</exception>
     /// <exception cref="IOException">The member's state cannot be stored.</exception>
     public async Task RunAsync(VoterSurvey survey, CancellationToken stop)
     {
-        // A copy of a running voter's data directory must not speak as that member.
-        await survey.AskAsync(_settings.Voters.Single(voter => voter.Id == _settings.NodeId), stop);
         for (var backoffMs = MinBackoffMs; ; backoffMs = Math.Min(backoffMs * 2, MaxBackoffMs))
         {
-            var members = _folder.State.Phase == Phase.Empty
-                ? await AdmitAsync(survey, stop)
-                : _settings.Voters.Select(voter => voter.Id);
+            var members = await AwaitMembershipAsync(survey, stop);
             var watch = Stopwatch.StartNew();
             var process = await RunOnceAsync(members, stop);
             if (watch.ElapsedMilliseconds > MaxBackoffMs)
                 backoffMs = MinBackoffMs;
-            if (process.WasRemoved)
+            if (process.WasRemoved || HasLeft)
             {
-                _log("The other voters have replaced this etcd member. Its data is discarded, and it joins again.");
-                _folder.Discard();
+                Discard();
             }
             else
             {
@@ -116,21 +120,39 @@ internal sealed class Member : IDisposable
             + "majority, see 'millrace cluster recover'.";
     }
 
-    private void CheckVoters(string founders)
+    private void Discard()
     {
-        var stored = string.Join(", ", founders.Split(',').Select(founder => founder.Split('=')[0]));
-        var given = string.Join(", ", _settings.Voters.Select(voter => voter.Id).Order());
-        if (founders.Length > 0 && stored != given)
+        if (_settings.Known.Newest.Keeps(_settings.NodeId))
+            _log("The other voters have replaced this etcd member, or removed it. Its data is discarded.");
+        else
+            _log.Info("This node is no longer a voter. Its etcd member has stopped.");
+        _folder.Discard();
+        Watch.Reset();
+    }
+
+    /// <summary>Waits until the node is a member of etcd's cluster, and returns the ids for etcd's first start.
+    /// </summary>
+    private async Task<IEnumerable<int>> AwaitMembershipAsync(VoterSurvey survey, CancellationToken stop)
+    {
+        for (; ; await Task.Delay(VoterSurvey.Interval, stop))
         {
-            throw new RefusedNodeException(
-                $"controller.quorum.voters names the nodes {given}, but this cluster's voters are {stored}. The voters "
-                + "cannot be changed: restore the list, and add further nodes with process.roles=broker.");
+            if (HasLeft && _folder.State.Phase != Phase.Empty)
+                Discard();
+
+            // A copy of a running voter's data directory must not speak as that member.
+            var list = _settings.Known.Newest;
+            if (list.Find(_settings.NodeId) is { } own)
+                await survey.AskAsync(own, stop);
+            if (_folder.State.Phase != Phase.Empty)
+                return Greeting.IdsOf(_folder.State.Founders).Union([_settings.NodeId]);
+            if (list.Keeps(_settings.NodeId)
+                && await new Admission(survey, () => Greeting, _log).RunAsync(stop) is { } admitted)
+                return Enter(admitted);
         }
     }
 
-    private async Task<IEnumerable<int>> AdmitAsync(VoterSurvey survey, CancellationToken stop)
+    private IReadOnlyList<int> Enter(Admitted admitted)
     {
-        var admitted = await new Admission(_settings, survey, Greeting, _log).RunAsync(stop);
         if (admitted.Sponsor is { } sponsor)
         {
             _tunnels.AllowSponsor(sponsor);
@@ -148,6 +170,7 @@ internal sealed class Member : IDisposable
     private async Task<EtcdProcess> RunOnceAsync(IEnumerable<int> members, CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();
+        _tunnels.Listen(_settings.NodeId);
 
         // A killed etcd leaves this socket behind, and the next one refuses to replace it.
         File.Delete(Path.Combine(_folder.Path, MemberFolder.ClientSocket));
@@ -158,7 +181,15 @@ internal sealed class Member : IDisposable
                 await Task.Delay(LogPollMs, stop);
             if (_folder.HasLog && _folder.State.Phase != Phase.Member)
                 _folder.Save(_folder.State with { Phase = Phase.Member });
-            await process.Exited.WaitAsync(stop);
+            while (!process.Exited.IsCompleted && !HasLeft)
+            {
+                _tunnels.Listen(_settings.NodeId);
+                await Task.WhenAny(process.Exited, Task.Delay(VoterSurvey.Interval, stop));
+                stop.ThrowIfCancellationRequested();
+            }
+
+            if (!process.Exited.IsCompleted)
+                await process.StopAsync();
             return process;
         }
         catch

@@ -151,7 +151,7 @@ internal sealed partial class MemberFolder : IDisposable
             && Enum.TryParse<Phase>(phase, out var parsed) && disk.Length > 0
             ? new MemberState(parsed, disk, founders)
             : throw new IOException(
-                $"{file} is missing or damaged. While the other voters run, delete {Path} and start this node again.");
+                $"{file} is missing or damaged. While the other voters run, move {Path} aside and start this node.");
         Reconcile();
     }
 

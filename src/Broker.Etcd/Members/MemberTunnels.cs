@@ -15,32 +15,33 @@ namespace Millrace.Broker.Etcd.Members;
 /// <para>2. Nothing passes between nodes that disagree about the voters or the cluster.</para>
 /// </summary>
 internal sealed class MemberTunnels(
-    MemberFolder folder, Func<Greeting> own, TunnelSecurity? security, Action<Notice> log) : IDisposable
+    MemberFolder folder, KnownVoters voters, VoterDiscovery discovery, Func<Greeting> own, TunnelSecurity? security,
+    Action<Notice> log) : IDisposable
 {
     private const int MaxConnections = 2048;
     private const int MaxReportedRefusals = 100;
 
     private readonly CancellationTokenSource _peers = new();
     private readonly CancellationTokenSource _clients = new();
-    private readonly List<Socket> _listeners = [];
+    private readonly Dictionary<int, Socket> _listeners = [];
     private readonly HashSet<string> _refusals = [];
     private volatile int _sponsor = -1;
     private int _connections;
 
     public void AllowSponsor(int voter) => _sponsor = voter;
 
+    /// <summary>Creates the sockets that the present list of voters needs. Call from one thread at a time.</summary>
     /// <exception cref="SocketException">The folder cannot hold sockets.</exception>
-    public void Listen(IEnumerable<Voter> others)
+    public void Listen(int ownId)
     {
-        foreach (var voter in others)
+        foreach (var id in voters.Newest.Members.Select(it => it.Id).Except([ownId, .. _listeners.Keys]))
         {
-            var name = MemberFolder.PeerSocket(voter.Id);
+            var name = MemberFolder.PeerSocket(id);
             File.Delete(Path.Combine(folder.Path, name));
-            var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            _listeners.Add(listener);
+            var listener = _listeners[id] = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             listener.Bind(folder.Address(name));
             listener.Listen();
-            _ = AcceptAsync(listener, voter);
+            _ = AcceptAsync(listener, id);
         }
     }
 
@@ -51,6 +52,7 @@ internal sealed class MemberTunnels(
         await using var remote = security is null ? connection
             : await security.AcceptAsync(connection, ((IPEndPoint)socket.RemoteEndPoint!).Address, deadline.Token);
         var (greeting, purpose) = await Greeting.ReadAsync(remote, deadline.Token);
+        discovery.OnCall(own(), greeting);
         var mine = own();
         await using var local = Admits(mine, greeting) ? await ConnectAsync(mine.Node, purpose) : null;
         await mine.WriteAsync(remote, local is null ? Purpose.None : purpose, deadline.Token);
@@ -65,13 +67,18 @@ internal sealed class MemberTunnels(
     {
         _clients.Cancel();
         _peers.Cancel();
-        _listeners.ForEach(listener => listener.Dispose());
+        foreach (var listener in _listeners.Values)
+            listener.Dispose();
     }
 
     private bool Admits(Greeting mine, Greeting theirs)
     {
         if (mine.Disagreement(theirs) is not { } reason)
             return true;
+
+        // A newcomer with another list takes this node's from the response.
+        if (mine.HasData && theirs is { HasData: false, List: not null })
+            return false;
         bool isNew;
         lock (_refusals)
             isNew = _refusals.Count < MaxReportedRefusals && _refusals.Add(reason);
@@ -96,13 +103,13 @@ internal sealed class MemberTunnels(
         }
     }
 
-    private async Task AcceptAsync(Socket listener, Voter voter)
+    private async Task AcceptAsync(Socket listener, int nodeId)
     {
         while (!_peers.IsCancellationRequested)
         {
             try
             {
-                _ = UseAsync(await listener.AcceptAsync(_peers.Token), local => ForwardAsync(local, voter));
+                _ = UseAsync(await listener.AcceptAsync(_peers.Token), local => ForwardAsync(local, nodeId));
             }
             catch (Exception failure) when (Tunnel.IsOfConnection(failure))
             {
@@ -112,9 +119,10 @@ internal sealed class MemberTunnels(
         }
     }
 
-    private async Task ForwardAsync(Stream local, Voter voter)
+    private async Task ForwardAsync(Stream local, int nodeId)
     {
-        if (folder.State.Phase != Phase.Member && (folder.State.Phase != Phase.Joining || voter.Id != _sponsor))
+        var isOpen = folder.State.Phase == Phase.Member || (folder.State.Phase == Phase.Joining && nodeId == _sponsor);
+        if (!isOpen || voters.Newest.Find(nodeId) is not { } voter)
             return;
         await using var remote = (await Tunnel.DialAsync(voter, own(), Purpose.Peer, security, _peers.Token)).Stream;
         await Tunnel.RelayAsync(local, remote, Purpose.Peer, _peers.Token);

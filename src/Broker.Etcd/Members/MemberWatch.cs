@@ -8,9 +8,13 @@ namespace Millrace.Broker.Etcd.Members;
 /// Reports a voter's etcd member as a node problem while it does not serve. Nothing else shows that, because the node
 /// then works through the other voters' members. Thread-safe.
 /// </summary>
-internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
+/// <param name="member">The member.</param>
+/// <param name="isExpected">Returns whether the node is to have a member.</param>
+/// <param name="log">The server's log.</param>
+internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Action<Notice> log)
 {
     private const string Kind = "etcd_member_down";
+    private const string Starting = "This voter's etcd member is starting.";
 
     /// <summary>Longer than a start or an election, during which a healthy member does not serve.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(10);
@@ -20,13 +24,16 @@ internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
 
     private readonly Lock _lock = new();
     private readonly Stopwatch _silence = new();
-    private volatile string? _whyDown = "This voter's etcd member is starting.";
+    private volatile string? _whyDown = Starting;
+    private volatile bool _isLearner;
     private volatile int _exits;
     private string? _version;
     private bool _isReported;
 
-    /// <summary>Why the member does not serve, as a sentence; null if it does.</summary>
-    public string? WhyDown => _whyDown;
+    /// <summary>Why the member does not serve, as a sentence; null if it does, or need not.</summary>
+    public string? WhyDown => isExpected() ? _whyDown : null;
+
+    public bool IsVoting => _whyDown is null && !_isLearner;
 
     private string Name =>
         _version is null ? "This voter's etcd member" : $"This voter's etcd member (version {_version})";
@@ -36,7 +43,10 @@ internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
         MemberStatus.Report(log, version: null);
         while (true)
         {
-            await CheckAsync(stop);
+            if (isExpected())
+                await CheckAsync(stop);
+            else
+                Reset();
             await Task.Delay(_whyDown is null ? IntervalWhileServing : IntervalWhileDown, stop);
         }
     }
@@ -52,6 +62,17 @@ internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
         }
     }
 
+    /// <summary>The member is gone, and the next one starts without data.</summary>
+    public void Reset()
+    {
+        lock (_lock)
+        {
+            _exits++;
+            Resolve();
+            _whyDown = Starting;
+        }
+    }
+
     private async Task CheckAsync(CancellationToken stop)
     {
         var exits = _exits;
@@ -61,6 +82,7 @@ internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
         {
             var status = await member.CallAsync("maintenance/status", [], stop);
             version = status["version"]?.ToString();
+            _isLearner = (bool?)status["isLearner"] == true;
             obstacle = status["leader"]?.ToString() is null or "0" ? "it has no leader" : null;
         }
         catch (EtcdException)
@@ -84,12 +106,17 @@ internal sealed class MemberWatch(EtcdEndpoint member, Action<Notice> log)
 
     private void OnServing()
     {
+        Resolve();
+        _whyDown = null;
+    }
+
+    private void Resolve()
+    {
         if (_isReported)
             log.Resolve(Kind);
         if (_whyDown is not null)
             MemberStatus.Report(log, _version ?? "unknown");
         _isReported = false;
-        _whyDown = null;
         _silence.Reset();
     }
 

@@ -76,7 +76,8 @@ internal sealed class TunnelTls(ClusterSettings cluster, NodeTls tls)
             && !AuthorizationConfigs.HasAuthorizer(tls.Settings);
         var isLikeOwn = certificate.SubjectName.RawData is { Length: > 2 } subject
             && subject.AsSpan().SequenceEqual(current.Certificate!.SubjectName.RawData);
-        var isVoter = TlsSettings.MayServe(certificate) && cluster.Voters.Any(voter =>
+        var voters = cluster.Known.Newest.Members.Concat(cluster.Seed).Concat(cluster.BootstrapServers);
+        var isVoter = TlsSettings.MayServe(certificate) && voters.Any(voter =>
             Uri.CheckHostName(voter.Host) != UriHostNameType.Unknown
             && certificate.MatchesHostname(voter.Host, allowCommonName: false));
         return isOpen || isLikeOwn || isVoter

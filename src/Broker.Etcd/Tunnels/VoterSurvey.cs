@@ -6,10 +6,18 @@ namespace Millrace.Broker.Etcd.Tunnels;
 internal sealed class RefusedNodeException(string message) : Exception(message);
 
 /// <summary>A voter's greeting, or the reason why there is none.</summary>
-internal sealed record VoterResponse(Voter Voter, Greeting? Greeting, string? Problem);
+internal sealed record VoterResponse(Voter Voter, Greeting? Greeting, string? Problem)
+{
+    public bool IsOfExpectedNode => Greeting is not null && (Greeting.Node == Voter.Id || Voter.Id == Voter.AnyId);
+
+    /// <summary>Whether the node has etcd data and the same list.</summary>
+    public bool Confirms(VoterList list) =>
+        Problem is null && Greeting is { HasData: true } && Greeting.KnownList.IsSameAs(list);
+}
 
 /// <summary>Asks the voters who they are, to find out whether this node belongs with them.</summary>
-internal sealed class VoterSurvey(ClusterSettings settings, Func<Greeting> own, TunnelSecurity? security)
+internal sealed class VoterSurvey(
+    ClusterSettings settings, VoterDiscovery discovery, Func<Greeting> own, TunnelSecurity? security)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
@@ -17,26 +25,46 @@ internal sealed class VoterSurvey(ClusterSettings settings, Func<Greeting> own, 
     public TunnelSecurity? Security => security;
 
     /// <summary>
-    /// Asks all voters at once, this node's own address included. A response has a problem unless it is from the
-    /// expected node and that node agrees with this one.
+    /// Asks all members of the list at once, this node's own address included, and again if they have a better list. A
+    /// response has a problem unless it is from the expected node and that node has the same list.
     /// </summary>
     /// <exception cref="RefusedNodeException">Too many voters disagree, or another process is this voter.</exception>
-    public async Task<VoterResponse[]> AskAllAsync(CancellationToken stop)
+    public async Task<(VoterList List, VoterResponse[] Responses)> AskAllAsync(CancellationToken stop)
     {
-        var responses = await Task.WhenAll(settings.Voters.Select(voter => AskAsync(voter, stop)));
-        stop.ThrowIfCancellationRequested();
-        var opposed = Array.FindAll(responses, it => it is { Greeting: not null, Problem: not null });
-        return opposed.Length * 2 >= responses.Length
-            ? throw new RefusedNodeException($"Node {settings.NodeId} cannot join the cluster: {opposed[0].Problem}.")
-            : responses;
+        for (; ; await Task.Delay(Interval, stop))
+        {
+            var mine = own();
+            var list = mine.KnownList;
+            var responses = await Task.WhenAll(list.Members.Select(voter => AskAsync(voter, stop)));
+            var isConfirmed = responses.Count(it => it.Confirms(list)) * 2 > responses.Length;
+            var others = isConfirmed ? [] : settings.Seed.Except(list.Members)
+                .Concat(settings.BootstrapServers.Where(contact => !list.Members.Any(contact.HasAddressOf)));
+            var ofOthers = await Task.WhenAll(others.Select(contact => AskAsync(contact, stop)));
+            stop.ThrowIfCancellationRequested();
+            if (ReferenceEquals(settings.Known.Newest, list))
+                discovery.OnResponses(mine, responses, ofOthers);
+            if (!ReferenceEquals(settings.Known.Newest, list))
+                continue;
+            var opposed = Array.FindAll(responses, it => it is { Greeting: not null, Problem: not null });
+            if (opposed is [{ Problem: var reason }, ..] && opposed.Length * 2 >= responses.Length)
+                throw new RefusedNodeException($"Node {settings.NodeId} cannot join the cluster: {reason}.");
+            return (list, Array.ConvertAll(responses, it =>
+                it.Problem is null && !it.Greeting!.KnownList.IsSameAs(list)
+                    ? it with { Problem = $"voter {it.Voter.Id} has another version of the list of voters" }
+                    : it));
+        }
     }
 
-    /// <summary>Waits until a majority of the voters agrees with this node.</summary>
+    /// <summary>Waits until this node has found its cluster and a majority of the voters agrees with it.</summary>
     /// <exception cref="RefusedNodeException">Too many voters disagree, or another process is this voter.</exception>
     public async Task ConfirmAsync(CancellationToken stop)
     {
-        while ((await AskAllAsync(stop)).Count(it => it.Problem is null) * 2 <= settings.Voters.Count)
-            await Task.Delay(Interval, stop);
+        for (; ; await Task.Delay(Interval, stop))
+        {
+            var (_, responses) = await AskAllAsync(stop);
+            if (discovery.Founders.Length > 0 && responses.Count(it => it.Problem is null) * 2 > responses.Length)
+                return;
+        }
     }
 
     /// <exception cref="RefusedNodeException">Another process is this voter.</exception>
@@ -61,8 +89,8 @@ internal sealed class VoterSurvey(ClusterSettings settings, Func<Greeting> own, 
                 + "stop the other.");
         }
 
-        return new VoterResponse(voter, theirs, theirs.Node == voter.Id
+        return new VoterResponse(voter, theirs, theirs.Node == voter.Id || voter.Id == Voter.AnyId
             ? mine.Disagreement(theirs)
-            : $"controller.quorum.voters names {voter}, but that node has node.id {theirs.Node}. Correct the list");
+            : $"the list of voters names {voter}, but that node has node.id {theirs.Node}. Correct the list");
     }
 }

@@ -2,24 +2,30 @@ using System.Net;
 
 namespace Millrace.Broker.Cluster;
 
-/// <summary>One entry of <c>controller.quorum.voters</c>: a node and the address of its controller listener.</summary>
-internal sealed record Voter(int Id, string Host, int Port)
-{
-    public PeerAddress Address => new(Host, Port);
-
-    public override string ToString() => $"{Id}@{Address}";
-}
-
 /// <summary>What makes a node a member of a cluster. A single node has none.</summary>
 /// <param name="NodeId">node.id</param>
-/// <param name="Voters">controller.quorum.voters, in the given order.</param>
-internal sealed record ClusterSettings(int NodeId, IReadOnlyList<Voter> Voters)
+/// <param name="Seed">controller.quorum.voters. <see cref="Voters"/> is the list in force.</param>
+internal sealed record ClusterSettings(int NodeId, IReadOnlyList<Voter> Seed)
 {
     /// <summary>Whether process.roles has broker.</summary>
     public bool IsBroker { get; init; } = true;
 
-    /// <summary>Whether the node may become the active controller.</summary>
-    public bool IsVoter => Voters.Any(voter => voter.Id == NodeId);
+    /// <summary>Whether the node has a controller listener, and so is a voter or can become one.</summary>
+    public bool IsController { get; init; } = Seed.Any(voter => voter.Id == NodeId);
+
+    /// <summary>controller.quorum.bootstrap.servers</summary>
+    public IReadOnlyList<Voter> BootstrapServers { get; init; } = [];
+
+    public KnownVoters Known { get; } = new(Seed);
+
+    /// <summary>The present voters, which can change at any time. Empty until a node without a seed has found them.
+    /// </summary>
+    public IReadOnlyList<Voter> Voters => Known.InForce.Voters;
+
+    public bool IsVoter => IsController && Known.InForce.IsVoter(NodeId);
+
+    /// <summary>Whether the node may be the active controller.</summary>
+    public bool MayLead => IsVoter && !Known.InForce.IsLeaving(NodeId);
 
     /// <summary>metadata.etcd.endpoints; empty if each voter runs an etcd member of its own.</summary>
     public IReadOnlyList<string> EtcdEndpoints { get; init; } = [];
@@ -44,6 +50,6 @@ internal sealed record ClusterSettings(int NodeId, IReadOnlyList<Voter> Voters)
 
     public SecurityProtocol ControllerProtocol { get; init; }
 
-    /// <summary>The address that a voter's controller listener binds; null on other nodes and in simulations.</summary>
+    /// <summary>The address that the controller listener binds; null on a broker only and in simulations.</summary>
     public IPEndPoint? ControllerListener { get; init; }
 }

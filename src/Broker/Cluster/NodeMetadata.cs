@@ -22,6 +22,9 @@ internal sealed class NodeMetadata(int nodeId)
     /// <summary>The first producer id since the quorum was rebuilt or the single node restored; else 0.</summary>
     public long FirstProducerId { get; set; }
 
+    /// <summary>The voters; null until the node has joined a cluster, and on a single node.</summary>
+    public VoterList? Voters { get; set; }
+
     public ClusterImage Image => _state.Image;
 
     /// <summary>The offset in the metadata log that follows the image's last record.</summary>

@@ -26,6 +26,7 @@ internal sealed class ControlParts : IDisposable
     private readonly IMetadataLog _log;
     private readonly MetadataFiles? _files;
     private readonly (Membership? Membership, MetadataCopy Copy, QuorumSession Session)? _quorum;
+    private readonly VoterChanges? _voters;
     private MemberDirectory? _directory;
 
     /// <exception cref="IOException">The metadata log can't be read or written.</exception>
@@ -44,6 +45,7 @@ internal sealed class ControlParts : IDisposable
             Log = log,
         };
         var cluster = machine.Cluster?.Settings;
+        var progress = new QuorumProgress(cluster);
         if (cluster is null)
         {
             Membership.RefuseForSingleNode(disk);
@@ -59,13 +61,20 @@ internal sealed class ControlParts : IDisposable
             Recovery = new RecoveryRequests(
                 _quorum.Value.Session, cluster, disk, copy,
                 () => _directory is { HasJoined: false } stored ? stored.Image : _core.Image, log);
+            _voters = new VoterChanges(loop, _quorum.Value.Session, cluster, _log, progress)
+            {
+                Metadata = Metadata,
+                Brokers = () => _core.Image.Brokers.Brokers.Keys,
+            };
         }
 
         Controller = new ActiveController(
             loop, _core, _log, cluster is null ? new LocalDiskCheck(directories, log) : null, log);
-        var progress = cluster is null ? new QuorumProgress([]) : new(cluster.Voters, cluster.ControllerListenerName);
-        var requests =
-            new ControllerRequests(loop, Controller, _log, progress, quotas, log) { AuditLog = machine.Audit };
+        var requests = new ControllerRequests(loop, Controller, _log, progress, quotas, log)
+        {
+            AuditLog = machine.Audit,
+            Voters = _voters,
+        };
         Channel = new ControllerChannel(
             loop, machine.Background, _log, requests,
             cluster is null ? null
@@ -126,6 +135,8 @@ internal sealed class ControlParts : IDisposable
             Problems = _machine.Problems,
             Channel = Channel,
             Duties = new ControllerDuties(loop, cluster, _core, Controller, log, _machine.Log),
+            VoterDuties = new VoterDuties(session, cluster.Known, log, _voters!, _machine.Log),
+            Voters = new VoterWatch(session, cluster, _directory, Metadata, _machine.Log),
             AreLogsWhole = !_directories.HasOutdated
                 && (_directories.WereLogsClosed || !_settings.Boolean("log.flush.relaxed")),
             Log = _machine.Log,

@@ -188,6 +188,14 @@ public static class BrokerMetrics
             it => it.Apis.Metadata.ControllerId
         },
         {
+            Gauge, "kafka_server_raftmetrics_number_of_voters", "Voters of the metadata quorum.",
+            it => it.Apis.Metadata.Voters?.Voters.Count ?? 1
+        },
+        {
+            Gauge, "kafka_server_raftmetrics_uncommitted_voter_change", "1 while a voter is being added or removed.",
+            it => it.Apis.Metadata.Voters?.Change is null ? 0 : 1
+        },
+        {
             Gauge, "kafka_controller_kafkacontroller_fencedbrokercount", "Registered brokers that are down.",
             it => it.Apis.Metadata.Image.Brokers.Brokers.Values.Count(broker => broker.IsFenced)
         },

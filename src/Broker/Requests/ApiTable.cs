@@ -209,8 +209,8 @@ internal sealed class ApiTable
         [ApiKey.UpdateFeatures] = Forwarding(ApiKey.UpdateFeatures),
         [ApiKey.UnregisterBroker] = Forwarding(ApiKey.UnregisterBroker),
         [ApiKey.UnregisterController] = Forwarding(ApiKey.UnregisterController),
-        [ApiKey.AddRaftVoter] = new AddRaftVoterHandler(Node) { Rule = OnCluster(Alter) },
-        [ApiKey.RemoveRaftVoter] = new RemoveRaftVoterHandler(Node) { Rule = OnCluster(Alter) },
+        [ApiKey.AddRaftVoter] = new RaftVoterHandler(Channel, Node) { Rule = OfController(ApiKey.AddRaftVoter) },
+        [ApiKey.RemoveRaftVoter] = new RaftVoterHandler(Channel, Node) { Rule = OfController(ApiKey.RemoveRaftVoter) },
         [ApiKey.GetTelemetrySubscriptions] = new GetTelemetrySubscriptionsHandler(Telemetry) { Rule = AccessRule.Open },
         [ApiKey.PushTelemetry] = new PushTelemetryHandler(Telemetry) { Rule = AccessRule.Open },
     };

@@ -26,7 +26,6 @@ internal static class KafkaConfigs
             + "config.providers.NAME.param.allowlist.pattern or param.allowed.paths."), IsDynamic: true),
         Static("controller.quorum.append.linger.ms", ConfigType.Int, "25"),
         Static("controller.quorum.auto.join.enable", ConfigType.Boolean, "false"),
-        Static("controller.quorum.bootstrap.servers", ConfigType.List, ""),
         Static("controller.quorum.election.backoff.max.ms", ConfigType.Int, "1000"),
         Static("controller.quorum.election.timeout.ms", ConfigType.Int, "1000"),
         Static("controller.quorum.fetch.max.bytes", ConfigType.Int, "1048576"),

@@ -8,6 +8,7 @@ internal static class QuorumConfigs
 {
     public const string Roles = "process.roles";
     public const string Voters = "controller.quorum.voters";
+    public const string BootstrapServers = "controller.quorum.bootstrap.servers";
     public const string EtcdEndpoints = "metadata.etcd.endpoints";
     public const string FetchTimeout = "controller.quorum.fetch.timeout.ms";
     public const string ControlledShutdown = "controlled.shutdown.enable";
@@ -19,8 +20,11 @@ internal static class QuorumConfigs
         new(Roles, ConfigType.List, "broker,controller",
             "broker, controller or both. If not set, a node that is no voter is only a broker."),
         new(Voters, ConfigType.List, "",
-            "The nodes that keep a cluster's metadata, as ID@HOST:PORT of their controller listeners; the same on "
-            + "every node. A broker without it, or that is its only voter, is a single node."),
+            "The nodes that form a cluster and keep its metadata, as ID@HOST:PORT of their controller listeners. Once "
+            + "a voter has been changed, the cluster's own list counts. A broker that is its only voter runs alone."),
+        new(BootstrapServers, ConfigType.List, "",
+            "HOST:PORT of controller listeners, at which a node finds the voters. In a new cluster without "
+            + "controller.quorum.voters, these nodes are the first voters."),
         new(EtcdEndpoints, ConfigType.List, "",
             "The client URLs of an existing etcd for the metadata. If empty, each voter runs an etcd member."),
         new(FetchTimeout, ConfigType.Int, "2000",

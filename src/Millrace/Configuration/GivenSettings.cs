@@ -93,8 +93,7 @@ internal sealed class GivenSettings
             var shown = NearestName.Of(key, ServerSettings.Names, changes: 2) is null ? "" : $"={Chosen[key].Shown}";
             _report.Problems.Add($"{value.Origin}: {key}{shown}: {BrokerSettings.WhatIsWrong(key, text)}");
         }
-        else if (KafkaOnlySettings.WhyRefused(key, text) is { } refusal
-            && !(IsCluster && key == "controller.quorum.bootstrap.servers"))
+        else if (KafkaOnlySettings.WhyRefused(key, text) is { } refusal)
         {
             // These classes are harmless on an open server, where release 0.1.0 accepted them.
             if (IsSecurityClass(key) && !IsSecured)

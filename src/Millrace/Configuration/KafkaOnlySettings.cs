@@ -156,8 +156,6 @@ internal static class KafkaOnlySettings
         ("alter.config.policy.class.name", IsEmpty,
             "Java plugins are not supported, so the policy would not be enforced"),
         ("client.quota.callback.class", IsEmpty, "Java plugins are not supported, so its quotas would not be enforced"),
-        ("controller.quorum.bootstrap.servers", IsOne,
-            "the voters are static: name them in controller.quorum.voters, as ID@HOST:PORT"),
         ("create.topic.policy.class.name", IsEmpty,
             "Java plugins are not supported, so the policy would not be enforced"),
         ("principal.builder.class",
@@ -190,8 +188,6 @@ internal static class KafkaOnlySettings
             : null;
 
     private static bool IsEmpty(string value) => value.Length == 0;
-
-    private static bool IsOne(string value) => !value.Contains(',');
 
     private static bool IsOff(string value) => value.Equals("false", StringComparison.OrdinalIgnoreCase);
 }

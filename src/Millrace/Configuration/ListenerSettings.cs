@@ -47,7 +47,7 @@ internal sealed class ListenerSettings
         _advertised = KafkaListener.ParseAll(Value(Advertised).Text);
     }
 
-    private Voter? OwnVoter => _cluster?.Voters.FirstOrDefault(voter => voter.Id == _cluster.NodeId);
+    private Voter? OwnVoter => _cluster?.Seed.FirstOrDefault(voter => voter.Id == _cluster.NodeId);
 
     private string InterBrokerName =>
         (Value(InterBroker).Text is { Length: > 0 } name ? name
@@ -93,15 +93,20 @@ internal sealed class ListenerSettings
     /// <summary>A voter that names no controller listener binds its address in controller.quorum.voters.</summary>
     private ClusterSettings? WithControllerListener(ClusterSettings? cluster, IPEndPoint http)
     {
-        if (OwnVoter is not { } voter)
+        if (cluster is not { IsController: true, ControllerListenerName: var name })
             return cluster;
-        var name = cluster!.ControllerListenerName;
         var listener = _all.Except(_clients).FirstOrDefault(it => it.Name == name)
-            ?? new KafkaListener(name, voter.Host, voter.Port, true);
+            ?? (OwnVoter is { } voter ? new KafkaListener(name, voter.Host, voter.Port, true) : null);
+        if (listener is null)
+        {
+            Refuse(QuorumConfigs.Roles, $"a controller needs a listener in {Listeners} that {Controllers} names");
+            return cluster;
+        }
+
         if (_clients.Find(it => it.Port == listener.Port) is { } client && !_all.Contains(listener))
         {
-            Refuse(QuorumConfigs.Voters, $"port {voter.Port} is that of the listener {client.Name}: give the port of a "
-                + $"listener that is in {Controllers}");
+            Refuse(QuorumConfigs.Voters, $"port {listener.Port} is that of the listener {client.Name}: give the port "
+                + $"of a listener that is in {Controllers}");
         }
 
         return cluster with { ControllerListener = Resolve(listener, http)?.Address };
@@ -120,7 +125,7 @@ internal sealed class ListenerSettings
         foreach (var name in _all.Select(listener => listener.Name).Intersect(_controllers))
         {
             var reason = _cluster is null ? "the controller runs inside the broker"
-                : !_cluster.IsVoter ? "this node is no voter"
+                : !_cluster.IsController ? "this node is no voter"
                 : name != _controllers[0] ? $"only the first of {Controllers} is" : null;
             if (reason is not null)
                 _report.Warn(Value(Listeners), $"{name} is not opened: {reason}");
@@ -233,7 +238,8 @@ internal sealed class ListenerSettings
         if (_cluster is not null && advertised is null)
             advertised = listener with { Host = IsWildcard(host) ? OwnVoter?.Host ?? "" : host };
         if (_clients.Contains(listener) && (_clients.Count == 1 || listener.Name == InterBrokerName)
-            && _cluster?.Voters.All(voter => !IsLoopback(voter.Host)) == true && IsLoopback(advertised!.Host))
+            && _cluster?.Seed.Concat(_cluster.BootstrapServers).All(voter => !IsLoopback(voter.Host)) == true
+            && IsLoopback(advertised!.Host))
         {
             _report.Warn(Value(_advertised.Count > 0 ? Advertised : Listeners), "other brokers cannot reach "
                 + $"{advertised.Host} unless they run on this machine: give {listener.Name} this machine's name");

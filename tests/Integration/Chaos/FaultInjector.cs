@@ -56,6 +56,9 @@ internal enum FaultKind
 
     /// <summary>Producers fill all disks, and the nodes restart before an operator deletes the topic.</summary>
     Full,
+
+    /// <summary>A voter is removed and added again, and nodes fail while each change is under way.</summary>
+    Voter,
 }
 
 /// <summary>Injects one fault into a settled cluster, and undoes it.</summary>
@@ -89,6 +92,7 @@ internal sealed partial class FaultInjector(ChaosCluster cluster, Workload workl
             FaultKind.Metadata => new Restores(cluster, workload).OfMetadata(),
             FaultKind.Away => new LateReplica(cluster).Inject(victim),
             FaultKind.Full => new FullDisks(cluster, workload).Inject(),
+            FaultKind.Voter => new VoterChanges(cluster, () => Interrupt(victim, random)).Inject(victim),
             _ => throw new ArgumentOutOfRangeException(nameof(kind)),
         });
         return kind is FaultKind.Power or FaultKind.Rolling or FaultKind.Metadata or FaultKind.Full
@@ -158,6 +162,16 @@ internal sealed partial class FaultInjector(ChaosCluster cluster, Workload workl
         await Start(cluster.Machines);
         await workload.Writes();
         return $"writes {watch.Elapsed.TotalSeconds:0.0} s after the start";
+    }
+
+    /// <summary>Waits for no writes, because two voters have no quorum while one is down.</summary>
+    private async Task<string> Interrupt(Machine changed, Random random)
+    {
+        List<Machine>[] choices = [[changed], [ActiveController()], Others(changed), cluster.Machines];
+        var killed = choices[random.Next(choices.Length)];
+        await Task.WhenAll(killed.Select(machine => machine.Kill()));
+        await Start(killed);
+        return $"node {string.Join(" and ", killed.Select(machine => machine.Id))} crashed";
     }
 
     /// <summary>The request waits in the frozen node's socket, so it races with the news of the election.</summary>

@@ -96,17 +96,17 @@ public sealed class MembershipTests
     public async Task AFurtherBrokerJoinsAndWrongNodesAreRefused()
     {
         await using var cluster = await MillraceCluster.Start("broker.session.timeout.ms=600000");
-        var (foreign, disagreeing) = (cluster.AddBroker(5), cluster.AddBroker(6));
+        var foreign = cluster.AddBroker(5);
         foreign.Settings["cluster.id"] = "MkU3OEVBNTcwNTJENDM2Qk";
-        disagreeing.Settings["controller.quorum.voters"] = cluster.Voters[..cluster.Voters.LastIndexOf(',')];
-        await cluster.AddBroker(4).Start();
+        cluster.AddBroker(4).Settings["controller.quorum.voters"] = cluster.Voters[..cluster.Voters.LastIndexOf(',')];
+        await cluster[4].Start();
+        await Poll.Until(() => cluster[4].AllErrors.Contains("voters_setting_outdated", Ordinal), () => cluster.Errors);
 
         // The controller's session is too long to lapse; the duplicate's own setting only ends its retries sooner.
         var duplicate = cluster.AddBroker(4);
         duplicate.Settings["broker.session.timeout.ms"] = "600";
         await Task.WhenAll(
             AssertRefused(foreign, "belongs to cluster MkU3OEVBNTcwNTJENDM2Qk"),
-            AssertRefused(disagreeing, "controller.quorum.voters"),
             AssertRefused(duplicate, "Another running node has node.id 4"));
 
         using var admin = Admin(cluster[4].Bootstrap);

@@ -73,6 +73,11 @@ public sealed class ReleasedClusterTests
         }
 
         await Use("after");
+        await ChangeVoters(cluster, "no longer a voter", "remove", $"{controller.Id}");
+        await Use("without");
+        await ChangeVoters(cluster, "is a voter at", "add", cluster.Voters.Split(',')[controller.Id - 1]);
+        await Run(cluster, "", "cluster", "status", "--wait", "100");
+        await Use("with");
         await load.Stop();
         load.AssertAllAreIn(cluster.Bootstrap);
         await CommitMarkers.AwaitAsync(cluster.Bootstrap, "ledger");
@@ -87,6 +92,9 @@ public sealed class ReleasedClusterTests
                 await Run(cluster, "", "topic", "create", newTopic);
         }
     }
+
+    private static Task ChangeVoters(MillraceCluster cluster, string expected, params string[] arguments) =>
+        VoterChangeTests.Until(cluster, cluster[1], expected, ["cluster", "voter", .. arguments]);
 
     private static string ReleasedProgram()
     {

@@ -31,6 +31,12 @@ internal sealed class SimQuorum(Action<int, Action> after, Func<int, int> chance
     /// <summary>A planted bug: writes are not fenced.</summary>
     public bool IgnoresConditions { get; set; }
 
+    /// <summary>A planted bug: writes do not compare this key.</summary>
+    public string? IgnoredCondition { get; set; }
+
+    /// <summary>Gets each write just before it is applied.</summary>
+    public Action<StoreWrite>? Applying { get; set; }
+
     /// <summary>The bytes of values that nodes have written, and that they have received.</summary>
     public (long Written, long Delivered) Traffic { get; private set; }
 
@@ -100,8 +106,9 @@ internal sealed class SimQuorum(Action<int, Action> after, Func<int, int> chance
         var bytes = write.Puts.Sum(put => put.Value.Length);
         if (bytes > IQuorumStore.MaxWriteBytes)
             throw new InvalidOperationException($"A write has {bytes} bytes, which etcd refuses.");
-        if (!IgnoresConditions && !write.Conditions.All(Holds))
+        if (!IgnoresConditions && !write.Conditions.All(it => it.Key == IgnoredCondition || Holds(it)))
             return WriteOutcome.Rejected;
+        Applying?.Invoke(write);
         foreach (var key in write.Deletes.SelectMany(range => Keys(range.From, range.To)))
         {
             _keys.Remove(key);

@@ -37,6 +37,8 @@ internal sealed class ClusterRun(World world)
         fullDisks?.Start();
         var nemesis = new Nemesis(world, _members);
         nemesis.Start();
+        var voterChanges = VoterChanges.Of(world, _members.Store);
+        voterChanges?.Start();
         if (JointRestores.Applies(world))
             new JointRestores(world, _members).Start();
         else if (world.Scenario.Cluster!.RestoresControllers)
@@ -51,6 +53,7 @@ internal sealed class ClusterRun(World world)
         if (world.Failure is null)
             workload.Finish();
         AwaitHealth("no progress at the end");
+        Await(() => voterChanges?.WhyNotSettled(), "the voters do not settle");
         var replicas = new ReplicaChecks(world);
         Await(replicas.WhyNotSettled, "the replicas differ");
         if (world.Failure is null)

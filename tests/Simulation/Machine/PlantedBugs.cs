@@ -28,6 +28,7 @@ internal enum PlantedBug
     CleanerIgnoresReplicas,
     ReserveIgnored,
     FollowerNeverRejoins,
+    VoterChangesAreNotCompared,
     RestoredEtcdIsTrusted,
     RestoredDiskIsTrusted,
     CopiesLookLikeCrashes,

@@ -25,6 +25,8 @@ internal sealed partial class SimBroker
     /// <summary>The active controller as this node knows it; -1 without a quorum.</summary>
     public int ControllerId => IsDead ? -1 : _parts?.Metadata.ControllerId ?? -1;
 
+    public VoterList? Voters => _parts?.Metadata.Voters;
+
     /// <summary>Begins to join the cluster.</summary>
     /// <param name="store">The process's client of the quorum store.</param>
     /// <param name="voters">The nodes with ids up to this one are voters.</param>
@@ -32,9 +34,14 @@ internal sealed partial class SimBroker
     public void Join(IQuorumStore store, int voters, Action<string?> onLeft)
     {
         var cluster = new ClusterSettings(Node.Id, [.. Enumerable.Range(1, voters).Select(
-            id => new Voter(id, SimNetwork.AddressOf(id).ToString(), ControllerPort))]);
+            id => new Voter(id, SimNetwork.AddressOf(id).ToString(), ControllerPort))])
+        {
+            IsController = Node.Id <= voters || Cluster.VoterChanges.Applies(_world),
+        };
+        var machine = NewMachine();
+        cluster.Known.Start(Membership.Read(machine.Disk)?.Voters);
         var loop = new VirtualLoop(_world, this, Lane.Controller);
-        var parts = Build(NewMachine() with { Cluster = new ClusterMachine(cluster, _store = store, loop) });
+        var parts = Build(machine with { Cluster = new ClusterMachine(cluster, _store = store, loop) });
         _member = parts.Join(new MemberStart(Node.DirectoryId, _world.Ids.NewUuid())
         {
             StoredClusterId = Node.ClusterId,
@@ -43,7 +50,7 @@ internal sealed partial class SimBroker
             {
                 Node.ClusterId = clusterId;
                 var address = new IPEndPoint(_listener.Address.Address, ControllerPort);
-                if (!cluster.IsVoter)
+                if (!cluster.IsController)
                     return;
                 var apis = PlantedBugs.Into(_world.Bug, parts.ControllerApis());
                 Listen(new BrokerListener(cluster.ControllerListenerName, address), apis, loops: 1);

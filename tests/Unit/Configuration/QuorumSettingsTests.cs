@@ -47,14 +47,29 @@ public sealed class QuorumSettingsTests : IDisposable
     public void OneReplicaOfAnInternalTopicIsAWarning() => Assert.Contains("offline whenever one node is",
         Assert.Single(_folder.Server(Voter + "transaction.state.log.replication.factor=1").Notices), Ordinal);
 
-    [Fact]
-    public void ADynamicQuorumIsRefusedByItsName() => Assert.EndsWith(
-        "controller.quorum.bootstrap.servers is not supported", Assert.Throws<UsageException>(() => _folder.Server("""
-            process.roles=controller
-            controller.quorum.bootstrap.servers=localhost:9093
+    [Theory]
+    [InlineData("controller", "localhost:9093", true)]
+    [InlineData("broker", "kafka1:9093", false)]
+    [InlineData("broker,controller", "kafka1:9093,kafka2:9093", true)]
+    [InlineData("broker,controller", "kafka1:9093", true)]
+    [InlineData("broker,controller", "localhost:19093", true)]
+    [InlineData("broker,controller", "kafka4:9093", null)]
+    [InlineData("broker,controller", "localhost:9093", null)]
+    public void BootstrapServersMakeAMemberUnlessTheyNameOnlyThisBroker(
+        string roles, string servers, bool? isController)
+    {
+        var settings = _folder.Server($"""
+            process.roles={roles}
+            controller.quorum.bootstrap.servers={servers}
             controller.listener.names=CONTROLLER
-            listeners=CONTROLLER://:9093
-            """)).Message, Ordinal);
+            listeners=PLAINTEXT://:9092,CONTROLLER://:9093
+            advertised.listeners=PLAINTEXT://kafka4:9092,CONTROLLER://kafka4:9093
+            log.dirs=/nowhere/data
+            """);
+
+        Assert.Equal(isController, settings.Cluster?.IsController);
+        Assert.Equal(isController == true, settings.Cluster?.ControllerListener is not null);
+    }
 
     [Fact]
     public void AVoterOnAllAddressesIsAdvertisedByItsNameAmongTheVoters() =>
@@ -83,6 +98,7 @@ public sealed class QuorumSettingsTests : IDisposable
     [InlineData("3@kafka3", "1@kafka3", "node 1 appears twice")]
     [InlineData("3@kafka3", "3@kafka1", "two voters have the address kafka1:9093")]
     [InlineData("3@kafka3", "3@0.0.0.0", "other nodes cannot connect to 0.0.0.0")]
+    [InlineData("node.id=2", "node.id=2\ncontroller.quorum.bootstrap.servers=1@a:9093", "each controller as HOST:PORT")]
     [InlineData("node.id=2", "node.id=4", "must include node.id=4")]
     [InlineData("node.id=2", "node.id=2\nbroker.session.timeout.ms=400", "must exceed broker.heartbeat.interval")]
     [InlineData("node.id=2", "node.id=2\nlistener.security.protocol.map=CONTROLLER:SSL", "needs a certificate")]

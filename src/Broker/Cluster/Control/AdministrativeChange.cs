@@ -14,6 +14,9 @@ internal sealed record AdministrativeChange(ResourceType Type, string Name, stri
     public static List<AdministrativeChange> Of(IEnumerable<IMessage> records, ClusterImage before) =>
         [.. records.Select(record => Of(record, before)).OfType<AdministrativeChange>()];
 
+    public static AdministrativeChange OfCluster(string text) =>
+        new(ResourceType.Cluster, Authorizer.ClusterName, text);
+
     private static AdministrativeChange? Of(IMessage record, ClusterImage before) => record switch
     {
         TopicRecord topic => new(ResourceType.Topic, topic.Name, $"created topic {topic.Name}"),
@@ -45,9 +48,6 @@ internal sealed record AdministrativeChange(ResourceType Type, string Name, stri
         UnregisterControllerRecord controller => OfCluster($"unregistered controller {controller.ControllerId}"),
         _ => null,
     };
-
-    private static AdministrativeChange OfCluster(string text) =>
-        new(ResourceType.Cluster, Authorizer.ClusterName, text);
 
     private static AdministrativeChange OfAcl(string verb, AccessControlEntryRecord acl) => new(
         (ResourceType)acl.ResourceType, acl.ResourceName,

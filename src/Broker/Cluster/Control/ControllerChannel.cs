@@ -8,7 +8,8 @@ namespace Millrace.Broker.Cluster.Control;
 /// <summary>
 /// Sends each request to whichever node leads the metadata log, and again when the leader changes or does not respond.
 /// Any thread may send; the attempts run on the controller's loop.
-/// 1. Each request gets exactly one response, at the latest soon after <see cref="TimeoutMs"/>.
+/// 1. Each request gets exactly one response, at the latest soon after <see cref="TimeoutMs"/>. That to a change of
+/// the voters also waits for the change's end.
 /// 2. The response to an administrative request follows the publication of its change on this node.
 /// 3. A single node uses no timer: its controller decides at once.
 /// </summary>
@@ -23,7 +24,7 @@ internal sealed class ControllerChannel(
     private const int PollMs = 50;
 
     private const string NoController = "The cluster has no active controller, so the request was not answered; a "
-        + "change may yet take effect. A majority of controller.quorum.voters must run and reach each other.";
+        + "change may yet take effect. A majority of the voters must run and reach each other.";
 
     /// <summary>Whether this node's controller rejected its last change because the disk is full.</summary>
     public bool IsDiskFull => local.IsDiskFull;
@@ -31,8 +32,11 @@ internal sealed class ControllerChannel(
     public void Send<TResponse>(ApiKey key, IMessage request, Action<TResponse> done)
         where TResponse : IMessage => Send(ControllerCall.Of(key, request), response => done((TResponse)response));
 
-    public void Send(ControllerCall call, Action<IMessage> done, int timeoutMs = TimeoutMs) =>
-        loop.Post(() => Pursue(new Attempts(call, done, loop.Steady + timeoutMs)));
+    public void Send(ControllerCall call, Action<IMessage> done, int timeoutMs = TimeoutMs)
+    {
+        var respond = local.Voters?.AfterTheEnd(call, done) ?? done;
+        loop.Post(() => Pursue(new Attempts(call, respond, loop.Steady + timeoutMs)));
+    }
 
     /// <summary>Asks only this node's controller, for the controller listener; null means that it is not active.
     /// </summary>

@@ -31,6 +31,8 @@ internal static class ControllerMessages
             (new ListPartitionReassignmentsRequest(), new ListPartitionReassignmentsResponse()),
         ApiKey.UnregisterBroker => (new UnregisterBrokerRequest(), new UnregisterBrokerResponse()),
         ApiKey.UnregisterController => (new UnregisterControllerRequest(), new UnregisterControllerResponse()),
+        ApiKey.AddRaftVoter => (new AddRaftVoterRequest(), new AddRaftVoterResponse()),
+        ApiKey.RemoveRaftVoter => (new RemoveRaftVoterRequest(), new RemoveRaftVoterResponse()),
         ApiKey.DescribeQuorum => (new DescribeQuorumRequest(), new DescribeQuorumResponse()),
         ApiKey.BrokerRegistration => (new BrokerRegistrationRequest(), new BrokerRegistrationResponse()),
         ApiKey.BrokerHeartbeat => (new BrokerHeartbeatRequest(), new BrokerHeartbeatResponse()),

@@ -23,10 +23,24 @@ internal sealed class ControllerRequests(
 
     public IAuditLog AuditLog { get; init; } = IAuditLog.None;
 
+    /// <summary>Null on a single node.</summary>
+    public VoterChanges? Voters { get; init; }
+
     public bool IsDiskFull => controller.IsDiskFull;
 
     /// <summary>The response is null if this node is not, or is no longer, the active controller.</summary>
     public void Handle(ControllerCall call, Action<IMessage?> done)
+    {
+        var showsDirectories = call is { Version: >= 2, Request: DescribeQuorumRequest { Topics.Count: > 0 } };
+        if (Voters is not null && call.Key is ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter)
+            Voters.Begin(call, change => Audit(call, [AdministrativeChange.OfCluster(change)]), done);
+        else if (Voters is not null && showsDirectories && metadataLog.Leader is { IsSelf: true })
+            Voters.ReadNodes(_ => Run(call, done));
+        else
+            Run(call, done);
+    }
+
+    private void Run(ControllerCall call, Action<IMessage?> done)
     {
         IMessage? response = null;
         List<AdministrativeChange> changes = [];
@@ -79,6 +93,8 @@ internal sealed class ControllerRequests(
         UnregisterBrokerRequest it => core.UnregisterBroker(it, records),
         UnregisterControllerRequest it =>
             Registrations.Unregister(it, core.Image.Brokers, metadataLog.Leader!.NodeId, records),
+        AddRaftVoterRequest or RemoveRaftVoterRequest => Refusals.Undecided(call, ErrorCode.UnsupportedVersion,
+            "A single node has no quorum. To make it a cluster, restart it with controller.quorum.voters."),
         DescribeQuorumRequest it => DescribeQuorum(it, core),
         BrokerRegistrationRequest it => core.RegisterBroker(it, clock.Steady, metadataLog.EndOffset.Value, records),
         BrokerHeartbeatRequest it => Heartbeat(it, core, records),
@@ -98,12 +114,12 @@ internal sealed class ControllerRequests(
         return response;
     }
 
-    /// <summary>A voter that is no broker sends heartbeats too, only to report its offset.</summary>
+    /// <summary>A node that is no broker sends heartbeats too, without an epoch, only to report its offset.</summary>
     private BrokerHeartbeatResponse Heartbeat(BrokerHeartbeatRequest request, Controller core, List<IMessage> records)
     {
         var response = core.Heartbeat(request, clock.Steady, metadataLog.EndOffset.Value, records);
-        if (response.ErrorCode == ErrorCode.None
-            || (response.ErrorCode == ErrorCode.BrokerIdNotRegistered && quorum.IsVoter(request.BrokerId)))
+        var isOfController = response.ErrorCode == ErrorCode.BrokerIdNotRegistered && request.BrokerEpoch == -1;
+        if (response.ErrorCode == ErrorCode.None || isOfController)
         {
             quorum.Note(request.BrokerId, request.CurrentMetadataOffset + 1, metadataLog.EndOffset, clock.Now);
             _problems.Note(request.BrokerId, request.Problems, clock.Steady);

@@ -1,3 +1,4 @@
+using Millrace.Broker.Cluster.Quorum;
 using Millrace.Core.Controller;
 using Millrace.Core.Model;
 using Millrace.Protocol;
@@ -9,15 +10,21 @@ namespace Millrace.Broker.Cluster.Control;
 /// How far each node has followed the metadata log, as its heartbeats to this controller say. It answers DescribeQuorum
 /// and is used on the controller's loop.
 /// </summary>
-/// <param name="voters">The quorum's voters; empty on a single node.</param>
-/// <param name="listener">The name of the voters' listener.</param>
-internal sealed class QuorumProgress(IReadOnlyList<Voter> voters, string listener = "CONTROLLER")
+/// <param name="cluster">Null on a single node.</param>
+internal sealed class QuorumProgress(ClusterSettings? cluster)
 {
+    /// <summary>A node that has sent no heartbeat for this long counts as down.</summary>
+    private const int SilenceMs = 5000;
+
     private readonly Dictionary<int, (long End, Instant HeardAt, Instant CaughtUpAt)> _nodes = [];
 
-    public bool IsVoter(int nodeId) => voters.Any(voter => voter.Id == nodeId);
+    /// <summary>What the nodes have stored about themselves, as of the last read.</summary>
+    public IReadOnlyDictionary<int, NodeRecord> Records { get; set; } = new Dictionary<int, NodeRecord>();
 
-    /// <summary>Records a report of a voter or a registered broker.</summary>
+    public bool IsHeard(int nodeId, Instant now) =>
+        nodeId == cluster?.NodeId || (_nodes.TryGetValue(nodeId, out var node) && now < node.HeardAt + SilenceMs);
+
+    /// <summary>Records a report of a controller or a registered broker.</summary>
     public void Note(int nodeId, long endOffset, Offset logEnd, Instant now)
     {
         var caughtUpAt = _nodes.TryGetValue(nodeId, out var before) ? before.CaughtUpAt : new Instant(-1);
@@ -29,7 +36,10 @@ internal sealed class QuorumProgress(IReadOnlyList<Voter> voters, string listene
     {
         var response = new DescribeQuorumResponse { ErrorMessage = "" };
         var leader = log.Leader!;
-        var all = voters.Count > 0 ? voters : [new Voter(leader.NodeId, "", 0)];
+        var all = cluster?.Voters ?? [new Voter(leader.NodeId, "", 0)];
+        var listener = cluster?.ControllerListenerName ?? "CONTROLLER";
+        var observers = _nodes.Keys.Except(all.Select(voter => voter.Id)).Where(id => brokers.Find(id) is not null
+            || (IsHeard(id, now) && Records.GetValueOrDefault(id)?.IsController == true));
         Note(leader.NodeId, log.EndOffset.Value, log.EndOffset, now);
         var metadata = new DescribeQuorumResponse.PartitionData
         {
@@ -38,8 +48,7 @@ internal sealed class QuorumProgress(IReadOnlyList<Voter> voters, string listene
             LeaderEpoch = leader.Epoch.Value,
             HighWatermark = log.EndOffset.Value,
             CurrentVoters = [.. all.Select(voter => StateOf(voter.Id))],
-            Observers =
-                [.. brokers.Brokers.Keys.Except(all.Select(it => it.Id)).Where(_nodes.ContainsKey).Select(StateOf)],
+            Observers = [.. observers.Order().Select(StateOf)],
         };
         response.Topics = request.Topics.ConvertAll(topic => new DescribeQuorumResponse.TopicData
         {
@@ -66,13 +75,18 @@ internal sealed class QuorumProgress(IReadOnlyList<Voter> voters, string listene
         ErrorMessage = "The partition is not the metadata log.",
     };
 
-    private DescribeQuorumResponse.ReplicaState StateOf(int nodeId) => _nodes.TryGetValue(nodeId, out var node)
-        ? new()
+    private DescribeQuorumResponse.ReplicaState StateOf(int nodeId)
+    {
+        var state = new DescribeQuorumResponse.ReplicaState { ReplicaId = nodeId, LogEndOffset = -1 };
+        if (Records.TryGetValue(nodeId, out var record))
+            state.ReplicaDirectoryId = record.DirectoryId;
+        if (_nodes.TryGetValue(nodeId, out var node))
         {
-            ReplicaId = nodeId,
-            LogEndOffset = node.End,
-            LastFetchTimestamp = node.HeardAt.Milliseconds,
-            LastCaughtUpTimestamp = node.CaughtUpAt.Milliseconds,
+            state.LogEndOffset = node.End;
+            state.LastFetchTimestamp = node.HeardAt.Milliseconds;
+            state.LastCaughtUpTimestamp = node.CaughtUpAt.Milliseconds;
         }
-        : new() { ReplicaId = nodeId, LogEndOffset = -1 };
+
+        return state;
+    }
 }

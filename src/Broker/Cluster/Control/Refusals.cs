@@ -85,6 +85,8 @@ internal static class Refusals
         UnregisterControllerResponse it => (it.ErrorCode, it.ErrorMessage) = (error, message),
         AlterPartitionReassignmentsResponse it => (it.ErrorCode, it.ErrorMessage, it.Responses) = (error, message, []),
         ListPartitionReassignmentsResponse it => (it.ErrorCode, it.ErrorMessage) = (error, message),
+        AddRaftVoterResponse it => (it.ErrorCode, it.ErrorMessage) = (error, message),
+        RemoveRaftVoterResponse it => (it.ErrorCode, it.ErrorMessage) = (error, message),
         DescribeQuorumResponse it => (it.ErrorCode, it.ErrorMessage) = (error, message),
         CreateDelegationTokenResponse it => (it.ErrorCode, it.TokenId, it.Hmac) = (error, "", default),
         RenewDelegationTokenResponse it => (it.ErrorCode, it.ExpiryTimestampMs) = (error, -1),

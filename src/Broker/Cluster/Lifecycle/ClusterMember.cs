@@ -80,6 +80,10 @@ internal sealed class ClusterMember
 
     public required ControllerDuties Duties { get; init; }
 
+    public required VoterDuties VoterDuties { get; init; }
+
+    public required VoterWatch Voters { get; init; }
+
     /// <summary>Whether the logs hold all that this node has reported as flushed.</summary>
     public required bool AreLogsWhole { get; init; }
 
@@ -187,6 +191,10 @@ internal sealed class ClusterMember
         if (_stage == Stage.Left)
             return;
         Duties.Tick();
+        VoterDuties.Tick();
+        Voters.Tick();
+        if (_stage != Stage.Registering)
+            Voters.StoreRecord(Host.DirectoryId);
         if (_isRecovered)
         {
             Reports?.Tick();
@@ -319,9 +327,9 @@ internal sealed class ClusterMember
     {
         Stage.Joining => $"The node is waiting for {Formation.WaitingFor}.",
         _ when MetadataLog.Leader is null => "The cluster has no active controller, so leaders cannot change and "
-            + "topics cannot be changed. A majority of controller.quorum.voters must run and reach each other.",
+            + "topics cannot be changed. A majority of the voters must run and reach each other.",
         Stage.Registering => "The node is waiting to be registered by the controller at "
-            + $"{Settings.Voters.First(it => it.Id == MetadataLog.Leader.NodeId)}.",
+            + $"{Settings.Known.InForce.Find(MetadataLog.Leader.NodeId)}.",
         _ when !_isRecovered => "The broker is starting: log recovery is in progress.",
         _ when Settings.IsBroker && (!Metadata.Image.Brokers.IsActive(Settings.NodeId)
             || (_stage == Stage.Recovering && Published.PublishedEnd < Metadata.EndOffset)) =>

@@ -9,6 +9,7 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// 1. A node never joins a store that lacks metadata which the node has. If no broker has served on that store and no
 /// user has changed it, it is abandoned and rebuilt. Otherwise the node objects, and waits for an operator.
 /// 2. A directory with topics of another cluster is refused and left unchanged.
+/// 3. A store that has lost a change of the voters gets the newest list of any node.
 /// </summary>
 internal sealed class ClusterFormation(
     QuorumSession store, ClusterSettings settings, MemberDirectory directory, NodeMetadata metadata,
@@ -53,6 +54,8 @@ internal sealed class ClusterFormation(
         _isBusy = false;
         if (state is null)
             WaitingFor = NoQuorum();
+        else if (LostVoters(state) is { } voters)
+            Restore(state, voters);
         else if (state.Cluster is not { } cluster)
             TakePart(state);
         else if (cluster.Generation != _objectsTo)
@@ -61,9 +64,26 @@ internal sealed class ClusterFormation(
             WaitingFor = Operator();
     }
 
+    /// <summary>This node's list of voters, if the store has an older one.</summary>
+    private VoterList? LostVoters(StoreState state)
+    {
+        var own = state.Cluster is not { } cluster ? settings.Known.Newest
+            : cluster.Generation == directory.Generation ? directory.Voters
+            : null;
+        return own?.Epoch > (state.Voters?.Epoch ?? 0) ? own : null;
+    }
+
+    private void Restore(StoreState state, VoterList voters) => Write(new StoreWrite
+    {
+        Conditions = [.. state.Unchanged(QuorumKeys.Cluster, QuorumKeys.Voters)],
+        Puts = [new(QuorumKeys.Voters, voters.Bytes)],
+    });
+
     private string NoQuorum() => settings switch
     {
         { EtcdEndpoints.Count: > 0 } => $"etcd at {string.Join(',', settings.EtcdEndpoints)}",
+        { Voters: [] } => $"the voters at {string.Join(',', settings.BootstrapServers)}: one of a running cluster, or "
+            + "all of a new one",
         { Voters: [var only], IsVoter: false } => $"the controller {only}, which must have process.roles=controller: "
             + "a broker that is its own only voter runs alone",
         _ => $"the voters {string.Join(',', settings.Voters)}: a new cluster needs all, an existing one a majority. If "
@@ -101,11 +121,28 @@ internal sealed class ClusterFormation(
 
         void Join()
         {
+            if (!settings.Known.TryJoin(state.Voters, cluster.VoterIds))
+            {
+                RefuseVoters(cluster);
+                return;
+            }
+
             directory.Join(cluster, rebuilt);
             if (state[QuorumKeys.Objections + settings.NodeId] is not null)
                 Write(new StoreWrite { Deletes = [QuorumKeys.Only(QuorumKeys.Objections + settings.NodeId)] });
             metadata.FirstProducerId = rebuilt?.FirstProducerId ?? 0;
             onJoined(cluster);
+        }
+    }
+
+    /// <summary>The voters may have been changed since the store was read, so only a setting is refused.</summary>
+    private void RefuseVoters(ClusterRecord cluster)
+    {
+        WaitingFor = $"the addresses of the voters {cluster.VoterIds}: give them in controller.quorum.voters";
+        if (settings.Known.Newest.Epoch == 0)
+        {
+            throw new IOException($"controller.quorum.voters names the nodes {RollCall.VoterIds(settings)}, but the "
+                + $"voters of cluster {cluster.ClusterId} are {cluster.VoterIds}. Give it all of those.");
         }
     }
 
@@ -156,7 +193,13 @@ internal sealed class ClusterFormation(
             return;
         }
 
-        var own = directory.Announcement with { IsSuperseded = isAbandoned && _abandoned!.Value.IsSuperseded };
+        if (state.Voters is { } stored)
+            settings.Known.Learn(stored);
+        var own = directory.Announcement with
+        {
+            IsSuperseded = isAbandoned && _abandoned!.Value.IsSuperseded,
+            VoterIds = RollCall.VoterIds(settings),
+        };
         var key = QuorumKeys.Announcements + settings.NodeId;
         var rollCall = new RollCall(state, settings);
         if (state[key]?.SequenceEqual(own.Bytes) != true)
@@ -202,7 +245,7 @@ internal sealed class ClusterFormation(
             Conditions =
             [
                 .. state.Unchanged(settings.Voters.Select(voter => QuorumKeys.Announcements + voter.Id)),
-                .. state.Unchanged(QuorumKeys.Founder, QuorumKeys.Cluster, QuorumKeys.Rebuild),
+                .. state.Unchanged(QuorumKeys.Founder, QuorumKeys.Cluster, QuorumKeys.Rebuild, QuorumKeys.Voters),
             ],
         };
         var end = Copy.End;

@@ -19,6 +19,9 @@ internal interface IQuorumStore : IDisposable
     /// <summary>Why this node's own member of the store does not serve; null if it does, or if there is none.</summary>
     string? WhyMemberIsDown => null;
 
+    /// <summary>Null unless this node is a controller, and the voters run the store's members.</summary>
+    IQuorumMembers? Members => null;
+
     /// <summary>Reads the first <paramref name="limit"/> entries of a range. The result is null without a quorum.
     /// </summary>
     void Read(string from, string to, int limit, Action<StoreRange?> done);

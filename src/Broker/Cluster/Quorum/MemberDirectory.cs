@@ -43,6 +43,9 @@ internal sealed class MemberDirectory(
     /// <summary>The store of which the metadata is a copy; empty if it is none yet.</summary>
     public string Generation => _membership?.Generation ?? "";
 
+    /// <summary>The voters that the directory has recorded; null if it is no member's.</summary>
+    public VoterList? Voters => _membership?.Voters;
+
     /// <summary>The stored metadata, until <see cref="Join"/>.</summary>
     public ClusterImage Image => _image ??= Replayed();
 
@@ -60,8 +63,6 @@ internal sealed class MemberDirectory(
     private IDisk Disk => directories.Metadata.Disk;
 
     private string? ClusterId => _membership?.ClusterId ?? known.ClusterId;
-
-    private string Voters => string.Join(',', settings.Voters);
 
     private DirectoryKind Kind => _membership is not null || copy.HasOtherVoters ? DirectoryKind.Member
         : Image.Topics.Values.Any() ? DirectoryKind.Single
@@ -104,13 +105,6 @@ internal sealed class MemberDirectory(
     /// <exception cref="IOException">The node does not belong in the cluster.</exception>
     public Standing StandingIn(ClusterRecord cluster, RebuiltRecord? rebuilt, long storeEnd)
     {
-        if (cluster.VoterIds != RollCall.VoterIds(settings))
-        {
-            throw new IOException($"controller.quorum.voters names the nodes {RollCall.VoterIds(settings)}, but the "
-                + $"voters of cluster {cluster.ClusterId} are {cluster.VoterIds}. Give every node the same "
-                + "controller.quorum.voters.");
-        }
-
         if (Generation == cluster.Generation)
             return Standing.SameGeneration;
         var hasFollowed = Generation.Length > 0 && copy.End.EndOffset > Offset.Zero;
@@ -126,7 +120,20 @@ internal sealed class MemberDirectory(
         }
 
         // The voters that this node has followed have lost their disks, and have formed a new cluster.
-        return hasFollowed && _membership!.Voters == Voters ? Standing.Ahead : throw new IOException(refusal);
+        var hasSameVoters = Voters is { } own && (own.HasVotersOf(settings.Voters)
+            || (own.Epoch > 0 && own.Voters.Intersect(settings.Voters).Count() * 2 > own.Voters.Count));
+        return hasFollowed && hasSameVoters ? Standing.Ahead : throw new IOException(refusal);
+    }
+
+    /// <summary>Records the voters of the cluster that the node has joined.</summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public void Remember(VoterList voters)
+    {
+        if ($"{voters}" == $"{Voters}")
+            return;
+        var membership = _membership! with { Voters = voters };
+        membership.Write(Disk);
+        _membership = membership;
     }
 
     /// <summary>Marks the directory as a member's, so that it no longer runs alone.</summary>
@@ -199,7 +206,7 @@ internal sealed class MemberDirectory(
 
     private void Store(ClusterRecord cluster, string generation)
     {
-        _membership = new Membership(cluster.ClusterId, cluster.Lineage, generation, Voters);
+        _membership = new Membership(cluster.ClusterId, cluster.Lineage, generation, settings.Known.InForce);
         _membership.Write(Disk);
     }
 

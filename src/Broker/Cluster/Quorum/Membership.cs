@@ -8,10 +8,13 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// <param name="ClusterId">The cluster's id.</param>
 /// <param name="Lineage">The cluster's <see cref="ClusterRecord.Lineage"/>.</param>
 /// <param name="Generation">The store of which the local metadata is a copy; empty if it is none yet.</param>
-/// <param name="Voters">controller.quorum.voters, for messages.</param>
-internal sealed record Membership(string ClusterId, string Lineage, string Generation, string Voters)
+/// <param name="Voters">The voters as this node last knew them, with which it finds the quorum. They may be outdated.
+/// </param>
+internal sealed record Membership(string ClusterId, string Lineage, string Generation, VoterList Voters)
 {
     public const string Path = "quorum.properties";
+
+    private const string Changed = "voters.changed";
 
     /// <summary>Returns null if the directory is not a member's.</summary>
     /// <exception cref="IOException">The file is damaged.</exception>
@@ -20,7 +23,10 @@ internal sealed record Membership(string ClusterId, string Lineage, string Gener
         if (!disk.Exists(Path))
             return null;
         var values = JavaProperties.Parse(Encoding.UTF8.GetString(DiskFiles.ReadAll(disk, Path)));
-        return new Membership(Value("cluster.id"), Value("lineage"), Value("generation"), Value("voters"));
+        var voters = VoterList.Parse(values.GetValueOrDefault(Changed) ?? "")
+            ?? VoterList.Parse($"0 {Value("voters")}");
+        return new Membership(
+            Value("cluster.id"), Value("lineage"), Value("generation"), voters ?? new VoterList(0, []));
 
         string Value(string key) => values.GetValueOrDefault(key) ?? throw new IOException(
             $"{Path} has no {key}. Copy the file from another node of the cluster, or see "
@@ -34,11 +40,12 @@ internal sealed record Membership(string ClusterId, string Lineage, string Gener
         if (Read(disk) is { } member)
         {
             throw new IOException($"This data directory belongs to a member of cluster {member.ClusterId}, so it "
-                + $"cannot run as a single node. Start it with controller.quorum.voters={member.Voters}, or give "
-                + "another directory.");
+                + $"cannot run as a single node. Start it with controller.quorum.voters={member.Voters.Setting}, or "
+                + "give another directory.");
         }
     }
 
     public void Write(IDisk disk) => DiskFiles.WriteAtomically(
-        disk, Path, $"cluster.id={ClusterId}\nlineage={Lineage}\ngeneration={Generation}\nvoters={Voters}\n");
+        disk, Path, $"cluster.id={ClusterId}\nlineage={Lineage}\ngeneration={Generation}\nvoters={Voters.Setting}\n"
+            + (Voters.Epoch > 0 ? $"{Changed}={Voters}\n" : ""));
 }

@@ -11,6 +11,7 @@ namespace Millrace.Broker.Cluster.Quorum;
 /// 1. Timing affects only availability: an epoch begins by one write that compares the leader and the log's end.
 /// 2. A candidate that has not seen the latest pulse cannot win, so a lagging node does not depose a healthy one.
 /// 3. A process that has given up an epoch never leads in it again.
+/// 4. An epoch begins only under the list of voters that the candidate knows, so a removed voter cannot win.
 /// </summary>
 internal sealed class QuorumElection(
     QuorumSession store, QuorumFollower follower, ClusterSettings settings, string incarnation)
@@ -23,7 +24,6 @@ internal sealed class QuorumElection(
     /// <summary>A node that is stopping leads only if no other does, so that all can stop at once.</summary>
     private const int RetiringDelayMs = 500;
 
-    private readonly int _rank = settings.Voters.Count(voter => voter.Id < settings.NodeId);
     private LeaderEpoch _givenUp = LeaderEpoch.None;
     private Instant _wroteAt;
     private long _pulses;
@@ -47,7 +47,9 @@ internal sealed class QuorumElection(
                 return null;
             if (leader.Incarnation == incarnation)
                 return Leads && follower.LastEpoch == leader.Epoch ? new(leader.NodeId, leader.Epoch, null) : null;
-            return new(leader.NodeId, leader.Epoch, settings.Voters.First(it => it.Id == leader.NodeId).Address);
+            return settings.Known.InForce.Find(leader.NodeId) is { } voter
+                ? new(leader.NodeId, leader.Epoch, voter.Address)
+                : null;
         }
     }
 
@@ -59,7 +61,7 @@ internal sealed class QuorumElection(
     /// <summary>Call several times in each pulse interval.</summary>
     public void Tick()
     {
-        if (Leads && (SilentMs >= LostAfterMs || _isRetired))
+        if (Leads && (SilentMs >= LostAfterMs || _isRetired || !settings.MayLead))
             GiveUp(() => { });
         var sinceWriteMs = store.Clock.Steady.Milliseconds - _wroteAt.Milliseconds;
         if (Leads && sinceWriteMs >= settings.FetchTimeoutMs / 5)
@@ -84,10 +86,17 @@ internal sealed class QuorumElection(
     /// <summary>Prefers the other voters from now on; with <paramref name="forGood"/> never leads again.</summary>
     public void Retire(bool forGood) => (_isRetiring, _isRetired) = (true, forGood);
 
-    private bool IsDue() =>
-        settings.IsVoter && !_isRetired && follower is { Leader: not null, IsCaughtUp: true }
-        && SilentMs >= (IsVacant ? 0 : settings.FetchTimeoutMs) + (_rank * RankDelayMs)
-            + (_isRetiring ? RetiringDelayMs : 0);
+    private bool IsDue()
+    {
+        var silenceMs = IsVacant ? 0 : settings.FetchTimeoutMs;
+        var isReady = !_isRetired && follower is { Leader: not null, IsCaughtUp: true };
+        if (SilentMs < silenceMs || !isReady || !settings.MayLead)
+            return false;
+        var rank = settings.Voters.Count(voter => voter.Id < settings.NodeId);
+        var delayMs = (rank * RankDelayMs) + (_isRetiring ? RetiringDelayMs : 0)
+            + (settings.Known.IsMisplaced ? settings.FetchTimeoutMs : 0);
+        return SilentMs >= silenceMs + delayMs;
+    }
 
     private void WritePulse(long count, Action done)
     {
@@ -117,7 +126,7 @@ internal sealed class QuorumElection(
         Write(
             [
                 (QuorumKeys.Leader, former.Bytes), (QuorumKeys.End, QuorumKeys.Encode(end.Value)),
-                (QuorumKeys.Pulse, follower.StoredPulse),
+                (QuorumKeys.Pulse, follower.StoredPulse), (QuorumKeys.Voters, settings.Known.StoredValue),
             ],
             [
                 new(QuorumKeys.Leader, new LeaderRecord(epoch, settings.NodeId, incarnation).Bytes),

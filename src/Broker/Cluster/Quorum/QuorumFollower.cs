@@ -22,7 +22,7 @@ internal interface IQuorumObserver
 /// 3. A store that has lost what this node has read is not followed: the node restarts, and its formation decides.
 /// </summary>
 internal sealed class QuorumFollower(
-    QuorumSession store, ClusterRecord cluster, MetadataCopy copy, int silenceMs, IQuorumObserver observer)
+    QuorumSession store, ClusterRecord cluster, MetadataCopy copy, ClusterSettings settings, IQuorumObserver observer)
 {
     private const int BatchesPerRead = 500;
     private const int ReadIntervalMs = 250;
@@ -59,6 +59,7 @@ internal sealed class QuorumFollower(
     public void Tick()
     {
         var now = store.Clock.Steady;
+        var silenceMs = settings.FetchTimeoutMs / 2;
         if ((_watch is null || now >= _watchedAt + silenceMs) && now >= _readAt + ReadIntervalMs)
         {
             _readAt = now;
@@ -109,6 +110,9 @@ internal sealed class QuorumFollower(
         {
             case QuorumKeys.Rebuild:
                 throw new IOException(Restarts.ToRejoin);
+            case QuorumKeys.Voters:
+                settings.Known.Observe(VoterList.Of(value));
+                break;
             case QuorumKeys.End:
                 _storeEnd = Offset.Max(_storeEnd, EndOf(value));
                 break;
@@ -130,6 +134,7 @@ internal sealed class QuorumFollower(
     private void Refresh(Action<StoreRange?> done)
     {
         var (known, last, leader) = (EndOffset, _lastHeader, Leader);
+        var votersEpoch = settings.Known.InForce.Epoch;
         store.ReadState(range =>
         {
             if (range is null)
@@ -139,7 +144,7 @@ internal sealed class QuorumFollower(
             }
 
             var state = new StoreState(range);
-            if (state.Cluster != cluster)
+            if (state.Cluster != cluster || (state.Voters?.Epoch ?? 0) < votersEpoch)
                 throw new IOException(Restarts.ToRejoin);
 
             // One leader writes one history, so the batches need comparing only when the leader has changed.

@@ -21,6 +21,12 @@ internal static class QuorumKeys
     /// <summary>A <see cref="ClusterRecord"/>; it exists once the cluster is formed.</summary>
     public const string Cluster = State + "cluster";
 
+    /// <summary>With a node's id, its <see cref="NodeRecord"/>. Only the active controller reads these keys.</summary>
+    public const string Nodes = "nodes/";
+
+    /// <summary>A <see cref="VoterList"/>; absent until the voters are first changed.</summary>
+    public const string Voters = State + "voters";
+
     /// <summary>The id of the voter whose metadata the cluster starts from.</summary>
     public const string Founder = State + "founder";
 
@@ -87,7 +93,7 @@ internal static class QuorumKeys
 /// <param name="Generation">Changes when the store is rebuilt, after which the nodes' copies may diverge from it.
 /// </param>
 /// <param name="SeedEnd">The log's end at the formation of a new cluster; -1 if it continues an earlier one.</param>
-/// <param name="VoterIds">Sorted and separated by commas.</param>
+/// <param name="VoterIds">The voters at the formation, sorted and separated by commas.</param>
 internal sealed record ClusterRecord(string ClusterId, string Lineage, string Generation, long SeedEnd, string VoterIds)
 {
     private const string Version = "1";

@@ -46,7 +46,7 @@ internal sealed class QuorumMetadataLog(QuorumSession store, MetadataCopy copy, 
     /// <param name="onLeader">Is called after each change of <see cref="Leader"/>.</param>
     public void Join(ClusterRecord cluster, Uuid incarnation, Action onLeader)
     {
-        var follower = new QuorumFollower(store, cluster, copy, settings.FetchTimeoutMs / 2, this);
+        var follower = new QuorumFollower(store, cluster, copy, settings, this);
         _joined = new Joined(follower, new QuorumElection(store, follower, settings, $"{incarnation}"), onLeader);
     }
 

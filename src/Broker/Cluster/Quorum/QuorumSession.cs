@@ -17,6 +17,8 @@ internal sealed class QuorumSession(ILoop loop, IQuorumStore store)
 
     public IClock Clock => loop;
 
+    public IQuorumMembers? Members => store.Members;
+
     /// <summary>Why this node cannot be a member, with the remedy; null while it can. Thread-safe.</summary>
     public string? Failure => _failure ?? store.Failure;
 

@@ -8,6 +8,9 @@ internal sealed class StoreState(StoreRange range)
     /// <summary>Null until the cluster is formed.</summary>
     public ClusterRecord? Cluster => this[QuorumKeys.Cluster] is { } value ? ClusterRecord.Of(value) : null;
 
+    /// <summary>Null until the voters are first changed.</summary>
+    public VoterList? Voters => this[QuorumKeys.Voters] is { } value ? VoterList.Of(value) : null;
+
     public long End => this[QuorumKeys.End] is { } value ? QuorumKeys.Number(QuorumKeys.Decode(value, 1)[0]) : 0;
 
     public byte[]? this[string key] => _values.GetValueOrDefault(key);

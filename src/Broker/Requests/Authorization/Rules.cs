@@ -39,7 +39,7 @@ internal static class Rules
         ApiKey.ListPartitionReassignments or ApiKey.DescribeQuorum => OnCluster(Describe),
         ApiKey.CreateAcls or ApiKey.DeleteAcls or ApiKey.AlterUserScramCredentials or ApiKey.UpdateFeatures
             or ApiKey.ElectLeaders or ApiKey.AlterPartitionReassignments or ApiKey.UnregisterBroker
-            or ApiKey.UnregisterController => OnCluster(Alter),
+            or ApiKey.UnregisterController or ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter => OnCluster(Alter),
         ApiKey.CreateDelegationToken => ByHandler("for another owner, CreateTokens on that user"),
         ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken => ByHandler("to be the token's owner or renewer"),
         ApiKey.BrokerRegistration or ApiKey.BrokerHeartbeat or ApiKey.AlterPartition or ApiKey.AllocateProducerIds

@@ -91,6 +91,10 @@ internal sealed class DescribeConfigsHandler(NodeMetadata metadata, BrokerSettin
         foreach (var (config, isReadOnly, synonyms) in
             isAll ? description.OfAllBrokers(IsListed) : description.OfThisBroker(IsListed))
             result.Configs.Add(Entry(config, request, isReadOnly, synonyms));
+
+        // The voters in force, which 'cluster recover' must find without a quorum.
+        if (metadata.Voters is { } voters && result.Configs.Find(it => it.Name == QuorumConfigs.Voters) is { } entry)
+            entry.Value = voters.Setting;
         return ApiError.None;
     }
 

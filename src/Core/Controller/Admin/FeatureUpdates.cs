@@ -11,7 +11,7 @@ namespace Millrace.Core.Controller.Admin;
 internal static class FeatureUpdates
 {
     /// <summary>
-    /// The quorum's feature, which has no metadata record. It is always 0: statically configured voters.
+    /// The quorum's feature, which has no metadata record. It is always 0, because etcd holds the voters.
     /// </summary>
     private const string KRaftVersion = "kraft.version";
 
@@ -66,7 +66,7 @@ internal static class FeatureUpdates
         if (update.Feature == KRaftVersion)
         {
             return level is < 0 or > MaxKRaftVersion ? "the level is not supported"
-                : level > 0 && !validateOnly ? "a single node has a static voter set"
+                : level > 0 && !validateOnly ? "it stays 0, and a cluster's voters can be changed without it"
                 : null;
         }
 

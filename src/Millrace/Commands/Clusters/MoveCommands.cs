@@ -75,9 +75,8 @@ internal static class MoveCommands
             var status = await StatusWithAsync(run, node);
             if (status.Quorum?.Voters.Any(voter => voter.Id == node) == true)
             {
-                throw Refusal($"Node {node} is a voter of the metadata quorum and can't be removed. To replace its "
-                    + $"machine, start a node with its id and address on an empty disk; to free it of data, run "
-                    + $"'millrace cluster drain {node}'.");
+                throw Refusal($"Node {node} is a voter of the metadata quorum: first run 'millrace cluster voter "
+                    + $"remove {node}'. To free it only of data, run 'millrace cluster drain {node}'.");
             }
 
             var plan = new ReplicaPlanner(status).Drain(node, leadersOnly: false);

@@ -1,6 +1,5 @@
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Etcd.Members;
-using Millrace.Broker.Etcd.Tunnels;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster.Etcd;
@@ -93,8 +92,7 @@ public sealed class EtcdMemberTests : IDisposable
         Assert.Contains("Another running node has node.id 3", await duplicate.Fails());
         duplicate.Stop();
         duplicate.Settings = new ClusterSettings(3, [.. _voters[..2], _voters[2] with { Port = port }]);
-        Assert.Contains("node 1 has controller.quorum.voters=1@", await duplicate.Start().Fails());
-        await _nodes[0].Logs("Refused a node: node 3 has controller.quorum.voters=");
+        Assert.Contains("Another running node has node.id 3", await duplicate.Start().Fails());
 
         _nodes[2].Stop();
         using (var foreign = new EtcdNode(_nodes[2].Settings, _voters[2].Port))
@@ -104,11 +102,12 @@ public sealed class EtcdMemberTests : IDisposable
             Assert.Contains("belong to different clusters", await foreign.Start().Fails());
         }
 
-        _nodes[2].Settings = new ClusterSettings(3, _voters[1..]);
-        Assert.Contains("voters are 1, 2, 3", Assert.Throws<RefusedNodeException>(_nodes[2].Start).Message);
-        _nodes[2].Settings = new ClusterSettings(3, _voters);
+        // A voter whose setting differs follows the majority's.
+        _nodes[2].Settings = new ClusterSettings(3, [.. _voters, new Voter(4, "127.0.0.1", port)]);
+        duplicate.Stop();
 
         Assert.Equal("a", await _nodes[2].Start().OwnKeys());
+        Assert.Equal(_voters, _nodes[2].Settings.Voters);
         Assert.Equal(member, await MemberId(_nodes[2]));
     }
 

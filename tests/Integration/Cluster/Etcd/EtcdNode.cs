@@ -5,6 +5,7 @@ using System.Text;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Etcd;
+using Millrace.Broker.Etcd.Gateway;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster.Etcd;

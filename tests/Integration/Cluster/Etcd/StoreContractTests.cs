@@ -89,7 +89,7 @@ public sealed class StoreContractTests
         using var node = EtcdNode.Of(EtcdNode.Voters(1))[0].Start();
         await node.Put("a");
         var member = node.Store.Member!.Endpoint;
-        var maintenance = new EtcdMaintenance(new EtcdClient([member]), member, _ => { }) { MinDefragmentBytes = 0 };
+        var maintenance = new EtcdMaintenance(new(() => [member]), member, _ => { }) { MinDefragmentBytes = 0 };
         for (var i = 0; i < 4; i++)
             await node.Store.WriteAsync(new() { Puts = [new("a", new byte[IQuorumStore.MaxWriteBytes])] });
         await node.Put("a");

@@ -49,7 +49,7 @@ public sealed class ActiveControllerTests
         _client = new SimConnection(_fixture.Loop);
         var (loop, core) = (_fixture.Loop, new Millrace.Core.Controller.Controller(settings, Randomness.Machine));
         var active = new ActiveController(loop, core, _log, new LocalDiskCheck(directories, _told.Add), _told.Add);
-        var requests = new ControllerRequests(loop, active, _log, new QuorumProgress([]), _quotas, _audited.Add);
+        var requests = new ControllerRequests(loop, active, _log, new QuorumProgress(null), _quotas, _audited.Add);
         _controller = new ControllerChannel(loop, loop, _log, requests, remote: null);
         var queue = new PublishingQueue(loop, _metadata, publisher, directories, _told.Add);
         new SingleNode(core, _log, new MetadataListener(1, core, _log, queue), directories, _told.Add)

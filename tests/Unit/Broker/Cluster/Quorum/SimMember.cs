@@ -92,6 +92,9 @@ internal sealed class SimMember(SimCluster cluster, int id) : IFlushQueue
             IsBroker = Settings.GetValueOrDefault("process.roles") != "controller",
             Rack = Settings.GetValueOrDefault("broker.rack"),
         };
+        if (Settings.GetValueOrDefault("process.roles") == "broker,controller")
+            settings = settings with { IsController = true };
+        settings.Known.Start(Membership.Read(Disk)?.Voters);
         Build(loop => new ClusterMachine(settings, _store = cluster.Store.Connect(id), loop));
         (IsRunning, Failure, ControllerApis) = (true, null, Parts.ControllerApis());
         Member = Parts.Join(new MemberStart(_directoryId, Randomness.Machine.NewUuid())

@@ -1,9 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Millrace.Broker.Cluster.Quorum;
-using Millrace.Broker.Etcd.Gateway;
 
-namespace Millrace.Broker.Etcd;
+namespace Millrace.Broker.Etcd.Gateway;
 
 /// <summary>Translates between the store's reads, writes and watches and etcd's JSON. All keys get a prefix.</summary>
 internal sealed class EtcdKeyValues(string prefix)
