@@ -31,9 +31,9 @@ internal static class MongoProperties
     public const string InsertOne = Models + "InsertOneDefaultStrategy";
     public const string Copier = Cdc + "debezium.mongodb.ChangeStreamHandler";
     public const string OverwritesId = "document.id.strategy.overwrite.existing";
+    public const string Models = "com.mongodb.kafka.connect.sink.writemodel.strategy.";
     private const string Cdc = "com.mongodb.kafka.connect.sink.cdc.";
     private const string Handlers = Cdc + "debezium.rdbms.";
-    private const string Models = "com.mongodb.kafka.connect.sink.writemodel.strategy.";
 
     public static Dictionary<string, MongoEvents> DocumentHandlers { get; } = new()
     {
@@ -48,7 +48,7 @@ internal static class MongoProperties
         { Required = true, Aliases = ["mongodb.connection.string"] },
         new("database", ConfigType.String, null, "The database.") { Required = true, Aliases = ["sink.database"] },
         new("collection", ConfigType.String, "${topic}", "The collection; ${topic} is the topic's name.")
-        { Aliases = ["collection.name.format"] },
+        { Aliases = ["collection.name.format", "table.name.format"] },
         new(Handler, ConfigType.String, flavor == MongoFlavor.Debezium ? Handlers + "RdbmsHandler" : "",
             "Each handler keeps one document for each key, and applies deletes. Those for MongoDB copy documents.",
             Among(["", Handlers + "RdbmsHandler", Handlers + "postgres.PostgresHandler",
@@ -70,13 +70,4 @@ internal static class MongoProperties
 
     public static bool IsOverride(string key) => key.StartsWith(Override, StringComparison.Ordinal)
         && key.EndsWith(".collection", StringComparison.Ordinal) && key.Length > (Override + ".collection").Length;
-
-    public static string? WhyIgnored(string key) => key switch
-    {
-        "max.num.retries" or "retries.defer.timeout" => "errors.retry.* decides about retries",
-        "max.batch.size" => "batch.size applies",
-        "bulk.write.ordered" => "the changes of a document are always in order",
-        "mongo.errors.tolerance" or "mongo.errors.log.enable" => "errors.tolerance decides",
-        _ => null,
-    };
 }

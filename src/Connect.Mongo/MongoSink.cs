@@ -15,12 +15,15 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
 
     public IEnumerable<ConfigDefinition> Properties => MongoProperties.Of(flavor);
 
-    public bool IsFamily(string key) => MongoProperties.IsOverride(key);
+    public bool IsFamily(string key) => key.StartsWith(MongoProperties.Override, StringComparison.Ordinal);
 
-    public string? WhyIgnored(string key) => MongoProperties.WhyIgnored(key);
+    public OriginalProperties Original => MongoOriginals.All;
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {
+        foreach (var (key, _) in config.Family(MongoProperties.Override).Where(p => !MongoProperties.IsOverride(p.Key)))
+            report.Add(key, null, "is not supported; only a topic's collection can be overridden, so give the topic a "
+                + "connector of its own");
         if (!IsKeyed(config) && config.Bool("delete.on.null.values"))
             report.Add("delete.on.null.values", "true", "needs a document.id.strategy that takes _id from the key");
         if (config.String("writemodel.strategy") != MongoProperties.InsertOne)

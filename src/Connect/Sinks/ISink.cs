@@ -21,6 +21,9 @@ public interface ISink
     /// <summary>Whether a key belongs to a family of properties whose names the user chooses.</summary>
     bool IsFamily(string key) => false;
 
+    /// <summary>The original connector's properties that the sink does not implement.</summary>
+    OriginalProperties Original => OriginalProperties.None;
+
     /// <summary>Why a property of the original connector has no effect here; null for any other key.</summary>
     string? WhyIgnored(string key) => null;
 

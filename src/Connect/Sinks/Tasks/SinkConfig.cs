@@ -81,10 +81,12 @@ internal static class SinkConfig
         }
         else if (TransformChain.IsUnlisted(properties, key))
             report.Warn(key, $"its name is not listed in {key[..key.IndexOf('.', StringComparison.Ordinal)]}");
+        else if (sink.Original.Check(key, text, report) || SinkProperties.OfConnect.Check(key, text, report))
+            return;
         else if (sink.IsFamily(key) || key.Split('.', 3)
             is ["transforms" or "predicates", _, _] or ["key" or "value" or "header", "converter", _])
             values[key] = text;
-        else if ((sink.WhyIgnored(key) ?? SinkProperties.WhyIgnored(key)) is { } reason)
+        else if (sink.WhyIgnored(key) is { } reason)
             report.Warn(key, reason);
         else if (KafkaProperties.IsNeedless(overridden ?? key)
             || (overridden is not null && !KafkaProperties.IsAboutSecurity(overridden)))

@@ -1,4 +1,5 @@
 using Millrace.Client;
+using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
@@ -23,20 +24,19 @@ internal static class SinkProperties
         .. ClientProperties.All,
     ];
 
-    /// <summary>Returns why a property of Kafka Connect has no effect; null for any other key.</summary>
-    public static string? WhyIgnored(string key) => key switch
-    {
-        "errors.log.enable" => "errors are always logged",
-        "errors.log.include.messages" => "the content of records is never logged",
-        "schemas.enable" => "key.converter.schemas.enable and value.converter.schemas.enable decide",
-        _ when key.StartsWith("avro.converter.", StringComparison.Ordinal) =>
-            "a converter's settings begin with key.converter. or value.converter.",
-        "config.action.reload" => "references are resolved at each start",
-        "tasks.max.enforce" or "task.class" or "task.id" or "connector.plugin.version" or "confluent.license"
-            or "offsets.storage.topic" or "offset.flush.interval.ms" => "it is not needed here",
-        _ when key.StartsWith("confluent.topic.", StringComparison.Ordinal) => "no licence is checked",
-        _ => null,
-    };
+    /// <summary>Kafka Connect's properties without effect, and leftovers that it ignores too.</summary>
+    public static OriginalProperties OfConnect { get; } = OriginalProperties.None
+        .Harmless("errors are always logged", "errors.log.enable")
+        .Harmless("the content of records is never logged", "errors.log.include.messages")
+        .Harmless("key.converter.schemas.enable and value.converter.schemas.enable decide", "schemas.enable")
+        .Harmless("a converter's settings begin with key.converter. or value.converter.", "avro.converter.*")
+        .Harmless("key.converter and value.converter decide",
+            "key.serializer", "value.serializer", "key.deserializer", "value.deserializer")
+        .Harmless($"a consumer's settings begin with {Consumer}", "consumer.auto.offset.reset", "heartbeat.interval.ms")
+        .Harmless("references are resolved at each start", "config.action.reload")
+        .Harmless("it is not needed here", "tasks.max.enforce", "task.class", "task.id", "connector.plugin.version",
+            "confluent.license", "offsets.storage.topic", "offset.flush.interval.ms")
+        .Harmless("no licence is checked", "confluent.topic.*");
 
     private static IEnumerable<ConfigDefinition> General() =>
     [
