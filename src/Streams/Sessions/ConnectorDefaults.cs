@@ -8,13 +8,6 @@ namespace Millrace.Streams.Sessions;
 /// <summary>The properties that CREATE SINK and CREATE SOURCE add. Options take precedence.</summary>
 internal static class ConnectorDefaults
 {
-    /// <summary>
-    /// Words in the connector.class or format.class of the sinks whose targets have typed columns. The others write
-    /// JSON, for which a view's own is the most readable.
-    /// </summary>
-    private static readonly string[] TypedTargets =
-        ["jdbc", "redshift", "iceberg", "bigquery", "snowflake", "parquet", "avro"];
-
     /// <summary>The properties with which a source's events say what a view needs to equal the table.</summary>
     public static Dictionary<string, string> OfSource(Dictionary<string, string> given)
     {
@@ -40,22 +33,21 @@ internal static class ConnectorDefaults
     {
         var defaults = new Dictionary<string, string> { ["topics"] = input.Topic! };
         var isPlainJson = input is { Encoding: Encoding.Json, IsDebezium: false, EmbedsSchemas: false };
-        var declaresTypes = isPlainJson && input.Plan is not null && HasTypedTarget(given);
-        if (declaresTypes && given.ContainsKey("transforms"))
+        var types = isPlainJson && input.Plan is not null ? SinkTypes.Of(input, given) : null;
+        if (types is not null && given.ContainsKey("transforms"))
         {
             // TimestampConverter, for one, is configured for the text that the topic has.
             notice($"the transforms get the JSON of \"{input.Name}\" without its types, and so does the target; "
                 + "a view WITH (format = 'avro') or 'json-with-schema' keeps them");
-            declaresTypes = false;
+            types = null;
         }
         foreach (var part in new[] { "key.converter", "value.converter" }.Where(part => !given.ContainsKey(part)))
         {
             defaults[part] = RegistryRecords.ConverterOf(input);
             if (isPlainJson)
                 defaults[$"{part}.schemas.enable"] = "false";
-            var key = part == "key.converter" ? input.Key ?? input.Plan?.Key ?? [] : null;
-            if (declaresTypes && key is not [])
-                defaults[$"{part}.{DeclaredJson.Property}"] = $"{TypedEncoder.SchemaOf(input, key)}";
+            if ((part == "key.converter" ? types?.Key : types?.Value) is { Fields.Count: > 0 } schema)
+                defaults[$"{part}.{DeclaredJson.Property}"] = $"{schema}";
         }
         return defaults;
     }
@@ -68,11 +60,5 @@ internal static class ConnectorDefaults
         return ExactProfile.Differences(given).Any(setting => setting.Property == ExactProfile.ReplacesNull)
             && !given.ContainsKey("value.converter.ignore.default.for.nullables")
             && converter?.Properties.Any(it => $"value.converter.{it.Name}" == ExactProfile.ReplacesNull) == true;
-    }
-
-    private static bool HasTypedTarget(Dictionary<string, string> given)
-    {
-        var classes = $"{given.GetValueOrDefault("connector.class")} {given.GetValueOrDefault("format.class")}";
-        return TypedTargets.Any(word => classes.Contains(word, StringComparison.OrdinalIgnoreCase));
     }
 }
