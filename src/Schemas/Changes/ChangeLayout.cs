@@ -58,7 +58,7 @@ internal sealed class ChangeLayout
     /// <summary>The operation of an envelope; null if it is unknown.</summary>
     public ChangeOperation? OperationOf(Struct envelope)
     {
-        var code = envelope.Values[_operation];
+        var code = Part(envelope, _operation);
         return (code.Kind == DataKind.String ? code.Utf8.Span : default) switch
         {
             [(byte)'c'] => ChangeOperation.Create,
@@ -73,12 +73,15 @@ internal sealed class ChangeLayout
 
     public Change Read(Struct value)
     {
-        if (!IsEnvelope(value))
-        {
-            var isDeleted = Part(value, _deleted) is var flag && (flag.Is("true"u8) || flag == Value.Of(true));
-            var operation = isDeleted ? ChangeOperation.Delete : ChangeOperation.Row;
-            return new Change(_isControl ? ChangeOperation.Control : operation) { Row = value };
-        }
+        if (IsEnvelope(value))
+            return ReadEnvelope(value);
+        var isDeleted = Part(value, _deleted) is var flag && (flag.Is("true"u8) || flag == Value.Of(true));
+        var operation = isDeleted ? ChangeOperation.Delete : ChangeOperation.Row;
+        return new Change(_isControl ? ChangeOperation.Control : operation) { Row = value };
+    }
+
+    public Change ReadEnvelope(Struct value)
+    {
         var after = Part(value, After);
         return new Change(OperationOf(value)
             ?? throw new FieldException("op", "the change event's operation is none of c, r, u, d, t and m"))

@@ -43,6 +43,13 @@ public sealed class ChangeReader
         ? ChangeLayout.Of(content.Schema).Read(content)
         : new Change(value.IsNull ? ChangeOperation.Delete : ChangeOperation.Row);
 
+    /// <summary>Reads a value that the user has declared to be a change event, so a known operation suffices.</summary>
+    public static Change ReadDeclared(Struct value)
+    {
+        var layout = ChangeLayout.Of(value.Schema);
+        return layout.OperationOf(value) is null ? layout.Read(value) : layout.ReadEnvelope(value);
+    }
+
     public static bool IsEnvelope(Struct value) => ChangeLayout.Of(value.Schema).IsEnvelope(value);
 
     /// <summary>Reads <see cref="UnchangedHeader"/>, which a header converter may have quoted or given a schema.

@@ -104,7 +104,8 @@ internal sealed partial class JsonRow(RowFields fields)
 
     private void ReadValue(ref Utf8JsonReader reader, int found, string name, Schema? schema, Datum[] row)
     {
-        if (schema is not null || fields.HasModes(name) || fields.Overrides.ContainsKey(name) || IsPlaceholder(reader))
+        var isTyped = schema is not null || fields.AreTyped || fields.HasModes(name);
+        if (isTyped || fields.Overrides.ContainsKey(name) || IsPlaceholder(reader))
         {
             fields.Read(found, name, schema, ValueOf(ref reader, schema), row);
             return;

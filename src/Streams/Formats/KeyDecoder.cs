@@ -26,7 +26,7 @@ internal sealed class KeyDecoder
     {
         var columns = (relation.Key ?? []).Select(index => (index, relation.Columns[index])).ToList();
         if (relation.IsDebezium && columns is [(_, { Name: MongoDocuments.IdField })])
-            _documents = new MongoDocuments(new RowFields(relation, columns, null));
+            _documents = new MongoDocuments(relation, columns);
         if (relation.HasCopies)
             columns.Add((Source.WidthOf(relation) - 1, new Column(Relation.CopyField, SqlType.BigInt)));
         if (relation.Encoding is not (Encoding.Json or Encoding.Raw))

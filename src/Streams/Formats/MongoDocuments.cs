@@ -1,7 +1,10 @@
+using System.Globalization;
 using System.Text.Json;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Formats;
@@ -10,12 +13,19 @@ namespace Millrace.Streams.Formats;
 /// Reads the documents and keys of MongoDB's change events, which are Extended JSON inside a string. Wrappers such as
 /// <c>{"$oid": ...}</c> become plain values.
 /// </summary>
-internal sealed class MongoDocuments(RowFields fields)
+internal sealed class MongoDocuments
 {
     public const string IdField = "_id";
 
-    private readonly JsonRow _row = new(fields);
+    private readonly RowFields _fields;
+    private readonly JsonRow _row;
     private readonly JsonOutput _json = new();
+
+    public MongoDocuments(Relation relation, IEnumerable<(int Index, Column Column)> columns)
+    {
+        _fields = new RowFields(relation, columns, null) { AreTyped = !relation.IsLenient };
+        _row = new JsonRow(_fields);
+    }
 
     /// <exception cref="SqlException">The text is no document, or a field does not fit its column.</exception>
     public void Read(string document, Datum[] row)
@@ -23,7 +33,7 @@ internal sealed class MongoDocuments(RowFields fields)
         try
         {
             _json.Clear();
-            Write(JsonElement.Parse(document));
+            Write(DocumentText.Parse(document));
             var reader = new Utf8JsonReader(_json.Written);
             reader.Read();
             _row.Read(ref reader, row);
@@ -42,17 +52,17 @@ internal sealed class MongoDocuments(RowFields fields)
         var updated = update["updatedFields"].Text ?? "{}";
         List<string> paths =
         [
-            .. JsonElement.Parse(updated).EnumerateObject().Select(member => member.Name),
+            .. DocumentText.Parse(updated).EnumerateObject().Select(member => member.Name),
             .. ItemsOf(update["removedFields"]).Select(path => path.Text ?? ""),
             .. ItemsOf(update["truncatedArrays"]).Select(array => $"{array.Struct?["field"].Text}."),
         ];
-        var parts = fields.Match([.. paths.Where(path => path.Contains('.')).Select(path => path.Split('.')[0])]);
+        var parts = _fields.Match([.. paths.Where(path => path.Contains('.')).Select(path => path.Split('.')[0])]);
         if (Array.FindIndex(parts.Columns, column => column >= 0) is >= 0 and var part)
             throw new SqlException(SqlState.InvalidText, $"the update changes a part of field \"{parts.Names[part]}\", "
                 + "and has no document; set capture.mode=change_streams_update_full");
         Read(updated, row);
-        var unchanged = fields.Match(paths).Missing;
-        foreach (var (index, _) in fields.Columns.Where(it => unchanged.Contains(it.Column)))
+        var unchanged = _fields.Match(paths).Missing;
+        foreach (var (index, _) in _fields.Columns.Where(it => unchanged.Contains(it.Column)))
             row[index] = Source.Unchanged;
 
         static IReadOnlyList<Value> ItemsOf(Value list) => list.Kind == DataKind.Array ? list.Items : [];
@@ -70,6 +80,9 @@ internal sealed class MongoDocuments(RowFields fields)
 
     /// <summary>Reads the Extended JSON of a key's field id.</summary>
     public void ReadId(string id, Datum[] row) => Read($"{{\"{IdField}\":{id}}}", row);
+
+    private static long MicrosOf(JsonElement millis) =>
+        long.CreateSaturating(Int128.Parse($"{millis}", CultureInfo.InvariantCulture) * Times.Millisecond);
 
     private void Write(JsonElement value)
     {
@@ -111,7 +124,7 @@ internal sealed class MongoDocuments(RowFields fields)
         var value = first.Value;
         switch (first.Name)
         {
-            case "$oid":
+            case "$oid" or "$symbol" or "$code" when wrapper.GetPropertyCount() == 1:
                 Write(value);
                 return true;
             case "$numberLong" or "$numberInt" or "$numberDouble" or "$numberDecimal":
@@ -124,7 +137,8 @@ internal sealed class MongoDocuments(RowFields fields)
                 var micros = value.ValueKind switch
                 {
                     JsonValueKind.String => Times.Of(value.GetDateTimeOffset().UtcDateTime),
-                    JsonValueKind.Number => long.CreateSaturating((Int128)value.GetInt64() * Times.Millisecond),
+                    JsonValueKind.Number => MicrosOf(value),
+                    JsonValueKind.Object => MicrosOf(value.GetProperty("$numberLong")),
                     _ => long.MaxValue,
                 };
                 if (micros != Times.Clamp(micros))

@@ -27,17 +27,19 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
     private readonly bool _declaresEnvelope = relation.Columns.Any(
         it => it.Name.ToLowerInvariant() is "before" or "after" or "source" or "op" or "ts_ms");
 
+    private readonly MongoDocuments _documents = new(relation, fields.Columns);
+
     private readonly bool _appliesDeletedField = relation is { Kind: ObjectKind.Table, IsLenient: false }
         && relation.Columns.All(it => it.Name != DeletedField);
 
     /// <summary>Also set if the event's row could not be read, because its transaction waits for it.</summary>
-    public TransactionPlace? Transaction { get; protected set; }
+    public TransactionPlace? Transaction { get; private set; }
 
     /// <summary>Whether the value is a change event, and not a plain row or a null.</summary>
-    public bool IsEvent { get; protected set; }
+    public bool IsEvent { get; private set; }
 
     /// <summary>A change event's source.ts_ms.</summary>
-    public long? SourceTime { get; protected set; }
+    public long? SourceTime { get; private set; }
 
     /// <summary>The fields of the row, if the record says which there are; null if it may omit some.</summary>
     public FieldMatch? Fields { get; protected set; }
@@ -45,8 +47,6 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
     protected Relation Relation => relation;
 
     protected RowFields Needed => fields;
-
-    protected MongoDocuments Documents { get; } = new(new RowFields(relation, fields.Columns, null));
 
     /// <summary>Whether a record outside a Debezium format can be more than a row for this relation.</summary>
     protected bool InspectsRows => !_declaresEnvelope || _appliesDeletedField;
@@ -61,13 +61,44 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
         return ReadValue(value, hasKey, row);
     }
 
-    protected static SqlException IsNoEnvelope() =>
-        new(SqlState.InvalidText, "the value is not a Debezium change event: it has no valid field op");
+    /// <summary>Reads a record of a Debezium format.</summary>
+    /// <param name="rowSchema">The schema of the event's rows; null if the record has none.</param>
+    protected ChangeOperation ReadEvent(Struct? envelope, Schema? rowSchema, bool hasKey, Datum[] row)
+    {
+        var change = envelope is null ? default : ChangeReader.ReadDeclared(envelope);
+        if (!change.IsEnvelope)
+            return change.Operation == ChangeOperation.Control ? change.Operation : throw new SqlException(
+                SqlState.InvalidText, "the value is not a Debezium change event: it has no valid field op");
+        IsEvent = true;
+        ReadOrigin(change);
+        if (change.Row is { } after)
+        {
+            var match = fields.Read(after, rowSchema, row);
 
-    protected static SqlException LacksRow() => new(SqlState.InvalidText, "the event has no row in its field after");
-
-    protected static bool NeedsRow(ChangeOperation operation) =>
-        operation is ChangeOperation.Create or ChangeOperation.Read or ChangeOperation.Update;
+            // A connector writes every column, and other producers may omit those with NULL.
+            if (rowSchema?.Fields is not null)
+                Fields = match.Missing.Count == 0 ? match : fields.Match(rowSchema);
+            else if (change.Source?.Schema.IndexOf("connector") >= 0)
+                Fields = match;
+        }
+        else if (!change.Document.IsNull)
+        {
+            _documents.Read(change.Document.Text!, row);
+        }
+        else if (change.Operation == ChangeOperation.Update && envelope!.Child("updateDescription") is { } update)
+        {
+            _documents.ReadUpdate(update, row);
+        }
+        else if (change.Operation is ChangeOperation.Create or ChangeOperation.Read or ChangeOperation.Update)
+        {
+            throw new SqlException(SqlState.InvalidText, "the event has no row in its field after");
+        }
+        else if (!hasKey && change.Before is { } before)
+        {
+            fields.Read(before, rowSchema, row);
+        }
+        return change.Operation;
+    }
 
     /// <summary>Says what a record outside a Debezium format does.</summary>
     /// <exception cref="SqlException">It is a change event.</exception>
@@ -81,4 +112,17 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
     }
 
     protected abstract ChangeOperation ReadValue(ReadOnlySpan<byte> value, bool hasKey, Datum[] row);
+
+    private void ReadOrigin(in Change change)
+    {
+        var source = change.Source;
+        if (source?["ts_ms"] is { Kind: DataKind.Integer } time)
+            SourceTime = time.AsInt64;
+        if (change.Transaction is not { } place)
+            return;
+        var order = place["total_order"];
+        Transaction = new TransactionPlace(source?["name"].Text ?? "",
+            source?["table"].Text ?? source?["collection"].Text, TransactionPlace.IdOf(place["id"].Text ?? ""),
+            order.IsNull ? 0 : order.AsInt64);
+    }
 }

@@ -35,6 +35,10 @@ internal sealed class RowFields
 
     public bool AreChangeEvents { get; }
 
+    /// <summary>Whether JSON's own types are those of a database, so that values without a schema must fit exactly.
+    /// </summary>
+    public bool AreTyped { get; init; }
+
     /// <summary>Recognises the placeholders of unchanged values; null where they are data.</summary>
     public ChangeReader? Placeholders { get; set; }
 
@@ -58,21 +62,33 @@ internal sealed class RowFields
         return new FieldMatch(names, columns, missing);
     }
 
-    /// <inheritdoc cref="Match(IReadOnlyList{string})"/>
+    /// <summary>Returns the same object for as long as the fields' names stay the same.</summary>
+    /// <exception cref="SqlException">Several fields match a column.</exception>
     public FieldMatch Match(Schema schema)
     {
-        if (!ReferenceEquals(_last.Schema, schema))
-            _last = (schema, Match([.. (schema.Fields ?? []).Select(field => field.Name)]));
+        if (ReferenceEquals(_last.Schema, schema))
+            return _last.Match!;
+
+        // JSON without a schema gets another inferred one for each combination of nulls.
+        var names = (schema.Fields ?? []).Select(field => field.Name);
+        _last = (schema, _last.Match?.Names.SequenceEqual(names) == true ? _last.Match : Match([.. names]));
         return _last.Match!;
     }
 
-    public FieldMatch Read(Struct record, Datum[] row)
+    public FieldMatch Read(Struct record, Datum[] row) => Read(record, record.Schema, row);
+
+    /// <param name="types">The schema with the fields' types, which JSON has beside its payload; null for none.</param>
+    public FieldMatch Read(Struct record, Schema? types, Datum[] row)
     {
         var match = Match(record.Schema);
+        var typed = types?.Fields ?? [];
         for (var i = 0; i < match.Columns.Length; i++)
         {
-            if (match.Columns[i] >= 0)
-                Read(match.Columns[i], match.Names[i], record.Schema.Fields![i].Schema, record.Values[i], row);
+            if (match.Columns[i] < 0)
+                continue;
+            var name = match.Names[i];
+            var position = i < typed.Count && typed[i].Name == name ? i : types?.IndexOf(name) ?? -1;
+            Read(match.Columns[i], name, position < 0 ? null : typed[position].Schema, record.Values[i], row);
         }
         return match;
     }

@@ -34,6 +34,11 @@ internal sealed class StateUpgrade(Relation view, ViewState state, RequestRouter
         return start with { Shape = UndeclaredState.ShapeOf(Plan) };
     }
 
+    /// <summary>A row's last event may lack a large value, which only an earlier event has.</summary>
+    private static bool MayOmitValues(Relation table) => table.HasChangeEvents && table.Columns.Index().Any(
+        it => !table.Key!.Contains(it.Index)
+            && it.Item.Type.Kind is TypeKind.Text or TypeKind.Bytea or TypeKind.Json or >= TypeKind.Array);
+
     private async Task<Positions> RebuildAsync(Positions start, StateChange change, CancellationToken cancellation)
     {
         // A view that has published nothing yet can simply start again.
@@ -72,7 +77,7 @@ internal sealed class StateUpgrade(Relation view, ViewState state, RequestRouter
                 return $"topic {topic} was deleted";
             if ((await router.OffsetsAsync(topic, OffsetSpec.Earliest, cancellation)).Values.Any(first => first > 0))
                 return $"topic {topic} has lost its first records";
-            var needsHistory = input.Key is null || versioned.Contains(input.Name);
+            var needsHistory = input.Key is null || versioned.Contains(input.Name) || MayOmitValues(input);
             if (needsHistory && await router.IsCompactedAsync(topic, cancellation))
                 return $"compaction may have removed records of topic {topic}";
         }

@@ -38,6 +38,10 @@ public sealed partial class SqlSession
         }
     }
 
+    /// <summary>A script fails only at the placeholders in text.</summary>
+    private static bool MayHaveUnseenPlaceholders(Relation input) => input is { IsDebezium: true, Key: not null }
+        && input.Columns.Any(column => column.Type.Kind is TypeKind.Bytea or >= TypeKind.Array);
+
     private async Task<SqlResult> ExportAsync(ExportView statement, Catalog catalog, CancellationToken cancellation)
     {
         var options = new Options(statement.Options, "bootstrap_servers", "schema_registry_url", "topic", "bounded");
@@ -60,6 +64,9 @@ public sealed partial class SqlSession
         if (topic == view.Topic && entry.Engine != FlinkEngine)
             Notice("the script writes the view's topic; before you run it, hand the view over with "
                 + $"ALTER VIEW {SqlType.Quote(view.Name)} SET (engine = 'flink')");
+        foreach (var table in view.Plan.Inputs.Where(MayHaveUnseenPlaceholders))
+            Notice($"Flink takes the placeholder of an unchanged bytea, array or map of \"{table.Name}\" for data; "
+                + "if the view uses such a column, set REPLICA IDENTITY FULL on the source table");
         return TextRows("SHOW", statement, script.Select(line => new[] { line }));
     }
 

@@ -1,8 +1,9 @@
-using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Streams.Values;
 
@@ -178,12 +179,16 @@ public static class JsonValues
     /// <summary>Debezium's form of a numeric that has no declared scale, which flattened events keep.</summary>
     private static Datum ReadVariableScale(ref Utf8JsonReader reader, SqlType type)
     {
-        var form = SqlType.StructOf([new("scale", SqlType.SmallInt), new("value", SqlType.Bytea)]);
-        var parts = ReadStruct(ref reader, form).Items;
-        if (parts[0].IsNull || parts[1].IsNull)
+        try
+        {
+            var parts = new JsonConverter(withSchemas: false, replaceNull: false).Read("", BytesOf(ref reader)).Value;
+            var number = DataType.Of(null).ReadNumber(parts);
+            return Casts.Fit(Numeric.OfUnscaled(number.Unscaled, number.Scale), type);
+        }
+        catch (Exception e) when (e is FormatException or OverflowException)
+        {
             throw SqlText.Invalid("{...}"u8, type);
-        var unscaled = new BigInteger(parts[1].Bytes, isBigEndian: true);
-        return Casts.Fit(Numeric.OfUnscaled(unscaled, (int)parts[0].Long), type);
+        }
     }
 
     private static Datum ReadString(ref Utf8JsonReader reader, SqlType type)

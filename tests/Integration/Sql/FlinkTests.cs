@@ -44,6 +44,11 @@ public sealed class FlinkTests : IAsyncLifetime
         Assert.Contains("CAST(c2 AS DECIMAL(38, 0))", script);
         Assert.DoesNotContain("extra", script);
         Assert.Contains(_sql.Log, notice => notice.Contains("SET (engine = 'flink')"));
+        await _sql.RunAsync("""
+            CREATE TABLE files (id int PRIMARY KEY, body bytea) WITH (format = 'debezium-json');
+            CREATE MATERIALIZED VIEW bodies AS TABLE files; EXPORT VIEW bodies AS FLINK SQL
+            """);
+        Assert.Contains(_sql.Log, notice => notice.Contains("REPLICA IDENTITY FULL"));
         Assert.Contains(@"  'properties.bootstrap.servers' = U&'a\0027;\000A',",
             await _sql.RunAsync(@"EXPORT VIEW spent AS FLINK SQL WITH (bootstrap_servers = E'a'';\n')"));
     }

@@ -63,6 +63,30 @@ public sealed class DecodingTests
     }
 
     [Theory]
+    [InlineData("numeric(4, 2)", """{"$numberDecimal": "1.25"}""", "Put 1|1.25")]
+    [InlineData("numeric(4, 2)", """{"$numberDecimal": "1.255"}""", "it would be rounded")]
+    [InlineData("float8", """{"$numberLong": "9007199254740993"}""", "it would be rounded")]
+    [InlineData("float8", """{"$numberDouble": "-Infinity"}""", "Put 1|-Infinity")]
+    [InlineData("float8", "NaN", "Put 1|NaN")]
+    [InlineData("text", """{"$code": "f()"}""", "Put 1|f()")]
+    [InlineData("timestamptz", """{"$date": {"$numberLong": "-1000"}}""", "Put 1|1969-12-31 23:59:59+00")]
+    [InlineData("timestamptz", """{"$date": 1500}""", "Put 1|1970-01-01 00:00:01.5+00")]
+    [InlineData("date", """{"$date": 1500}""", "it would lose its time of day")]
+    [InlineData("bytea", """{"$binary": "AP8=", "$type": "00"}""", @"Put 1|\x00ff")]
+    [InlineData("jsonb", """[1.50, "a", {"b": null}]""", """Put 1|[1.50, "a", {"b": null}]""")]
+    [InlineData("jsonb", "\"a\"", "Put 1|\"a\"")]
+    public void AValueOfMongoDbIsExactOrRefused(string column, string value, string expected)
+    {
+        var record = JsonSerializer.Serialize(new { op = "c", after = $$"""{"_id": 1, "x": {{value}}}""" });
+        Assert.Contains(
+            expected, Decode($"(_id int PRIMARY KEY, x {column}) {Events}", record), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void TheOrderOfAnEventsMembersDoesNotMatter() => Assert.Equal("Put 1|2", Decode(
+        $"(id int PRIMARY KEY, x int) {Events}", """{"op":"u","after":{"id":1,"x":2},"before":{"id":1,"x":1}}"""));
+
+    [Theory]
     [InlineData("""{"id":1,"x":"a","__deleted":"true"}""", "", "Delete 1|a")]
     [InlineData("""{"id":1,"x":"__debezium_unavailable_value"}""", "", "Put 1|unchanged")]
     [InlineData("""{"op":"c","source":{"ts_ms":1},"after":{"id":1}}""", "", "is a Debezium change event")]
