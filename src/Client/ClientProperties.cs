@@ -53,23 +53,22 @@ public static class ClientProperties
         },
         new("sasl.oauthbearer.scope", ConfigType.String, "", "Scope to request with the token"),
         new("ssl.truststore.location", ConfigType.String, "",
-            "File (PEM or PKCS12) of trusted CA certificates; the system's trust "
-            + "store if empty")
+            "File (PEM, PKCS12 or JKS) of trusted CA certificates; the system's trust store if empty")
         {
             Aliases = ["ssl.ca.location"],
         },
-        new("ssl.truststore.password", ConfigType.Password, "", "Password of the truststore, if it is PKCS12"),
+        new("ssl.truststore.password", ConfigType.Password, "", "Password of the truststore, if it is PKCS12 or JKS"),
         new("ssl.truststore.certificates", ConfigType.String, "",
             "Trusted CA certificates as PEM") { Aliases = ["ssl.ca.pem"] },
         new("ssl.keystore.location", ConfigType.String, "",
-            "File (PEM or PKCS12) of the client certificate and key, for mutual TLS")
+            "File (PEM, PKCS12 or JKS) of the client certificate and key, for mutual TLS")
         {
             Aliases = ["ssl.certificate.location"],
         },
-        new("ssl.keystore.password", ConfigType.Password, "", "Password of the keystore, if it is PKCS12"),
+        new("ssl.keystore.password", ConfigType.Password, "", "Password of the keystore, if it is PKCS12 or JKS"),
         new("ssl.key.location", ConfigType.String, "",
             "File (PEM) of the client's private key, if it is stored separately"),
-        new("ssl.key.password", ConfigType.Password, "", "Password of the key, if it is PEM"),
+        new("ssl.key.password", ConfigType.Password, "", "Password of the key, if it is PEM or JKS"),
         new("ssl.endpoint.identification.algorithm", ConfigType.String, "https",
             "Empty or none disables host name verification"),
     ];

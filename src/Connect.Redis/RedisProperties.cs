@@ -27,9 +27,14 @@ internal static class RedisProperties
         new("redis.password", ConfigType.Password, "", "The password."),
         new("redis.cluster", ConfigType.Boolean, "false", "Whether the server is a cluster."),
         new("redis.tls", ConfigType.Boolean, "false", "Connects with TLS.") { Aliases = ["redis.ssl.enabled"] },
-        new("redis.cacert", ConfigType.String, "", "A PEM file of the authorities to trust; the system's if empty."),
-        new("redis.key.cert", ConfigType.String, "", "A PEM file with the client's certificate."),
-        new("redis.key.file", ConfigType.String, "", "A PEM file with the client's private key."),
+        new("redis.cacert", ConfigType.String, "", "A file of the authorities to trust; the system's if empty.")
+        { Aliases = ["redis.ssl.truststore.path"] },
+        new("redis.ssl.truststore.password", ConfigType.Password, "", "The password of that file."),
+        new("redis.key.cert", ConfigType.String, "", "A file with the client's certificate.")
+        { Aliases = ["redis.ssl.keystore.path"] },
+        new("redis.key.file", ConfigType.String, "", "A file with the client's private key, if it is separate."),
+        new("redis.key.password", ConfigType.Password, "", "The password of the client's key or keystore.")
+        { Aliases = ["redis.ssl.keystore.password"] },
         new("redis.timeout", ConfigType.Int, "60", "Seconds to wait for a response.", Between(1, 86_400)),
         new("redis.type", ConfigType.String, flavor == RedisFlavor.Redis ? null : "STRING",
             "STRING or HASH keeps each row under its key; DEL deletes the key at each change.",

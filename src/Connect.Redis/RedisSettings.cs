@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 using Millrace.Connect.Config;
+using Millrace.Protocol.Io.Certificates;
 using StackExchange.Redis;
 
 namespace Millrace.Connect.Redis;
@@ -60,11 +60,12 @@ internal sealed class RedisSettings
     public ConfigurationOptions Options()
     {
         var login = (_uri?.UserInfo ?? "").Split(':', 2).Select(Uri.UnescapeDataString).ToArray();
+        var usesTls = Config.Bool("redis.tls") || _uri?.Scheme is "rediss" or "valkeys";
         var options = new ConfigurationOptions
         {
             User = Given("redis.username") ?? (login is [{ Length: > 0 } user, _] ? user : null),
             Password = Given("redis.password") ?? (login[^1].Length > 0 ? login[^1] : null),
-            Ssl = Config.Bool("redis.tls") || _uri?.Scheme is "rediss" or "valkeys",
+            Ssl = usesTls,
             SslClientAuthenticationOptions = Tls,
             DefaultDatabase = Database,
             ClientName = "millrace",
@@ -82,6 +83,8 @@ internal sealed class RedisSettings
             BeforeSocketConnect = (at, _, _) => AllowedHosts.Current.Check(
                 "redis.host", at is IPEndPoint ip ? ip.Address.ToString() : ((DnsEndPoint)at).Host),
         };
+        if (usesTls)
+            Tls(Servers[0].Host); // The driver would report a file that cannot be used as an unreachable server.
         foreach (var (host, port) in Servers.Distinct())
             options.EndPoints.Add(host, port);
         return options;
@@ -96,18 +99,23 @@ internal sealed class RedisSettings
 
     private SslClientAuthenticationOptions Tls(string host)
     {
-        var tls = new SslClientAuthenticationOptions { TargetHost = host };
-        if (Given("redis.cacert") is { } authorities)
+        var truststore = new Truststore(Config.Tls("redis.cacert"), Config.Tls("redis.ssl.truststore.password"));
+        var keystore = new Keystore(Config.Tls("redis.key.cert"), Config.Tls("redis.key.password"))
         {
-            tls.CertificateChainPolicy = new X509ChainPolicy
+            KeyLocation = Config.Tls("redis.key.file"),
+        };
+        try
+        {
+            return new SslClientAuthenticationOptions
             {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
+                TargetHost = host,
+                CertificateChainPolicy = truststore.Policy(),
+                ClientCertificateContext = keystore.Context(),
             };
-            tls.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(authorities);
         }
-        if (Given("redis.key.cert") is { } certificate)
-            tls.ClientCertificates = [X509Certificate2.CreateFromPemFile(certificate, Given("redis.key.file"))];
-        return tls;
+        catch (CertificateException wrong)
+        {
+            throw new ConnectorException(wrong);
+        }
     }
 }

@@ -1,3 +1,5 @@
+using Millrace.Protocol.Io.Certificates;
+
 namespace Millrace.Connect;
 
 /// <summary>A non-retriable error that stops a connector: the problem and its fix, usually SQL to run.</summary>
@@ -5,6 +7,11 @@ public sealed class ConnectorException : Exception
 {
     public ConnectorException(string problem, string remedy, Exception? cause = null)
         : base($"{problem}\n  Fix: {remedy}", cause) => (Problem, Remedy) = (problem, remedy);
+
+    public ConnectorException(CertificateException wrong)
+        : this($"{wrong.File} {wrong.Problem}", wrong.Remedy, wrong)
+    {
+    }
 
     /// <summary>Reports several blocking findings in one exception.</summary>
     internal ConnectorException(IReadOnlyList<Finding> findings)

@@ -1,12 +1,13 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Certificates;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.Search;
@@ -23,10 +24,11 @@ internal sealed class SearchClient : IDisposable
     /// <summary>Takes a random node, so that a task that starts again after a failure gets to another.</summary>
     public SearchClient(SearchSettings settings)
     {
-        var (config, handler) = (settings.Config, AllowedHosts.Current.CreateHttpHandler());
+        var config = settings.Config;
+        var tls = Tls(config);
+        var handler = AllowedHosts.Current.CreateHttpHandler();
         (handler.AllowAutoRedirect, handler.ConnectTimeout) = (false, TimeSpan.FromSeconds(10));
-        if (config.String(SearchProperties.Authorities) is { Length: > 0 } file)
-            handler.SslOptions.CertificateChainPolicy = Trusting(file);
+        handler.SslOptions = tls;
         _http = new HttpClient(handler)
         {
             BaseAddress = settings.Nodes[RandomNumberGenerator.GetInt32(settings.Nodes.Count)],
@@ -120,17 +122,27 @@ internal sealed class SearchClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static X509ChainPolicy Trusting(string file)
+    private static SslClientAuthenticationOptions Tls(ConnectorConfig config)
     {
-        var policy = new X509ChainPolicy
+        var truststore = new Truststore(Setting("truststore.location"), Setting("truststore.password"));
+        var keystore = new Keystore(Setting("keystore.location"), Setting("keystore.password"))
         {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
+            KeyPassword = Setting("key.password"),
         };
-        if (File.Exists(file))
-            policy.CustomTrustStore.ImportFromPemFile(file);
-        return policy.CustomTrustStore.Count > 0 ? policy : throw new ConfigException(
-            SearchProperties.Authorities, file, "must be a PEM file with certificates; keytool -list -rfc writes one");
+        try
+        {
+            return new SslClientAuthenticationOptions
+            {
+                CertificateChainPolicy = truststore.Policy(),
+                ClientCertificateContext = keystore.Context(),
+            };
+        }
+        catch (CertificateException wrong)
+        {
+            throw new ConnectorException(wrong);
+        }
+
+        TlsSetting Setting(string name) => config.Tls(SearchProperties.Tls + name);
     }
 
     private async Task<JsonElement> SendAsync(HttpMethod method, string path, ReadOnlyMemory<byte> body, string type,

@@ -7,7 +7,8 @@ namespace Millrace.Connect.Http.Search;
 internal static class SearchProperties
 {
     public const string Indices = "topic.index.map";
-    public const string Authorities = "elastic.https.ssl.truststore.location";
+    public const string Tls = "elastic.https.ssl.";
+    public const string Authorities = Tls + "truststore.location";
 
     public static IReadOnlyList<ConfigDefinition> All { get; } =
     [
@@ -15,7 +16,11 @@ internal static class SearchProperties
         new("connection.username", ConfigType.String, "", "The user, for basic authentication."),
         new("connection.password", ConfigType.Password, "", "The user's password."),
         new("connection.api.key", ConfigType.Password, "", "An encoded Elasticsearch API key, in place of a user."),
-        new(Authorities, ConfigType.String, "", "A PEM file of the authorities to trust; the system's if empty."),
+        new(Authorities, ConfigType.String, "", "A file of the authorities to trust; the system's if empty."),
+        new(Tls + "truststore.password", ConfigType.Password, "", "The password of a PKCS12 or JKS truststore."),
+        new(Tls + "keystore.location", ConfigType.String, "", "A file with the client's certificate and key."),
+        new(Tls + "keystore.password", ConfigType.Password, "", "The password of a PKCS12 or JKS keystore."),
+        new(Tls + "key.password", ConfigType.Password, "", "The password of the key, if it has its own."),
         new("read.timeout.ms", ConfigType.Int, "60000", "How long to wait for a response.", AtLeast(1)),
         new("bulk.size.bytes", ConfigType.Int, "5242880", "The size at which a bulk request is sent.", AtLeast(1)),
         new(Indices, ConfigType.List, "", "Pairs topic:index. By default an index has its topic's name.")
@@ -47,7 +52,7 @@ internal static class SearchProperties
         "behavior.on.version.conflict" => "a newer document always stays",
         "max.retries" or "retry.backoff.ms" => "errors.retry.* decides about retries",
         "elastic.security.protocol" => "the scheme of connection.url decides",
-        "elastic.https.ssl.truststore.type" or "elastic.https.ssl.truststore.password" => "the file must be PEM",
+        Tls + "truststore.type" or Tls + "keystore.type" => "the format is recognised by the content",
         "linger.ms" or "flush.timeout.ms" or "flush.synchronously" or "max.buffered.records"
             or "max.in.flight.requests" => "each batch is written at once",
         "connection.timeout.ms" or "max.connection.idle.time.ms" or "connection.compression"

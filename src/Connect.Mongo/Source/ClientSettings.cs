@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Millrace.Connect.Config;
+using Millrace.Protocol.Io.Certificates;
 using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo.Source;
@@ -57,12 +58,12 @@ internal static class ClientSettings
         settings.ServerSelectionTimeout =
             Time("serverSelectionTimeoutMS", settings.ServerSelectionTimeout, "mongodb.server.selection.timeout.ms");
         settings.UseTls |= config.Bool("mongodb.ssl.enabled");
-        var trusted = Store(config, "mongodb.ssl.truststore");
+        var (trusted, own) = Certificates(config);
         var anyName = config.Bool("mongodb.ssl.invalid.hostname.allowed");
         settings.SslSettings = new SslSettings
         {
             CheckCertificateRevocation = false,
-            ClientCertificates = Store(config, "mongodb.ssl.keystore")?.Where(own => own.HasPrivateKey),
+            ClientCertificates = own.Count > 0 ? own : null,
             ServerCertificateValidationCallback = settings.AllowInsecureTls ? null : (_, certificate, chain, errors) =>
                 IsTrusted(certificate as X509Certificate2, chain, trusted,
                     anyName ? errors & ~SslPolicyErrors.RemoteCertificateNameMismatch : errors),
@@ -77,38 +78,30 @@ internal static class ClientSettings
         config.String(Url).Contains(option + "=", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsTrusted(
-        X509Certificate2? certificate, X509Chain? sent, X509Certificate2Collection? trusted, SslPolicyErrors errors)
+        X509Certificate2? certificate, X509Chain? sent, X509Certificate2Collection trusted, SslPolicyErrors errors)
     {
-        if (trusted is null || certificate is null)
+        if (certificate is null || Truststore.PolicyOf(trusted) is not { } policy)
             return errors == SslPolicyErrors.None;
-        using var chain = new X509Chain();
-        var policy = chain.ChainPolicy;
-        (policy.TrustMode, policy.RevocationMode) = (X509ChainTrustMode.CustomRootTrust, X509RevocationMode.NoCheck);
+        using var chain = new X509Chain { ChainPolicy = policy };
         policy.DisableCertificateDownloads = true;
         policy.ApplicationPolicy.Add(new Oid("1.3.6.1.5.5.7.3.1")); // server authentication
-        policy.CustomTrustStore.AddRange(trusted);
         policy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
         return (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) == 0 && chain.Build(certificate);
     }
 
-    private static X509Certificate2Collection? Store(ConnectorConfig config, string property)
+    private static (X509Certificate2Collection Trusted, X509Certificate2Collection Own) Certificates(
+        ConnectorConfig config)
     {
-        if (config.String(property) is not { Length: > 0 } path)
-            return null;
+        var truststore = new Truststore(
+            config.Tls("mongodb.ssl.truststore"), config.Tls("mongodb.ssl.truststore.password"));
+        var keystore = new Keystore(config.Tls("mongodb.ssl.keystore"), config.Tls("mongodb.ssl.keystore.password"));
         try
         {
-            if (config.String(property + ".type") != "PEM")
-                return X509CertificateLoader.LoadPkcs12CollectionFromFile(path, config.String(property + ".password"));
-            if (property.EndsWith("keystore", StringComparison.Ordinal))
-                return [X509Certificate2.CreateFromPemFile(path)];
-            X509Certificate2Collection all = [];
-            all.ImportFromPemFile(path);
-            return all.Count > 0 ? all : throw new CryptographicException("it has no certificate");
+            return (truststore.Load(), keystore.Load());
         }
-        catch (Exception e) when (e is CryptographicException or IOException or UnauthorizedAccessException)
+        catch (CertificateException wrong)
         {
-            throw new ConnectorException($"cannot read {property} ({path}): {e.Message}",
-                $"correct the path, {property}.password or {property}.type", e);
+            throw new ConnectorException(wrong);
         }
     }
 }

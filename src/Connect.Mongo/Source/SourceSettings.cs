@@ -96,11 +96,9 @@ internal static class SourceSettings
     private static IEnumerable<ConfigDefinition> Store(string name, string content) =>
     [
         new($"mongodb.ssl.{name}", ConfigType.String, "", $"File with {content}"),
-        new($"mongodb.ssl.{name}.password", ConfigType.Password, "", $"Password of a PKCS12 {name}"),
-        new($"mongodb.ssl.{name}.type", ConfigType.String, "PKCS12", $"Format of the {name}", Among("PKCS12", "PEM"))
-        {
-            Instead = "must be PKCS12 or PEM; convert a JKS file with keytool -importkeystore -deststoretype PKCS12",
-        },
+        new($"mongodb.ssl.{name}.password", ConfigType.Password, "", $"Password of the {name}"),
+        new($"mongodb.ssl.{name}.type", ConfigType.String, "PKCS12",
+            "Accepted for compatibility: the format is recognised by the content", Among("PKCS12", "PEM", "JKS")),
     ];
 
     private static IEnumerable<ConfigDefinition> Capture() =>

@@ -30,7 +30,7 @@ internal static class PostgresProperties
         new("database.sslrootcert", ConfigType.String, "",
             "File of certificates (PEM or DER) to verify the server with"),
         new("database.sslcert", ConfigType.String, "", "File of the client certificate and its chain, for mutual TLS"),
-        new("database.sslkey", ConfigType.String, "", "File of the client's private key (PEM, PKCS-8 DER or PKCS-12)"),
+        new("database.sslkey", ConfigType.String, "", "File of the client's private key (PEM, DER, PKCS12 or JKS)"),
         new("database.sslpassword", ConfigType.Password, "", "Password of database.sslkey"),
         new("database.channelBinding", ConfigType.String, "prefer", "Binds SCRAM to the TLS connection, as with libpq",
             Among("disable", "prefer", "require")),

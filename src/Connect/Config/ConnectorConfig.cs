@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Millrace.Protocol.Config;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Connect.Config;
 
@@ -112,6 +113,9 @@ public sealed class ConnectorConfig
     public IReadOnlyDictionary<string, string> All => _values;
 
     public string String(string key) => _values[key];
+
+    /// <summary>A property that is a part of a <see cref="Keystore"/> or a <see cref="Truststore"/>.</summary>
+    public TlsSetting Tls(string key) => new(key, _values[key]);
 
     public bool Bool(string key) => _values[key] == "true";
 

@@ -25,24 +25,24 @@ internal static class TlsConfigs
     /// <summary>The listener name under which the certificates for an external etcd are given.</summary>
     public const string EtcdName = "etcd";
 
-    private const string AnyType = "Accepted for compatibility: PEM and PKCS12 are recognised by their content.";
+    private const string AnyType = "Accepted for compatibility: the format is recognised by the content.";
 
     public static readonly ConfigDefinition[] OfBroker =
     [
         new(KeystoreLocation, ConfigType.String, null,
-            "The node's private key and certificate chain, as a PEM or PKCS12 file. It is reloaded if it changes."),
+            "The node's key and certificate chain, as a PEM, PKCS12 or JKS file. It is reloaded if it changes."),
         new("ssl.keystore.type", ConfigType.String, "JKS", AnyType),
-        new(KeystorePassword, ConfigType.Password, null, "The password of a PKCS12 keystore."),
+        new(KeystorePassword, ConfigType.Password, null, "The password of a PKCS12 or JKS keystore."),
         new(KeystoreKey, ConfigType.Password, null, $"The private key as PEM text, in place of {KeystoreLocation}."),
         new(KeystoreChain, ConfigType.Password, null, $"The certificate chain of {KeystoreKey}, as PEM text."),
         new(KeyLocation, ConfigType.String, null,
             $"The PEM file of the private key, if {KeystoreLocation} holds only certificates."),
-        new(KeyPassword, ConfigType.Password, null, "The password of an encrypted PEM key."),
+        new(KeyPassword, ConfigType.Password, null, "The password of an encrypted PEM key, or of a JKS key."),
         new(TruststoreLocation, ConfigType.String, null,
-            "The certificates that clients' and other nodes' certificates must lead to, as a PEM or PKCS12 file. If "
-            + "not set, those of the operating system."),
+            "The certificates that clients' and other nodes' certificates must lead to, as a PEM, PKCS12 or JKS "
+            + "file. If not set, those of the operating system."),
         new("ssl.truststore.type", ConfigType.String, "JKS", AnyType),
-        new(TruststorePassword, ConfigType.Password, null, "The password of a PKCS12 truststore."),
+        new(TruststorePassword, ConfigType.Password, null, "The password of a PKCS12 or JKS truststore."),
         new(TruststoreCertificates, ConfigType.Password, null,
             $"The trusted certificates as PEM text, in place of {TruststoreLocation}."),
         new(ClientAuth, ConfigType.String, "none",

@@ -34,7 +34,7 @@ internal static class ImageSecurityVariables
             value == "none" ? null
             : "set ssl.client.auth and ssl.truststore.location; for one listener, and always for SASL_SSL, set "
                 + "listener.name.NAME.ssl.client.auth",
-        "KAFKA_TLS_TYPE" or "KAFKA_CFG_TLS_TYPE" => "give a PEM or PKCS12 file in ssl.keystore.location",
+        "KAFKA_TLS_TYPE" or "KAFKA_CFG_TLS_TYPE" => "give a PEM, PKCS12 or JKS file in ssl.keystore.location",
         "KAFKA_TLS_TRUSTSTORE_FILE" => "set ssl.truststore.location",
         "KAFKA_CERTIFICATE_PASSWORD" => "set ssl.keystore.password, ssl.truststore.password or ssl.key.password",
         "KAFKA_CLIENT_USERS" or "KAFKA_CLIENT_PASSWORDS" => Users,

@@ -1,18 +1,20 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Protocol.Io;
 
 /// <summary>An HTTP endpoint of an OAuth identity provider: its key set or its token endpoint. Thread-safe.</summary>
 /// <param name="url">The endpoint. Redirects are not followed.</param>
-/// <param name="truststore">A PEM or PKCS#12 file of the CAs to trust; null for those of the system.</param>
-/// <param name="truststorePassword">The password of a PKCS#12 file.</param>
+/// <param name="truststore">A file of the CAs to trust; null for those of the system.</param>
+/// <param name="truststorePassword">The password of that file.</param>
 public sealed class IdentityProvider(Uri url, string? truststore = null, string? truststorePassword = null)
 {
     private const int MaxBytes = 1 << 20;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
+
+    private readonly Truststore _truststore =
+        new(new("ssl.truststore.location", truststore), new("ssl.truststore.password", truststorePassword));
 
     private readonly Lock _lock = new();
     private Task<(string Token, long RenewAt)>? _token;
@@ -87,8 +89,7 @@ public sealed class IdentityProvider(Uri url, string? truststore = null, string?
         {
             using var handler = NewHandler?.Invoke() ?? new SocketsHttpHandler();
             handler.AllowAutoRedirect = false;
-            if (truststore is not null)
-                handler.SslOptions.CertificateChainPolicy = Policy(truststore);
+            handler.SslOptions.CertificateChainPolicy = _truststore.Policy();
             using var http = new HttpClient(handler);
             (http.Timeout, http.MaxResponseContentBufferSize) = (Timeout, MaxBytes);
             using var response = await http.SendAsync(request).ConfigureAwait(false);
@@ -97,27 +98,10 @@ public sealed class IdentityProvider(Uri url, string? truststore = null, string?
                 ? body
                 : throw new IOException($"{this} responded with {OAuthError.Describe((int)response.StatusCode, body)}");
         }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException
-            or CryptographicException or UnauthorizedAccessException)
+        catch (Exception failure)
+            when (failure is HttpRequestException or OperationCanceledException or CertificateException)
         {
             throw new IOException($"the request to {this} failed ({failure.GetBaseException().Message})", failure);
         }
-    }
-
-    private X509ChainPolicy Policy(string file)
-    {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-        };
-        using var stream = File.OpenRead(file);
-        var bytes = new byte[MaxBytes].AsSpan();
-        bytes = bytes[..stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
-        if (bytes.IndexOf("-----BEGIN"u8) >= 0)
-            policy.CustomTrustStore.ImportFromPem(Encoding.UTF8.GetString(bytes).TrimStart('\uFEFF'));
-        else
-            policy.CustomTrustStore.AddRange(X509CertificateLoader.LoadPkcs12Collection(bytes, truststorePassword));
-        return policy;
     }
 }

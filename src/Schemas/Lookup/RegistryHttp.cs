@@ -1,10 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Schemas.Lookup;
 
@@ -53,10 +52,11 @@ public sealed class RegistryHttp : IDisposable
         "url", "basic.auth.user.info", "basic.auth.credentials.source", "bearer.auth.token",
         "bearer.auth.credentials.source", "request.timeout.ms", "http.read.timeout.ms", "ssl.truststore.location",
         "ssl.truststore.password", "ssl.truststore.certificates", "ssl.truststore.type", "ssl.ca.location",
-        "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.key.password", Verification,
-        "max.retries", "retries.wait.ms", "retries.max.wait.ms", "bearer.auth.client.id", "bearer.auth.client.secret",
-        "bearer.auth.scope", "bearer.auth.token.endpoint.url", "bearer.auth.issuer.endpoint.url",
-        "bearer.auth.token.endpoint.query", "bearer.auth.logical.cluster", "bearer.auth.identity.pool.id",
+        "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.key.password", "ssl.key.location",
+        Verification, "max.retries", "retries.wait.ms", "retries.max.wait.ms", "bearer.auth.client.id",
+        "bearer.auth.client.secret", "bearer.auth.scope", "bearer.auth.token.endpoint.url",
+        "bearer.auth.issuer.endpoint.url", "bearer.auth.token.endpoint.query", "bearer.auth.logical.cluster",
+        "bearer.auth.identity.pool.id",
     ];
 
     /// <summary>Returns why a setting has no effect among the properties; null if it has one.</summary>
@@ -157,50 +157,21 @@ public sealed class RegistryHttp : IDisposable
         if (Setting(Verification) is { Length: > 0 } text && !(bool.TryParse(text, out var verifies) ? verifies
             : throw new RegistryException(400, $"{Prefix}{Verification} must be true or false")))
             options.RemoteCertificateValidationCallback = (_, _, _, _) => true;
-        var trusted = Certificates(
-            Setting("ssl.ca.location").Length > 0 ? "ssl.ca.location" : "ssl.truststore.location",
-            Setting("ssl.truststore.password"), withKey: false);
-        trusted.ImportFromPem(Setting("ssl.truststore.certificates"));
-        if (trusted.Count > 0)
-        {
-            options.CertificateChainPolicy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-            };
-            options.CertificateChainPolicy.CustomTrustStore.AddRange(trusted);
-        }
-
-        var own = Certificates("ssl.keystore.location", Setting("ssl.keystore.password"), withKey: true);
-        if (own.FirstOrDefault(certificate => certificate.HasPrivateKey) is { } identity)
-            options.ClientCertificateContext = SslStreamCertificateContext.Create(identity, own, offline: true);
-        return options;
-    }
-
-    private X509Certificate2Collection Certificates(string setting, string password, bool withKey)
-    {
-        if (Setting(setting) is not { Length: > 0 } file)
-            return [];
         try
         {
-            var content = File.ReadAllBytes(file);
-            if (content.AsSpan().IndexOf("-----BEGIN "u8) < 0)
-                return content.Length > 0 && X509Certificate2.GetCertContentType(content) == X509ContentType.Cert
-                    ? [X509CertificateLoader.LoadCertificate(content)]
-                    : X509CertificateLoader.LoadPkcs12Collection(content, password);
-            var certificates = new X509Certificate2Collection();
-            certificates.ImportFromPemFile(file);
-            if (withKey)
-                certificates.Add(Setting("ssl.key.password") is { Length: > 0 } secret
-                    ? X509Certificate2.CreateFromEncryptedPemFile(file, secret)
-                    : X509Certificate2.CreateFromPemFile(file));
-            return certificates;
+            var truststore = Truststore.OfKafka(Named);
+            if (Named("ssl.ca.location") is { IsSet: true } authorities)
+                truststore = truststore with { Location = authorities };
+            options.CertificateChainPolicy = truststore.Policy();
+            options.ClientCertificateContext = Keystore.OfKafka(Named).Context();
+            return options;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        catch (CertificateException wrong)
         {
-            throw new RegistryException(400, $"{Prefix}{setting} is not a readable PEM or PKCS12 file ({e.Message}); "
-                + "convert a JKS file with keytool -importkeystore -deststoretype PKCS12");
+            throw new RegistryException(400, $"{wrong.File.Setting} {wrong.Problem}; {wrong.Remedy}");
         }
+
+        TlsSetting Named(string name) => new(Prefix + name, Setting(name));
     }
 
     private int? Number(string name) => Setting(name) is not { Length: > 0 } text ? null

@@ -57,7 +57,7 @@ public sealed class TlsSettingsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ssl.keystore.location={jks}", "keytool -importkeystore -srckeystore 'k.jks' -destkeystore")]
+    [InlineData("ssl.keystore.location={jks}", "is damaged, or ssl.keystore.password is not its password")]
     [InlineData("ssl.keystore.location={node}\nssl.truststore.location={jks}", "server.properties:3: ssl.truststore")]
     [InlineData("ssl.keystore.location={p12}\nssl.keystore.password=guessed", "ssl.keystore.password is not its")]
     [InlineData("ssl.keystore.location={ca}", "holds no private key")]

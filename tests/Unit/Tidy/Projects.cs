@@ -9,7 +9,7 @@ public sealed class Projects
 
     private static readonly Dictionary<string, (string[] Projects, string[] Packages)> Allowed = new()
     {
-        ["Protocol"] = ([], ["K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
+        ["Protocol"] = ([], ["BouncyCastle.Cryptography", "K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
         ["Core"] = (["Protocol"], []),
         ["Broker"] = (["Core", "Protocol"], []),
         ["Broker.Etcd"] = (["Broker", "Core", "Protocol"], []),
@@ -51,7 +51,8 @@ public sealed class Projects
                 "Microsoft.Extensions.Hosting.Systemd", "Microsoft.IdentityModel.JsonWebTokens", "Spectre.Console",
                 "System.CommandLine", "YamlDotNet",
             ]),
-        ["Testing"] = (["Broker"], ["K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
+        ["Testing"] =
+            (["Broker"], ["BouncyCastle.Cryptography", "K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
     };
 
     public static TheoryData<string> Rooms =>

@@ -41,7 +41,7 @@ internal sealed class TlsSettings
         else if (protocol is not null)
         {
             throw stores.Wrong(TlsConfigs.KeystoreLocation, $"the listener {config.Listener} uses TLS and needs a "
-                + "certificate. Give a PEM or PKCS12 file, or run 'millrace security init'");
+                + "certificate. Give a PEM, PKCS12 or JKS file, or run 'millrace security init'");
         }
 
         (_protocols, _ciphers) = (Protocols(config, stores), Ciphers(config, stores));

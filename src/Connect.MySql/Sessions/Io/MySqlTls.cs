@@ -1,8 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Connect.MySql.Sessions.Io;
 
@@ -14,14 +13,9 @@ internal static class MySqlTls
     public static async Task HandshakeAsync(SslStream stream, MySqlEndpoint endpoint, CancellationToken cancellation)
     {
         string? problem = null;
-        var options = new SslClientAuthenticationOptions
-        {
-            TargetHost = endpoint.Host,
-            ClientCertificateContext = Client(endpoint),
-            CertificateChainPolicy = Policy(endpoint),
-            RemoteCertificateValidationCallback =
-                (_, _, chain, errors) => (problem = Problem(endpoint, chain, errors)) is null,
-        };
+        var options = Options(endpoint);
+        options.RemoteCertificateValidationCallback =
+            (_, _, chain, errors) => (problem = Problem(endpoint, chain, errors)) is null;
         try
         {
             await stream.AuthenticateAsClientAsync(options, cancellation);
@@ -34,6 +28,25 @@ internal static class MySqlTls
                 : new ConnectorException($"the certificate of {endpoint} is refused: {problem}",
                     "put the CA that issued it into database.ssl.truststore, and use a database.hostname that it "
                     + "names", e);
+        }
+    }
+
+    private static SslClientAuthenticationOptions Options(MySqlEndpoint endpoint)
+    {
+        var keystore = new Keystore(new("database.ssl.keystore", endpoint.Keystore),
+            new("database.ssl.keystore.password", endpoint.KeystorePassword));
+        try
+        {
+            return new SslClientAuthenticationOptions
+            {
+                TargetHost = endpoint.Host,
+                ClientCertificateContext = keystore.Context(),
+                CertificateChainPolicy = Policy(endpoint),
+            };
+        }
+        catch (CertificateException wrong)
+        {
+            throw new ConnectorException(wrong);
         }
     }
 
@@ -61,48 +74,13 @@ internal static class MySqlTls
         // Without verification the system's store is not loaded either, which takes long.
         if (!Verifies(endpoint) || endpoint.Truststore.Length > 0)
             policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        if (Verifies(endpoint) && endpoint.Truststore.Length > 0)
-            policy.CustomTrustStore.AddRange(
-                Read("database.ssl.truststore", endpoint.Truststore, endpoint.TruststorePassword, withKey: false));
+        if (Verifies(endpoint))
+        {
+            var truststore = new Truststore(new("database.ssl.truststore", endpoint.Truststore),
+                new("database.ssl.truststore.password", endpoint.TruststorePassword));
+            policy.CustomTrustStore.AddRange(truststore.Load());
+        }
+
         return policy;
-    }
-
-    private static SslStreamCertificateContext? Client(MySqlEndpoint endpoint)
-    {
-        if (endpoint.Keystore.Length == 0)
-            return null;
-        var store = Read("database.ssl.keystore", endpoint.Keystore, endpoint.KeystorePassword, withKey: true);
-        return SslStreamCertificateContext.Create(store.First(c => c.HasPrivateKey), store, offline: true);
-    }
-
-    private static X509Certificate2Collection Read(string property, string file, string password, bool withKey)
-    {
-        try
-        {
-            var content = File.ReadAllBytes(file);
-            var store = content.AsSpan().IndexOf("-----BEGIN "u8) >= 0
-                ? FromPem(Encoding.UTF8.GetString(content).TrimStart('\uFEFF'), password, withKey)
-                : X509CertificateLoader.LoadPkcs12Collection(content, password);
-            return store.Any(certificate => certificate.HasPrivateKey || !withKey) ? store
-                : throw new CryptographicException($"The file contains no {(withKey ? "key" : "certificate")}.");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException
-            or ArgumentException)
-        {
-            throw new ConnectorException($"{property} = '{file}' cannot be used: {e.Message}",
-                $"name a readable PEM or PKCS12 file and check {property}.password; convert a JKS file with "
-                + "keytool -importkeystore -deststoretype PKCS12", e);
-        }
-    }
-
-    private static X509Certificate2Collection FromPem(string pem, string password, bool withKey)
-    {
-        var store = new X509Certificate2Collection();
-        store.ImportFromPem(pem);
-        if (withKey && store.Count > 0)
-            store[0] = pem.Contains("ENCRYPTED PRIVATE KEY", StringComparison.Ordinal)
-                ? X509Certificate2.CreateFromEncryptedPem(pem, pem, password)
-                : X509Certificate2.CreateFromPem(pem, pem);
-        return store;
     }
 }

@@ -93,8 +93,8 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
         { SslRootCertificate.Length: > 0, VerifiesServer: false } => Hint("tls_property_unused",
             $"database.sslrootcert has no effect with database.sslmode={_endpoint.EffectiveSslMode}, so the server is "
             + "not verified", "set database.sslmode=verify-full"),
-        { SslKey.Length: > 0, SslCertificate: "" } when !PostgresCertificates.IsPkcs12File(_endpoint.SslKey) => Hint(
-            "tls_property_unused", "database.sslkey has no effect, because it is not a readable PKCS-12 file and "
+        { SslKey.Length: > 0, SslCertificate: "" } when !PostgresTls.KeystoreOf(_endpoint).Location.IsSet => Hint(
+            "tls_property_unused", "database.sslkey has no effect, because it is no PKCS12 or JKS file and "
             + "database.sslcert is not set", "set database.sslcert, or correct database.sslkey"),
         _ => null,
     };

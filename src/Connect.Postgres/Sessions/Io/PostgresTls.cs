@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Connect.Postgres.Sessions.Io;
 
@@ -16,16 +17,20 @@ internal static class PostgresTls
     public static void Configure(SslClientAuthenticationOptions options, PostgresEndpoint endpoint, byte[]? pinned)
     {
         options.TargetHost = endpoint.Host;
-        options.ClientCertificateContext = PostgresCertificates.Client(endpoint);
-        if (endpoint is { VerifiesServer: true, SslRootCertificate: not ("" or "system") })
+        try
         {
-            options.CertificateChainPolicy = new X509ChainPolicy
+            options.ClientCertificateContext = KeystoreOf(endpoint).Context();
+            if (endpoint is { VerifiesServer: true, SslRootCertificate: not ("" or "system") })
             {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-            };
-            options.CertificateChainPolicy.CustomTrustStore.AddRange(PostgresCertificates.Roots(endpoint));
+                var roots = new TlsSetting("database.sslrootcert", endpoint.SslRootCertificate);
+                options.CertificateChainPolicy = new Truststore(roots, PasswordOf(endpoint)).Policy();
+            }
         }
+        catch (CertificateException wrong)
+        {
+            throw new AuthenticationFailedException($"{wrong.File} cannot be used: it {wrong.Problem}", wrong.Remedy);
+        }
+
         options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
             if (pinned is not null && !pinned.AsSpan().SequenceEqual(certificate?.GetRawCertData()))
@@ -36,6 +41,19 @@ internal static class PostgresTls
             return problem is null ? true : throw new AuthenticationException(problem);
         };
     }
+
+    /// <summary>As in the JDBC driver, database.sslkey may be a store with the certificate as well as its key.
+    /// </summary>
+    public static Keystore KeystoreOf(PostgresEndpoint endpoint)
+    {
+        var key = new TlsSetting("database.sslkey", endpoint.SslKey);
+        var password = PasswordOf(endpoint);
+        return Keystore.IsWholeStore(key) ? new Keystore(key, password)
+            : new Keystore(new("database.sslcert", endpoint.SslCertificate), password) { KeyLocation = key };
+    }
+
+    private static TlsSetting PasswordOf(PostgresEndpoint endpoint) =>
+        new("database.sslpassword", endpoint.SslPassword);
 
     private static string? Problem(PostgresEndpoint endpoint, X509Chain? chain, SslPolicyErrors errors)
     {

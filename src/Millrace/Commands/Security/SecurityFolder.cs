@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Millrace.Broker.Io.Linux;
 using Millrace.Configuration;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Commands.Security;
 
@@ -114,11 +115,11 @@ internal sealed class SecurityFolder(string path)
     {
         try
         {
-            using var certificate = X509Certificate2.CreateFromPem(System.IO.File.ReadAllText(File($"{name}.pem")));
+            using var certificate = new Truststore(new("--renew", File($"{name}.pem"))).Load()[0];
             return [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(
                 names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(it => $"{it}")))];
         }
-        catch (Exception failure) when (failure is CryptographicException or FileNotFoundException)
+        catch (CertificateException)
         {
             throw new UsageException($"{File($"{name}.pem")} holds no certificate to renew. Leave out --renew.");
         }
@@ -151,11 +152,11 @@ internal sealed class SecurityFolder(string path)
     {
         try
         {
-            return X509Certificate2.CreateFromPemFile(CaFile, CaKeyFile) is var authority
-                && authority.NotAfter > DateTime.Now ? authority
+            var authority = new Keystore(new("--dir", CaFile)) { KeyLocation = new("--dir", CaKeyFile) }.Load()[0];
+            return authority.NotAfter > DateTime.Now ? authority
                 : throw new UsageException($"The CA {CaFile} has expired. Run 'millrace security init' again.");
         }
-        catch (Exception failure) when (failure is CryptographicException or ArgumentException or IOException)
+        catch (CertificateException)
         {
             throw new UsageException(
                 $"{Path} lacks a usable ca.pem and ca.key. Give the folder of 'millrace security init' as --dir.");

@@ -51,7 +51,7 @@ public sealed class LoginTests(BinlogServers servers)
             TruststorePassword = TestCertificates.Password,
         });
         await RefusedAsync(endpoint with { SslMode = "verify_ca", Truststore = others.CaFile }, "cannot be verified");
-        await RefusedAsync(endpoint with { Truststore = ours.Write("trust.jks", "?") }, "keytool -importkeystore");
+        await RefusedAsync(endpoint with { Truststore = ours.Write("trust.jks", "?") }, "PKCS12 or JKS file");
 
         await ReplaceAsync(ours.Server("CN=elsewhere", "elsewhere.test"));
         try

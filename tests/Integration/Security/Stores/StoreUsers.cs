@@ -1,0 +1,153 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using Confluent.Kafka;
+using Millrace.Broker.Io.Tls;
+using Millrace.Connect.Config;
+using Millrace.Connect.Http.Requests;
+using Millrace.Connect.Http.Search;
+using Millrace.Connect.Mongo.Source;
+using Millrace.Connect.MySql.Sessions;
+using Millrace.Connect.MySql.Sessions.Io;
+using Millrace.Connect.Postgres.Sessions;
+using Millrace.Connect.Postgres.Sessions.Io;
+using Millrace.Connect.Redis;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Core.Configs;
+using Millrace.Schemas.Lookup;
+using MongoDB.Driver;
+using KafkaSettings = Millrace.Client.ClientSettings;
+
+namespace Millrace.Integration.Security.Stores;
+
+/// <summary>Makes each component that takes a keystore and a truststore connect to a port of localhost.</summary>
+internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken cancellation)
+{
+    private const string Host = "localhost";
+
+    public static IReadOnlyDictionary<string, Func<StoreUsers, Task>> All { get; } =
+        new Dictionary<string, Func<StoreUsers, Task>>
+        {
+            ["a node"] = users => users.NodeAsync(),
+            ["the Kafka client"] = users => users.SendAsync(users.Client().Tls(Host)),
+            ["librdkafka"] = users => users.LibrdkafkaAsync(),
+            ["the registry's client"] = users => users.RegistryAsync(),
+            ["the PostgreSQL source"] = users => users.PostgresAsync(),
+            ["the MySQL source"] = users => users.MySqlAsync(),
+            ["the MongoDB source"] = users => users.MongoAsync(),
+            ["the Redis sink"] = users => users.RedisAsync(),
+            ["the search sink"] = users => users.SearchAsync(),
+            ["the HTTP sink"] = users => users.HttpAsync(),
+        };
+
+    private string Url => $"https://{Host}:{port}";
+
+    private static ConnectorConfig Validated(IConnectorPlugin plugin, Dictionary<string, string> properties) =>
+        plugin.Validate(new Dictionary<string, string>(properties)
+        {
+            ["name"] = "stores",
+            ["connector.class"] = plugin.GetType().Name,
+        });
+
+    private KafkaSettings Client() =>
+        new($"{Host}:{port}", new Dictionary<string, string>(files.AsKafkas()) { ["security.protocol"] = "SSL" });
+
+    private Task NodeAsync() =>
+        SendAsync(new TlsSettings(new ListenerConfig("SSL", files.AsKafkas()), null).ToServer(Host, new TlsVerdict()));
+
+    private async Task LibrdkafkaAsync()
+    {
+        using var admin = new AdminClientBuilder(Client().ForLibrdkafka()).SetLogHandler((_, _) => { }).Build();
+        await admin.DescribeClusterAsync().WaitAsync(cancellation);
+    }
+
+    private async Task RegistryAsync()
+    {
+        using var registry = new RegistryHttp(new Dictionary<string, string>(files.AsKafkas()) { ["url"] = Url });
+        await registry.SendAsync(HttpMethod.Get, "subjects", null, cancellation);
+    }
+
+    private Task PostgresAsync()
+    {
+        var options = new SslClientAuthenticationOptions();
+        var endpoint = new PostgresEndpoint(Host, port, "user", "", "database")
+        {
+            SslMode = "verify-full",
+            SslRootCertificate = files.Truststore,
+            SslCertificate = files.Keystore,
+            SslPassword = StoreFiles.Password,
+        };
+        PostgresTls.Configure(options, endpoint, pinned: null);
+        return SendAsync(options);
+    }
+
+    private Task MySqlAsync()
+    {
+        var endpoint = new MySqlEndpoint(Host, port, "user", "")
+        {
+            SslMode = "verify_identity",
+            Truststore = files.Truststore,
+            TruststorePassword = StoreFiles.Password,
+            Keystore = files.Keystore,
+            KeystorePassword = StoreFiles.Password,
+        };
+        return SendAsync(tls => MySqlTls.HandshakeAsync(tls, endpoint, cancellation));
+    }
+
+    private async Task MongoAsync()
+    {
+        var config = Validated(MongoSource.Create(), new(files.AsDebeziums("mongodb."))
+        {
+            ["topic.prefix"] = "stores",
+            ["mongodb.connection.string"] = $"mongodb://{Host}:{port}/?tls=true",
+        });
+        using var client = new MongoClient(ClientSettings.Of(config));
+        using var names = await client.ListDatabaseNamesAsync(cancellation);
+    }
+
+    private Task RedisAsync()
+    {
+        var config = Validated(new SinkPlugin(new RedisSink(RedisFlavor.Confluent)), new()
+        {
+            ["topics"] = "stores",
+            ["redis.hosts"] = $"{Host}:{port}",
+            ["redis.ssl.enabled"] = "true",
+            ["redis.ssl.keystore.path"] = files.Keystore,
+            ["redis.ssl.keystore.password"] = StoreFiles.Password,
+            ["redis.ssl.truststore.path"] = files.Truststore,
+            ["redis.ssl.truststore.password"] = StoreFiles.Password,
+        });
+        return SendAsync(new RedisSettings(config).Options().SslClientAuthenticationOptions!(Host));
+    }
+
+    private async Task SearchAsync()
+    {
+        var config = Validated(new SinkPlugin(new SearchSink()),
+            new(files.AsKafkas("elastic.https.")) { ["topics"] = "stores", ["connection.url"] = Url });
+        using var client = new SearchClient(new SearchSettings(config));
+        await client.UuidsAsync("stores", cancellation);
+    }
+
+    private async Task HttpAsync()
+    {
+        var config = Validated(new SinkPlugin(new HttpSink()),
+            new(files.AsKafkas("https.")) { ["topics"] = "stores", ["http.api.url"] = Url });
+        using var api = new HttpApi(config);
+        await api.SendAsync(() => new HttpRequestMessage(HttpMethod.Get, Url), cancellation);
+    }
+
+    private Task SendAsync(SslClientAuthenticationOptions options) =>
+        SendAsync(tls => tls.AuthenticateAsClientAsync(options, cancellation));
+
+    /// <summary>Sends a byte, and waits until the server closes the connection.</summary>
+    private async Task SendAsync(Func<SslStream, Task> handshake)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, port, cancellation);
+        await using var tls = new SslStream(client.GetStream());
+        await handshake(tls);
+        await tls.WriteAsync(new byte[1], cancellation);
+        await tls.CopyToAsync(Stream.Null, cancellation);
+    }
+}
