@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Millrace.Protocol;
 
 namespace Millrace.Client;
 
@@ -6,7 +7,8 @@ namespace Millrace.Client;
 public sealed class Backoff(TimeSpan first, TimeSpan max, TimeSpan timeout)
 {
     private readonly long _began = Stopwatch.GetTimestamp();
-    private TimeSpan _next = first;
+    private readonly ExponentialBackoff _delays = new((long)first.TotalMilliseconds, (long)max.TotalMilliseconds);
+    private int _retries;
 
     public Backoff(ClientSettings settings, TimeSpan timeout)
         : this(settings.MinBackoff, settings.MaxBackoff, timeout)
@@ -42,10 +44,5 @@ public sealed class Backoff(TimeSpan first, TimeSpan max, TimeSpan timeout)
         cancellation.ThrowIfCancellationRequested();
     }
 
-    private TimeSpan Next()
-    {
-        var pause = _next < max ? _next : max;
-        _next = pause * 2;
-        return pause;
-    }
+    private TimeSpan Next() => _delays.Delay(_retries++);
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Millrace.Core.Model;
+using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 
@@ -254,7 +255,7 @@ internal sealed class PeerChannel(IDialer dialer, ILoop loop, PeerAddress addres
         // A request that expires during the backoff must not prolong it, or short timeouts would never connect.
         if (_calls.Count > 0 && loop.Steady >= _backoffEnd)
         {
-            var backoffMs = Math.Min((long)options.BackoffMs << Math.Min(_failures++, 20), options.MaxBackoffMs);
+            var backoffMs = new ExponentialBackoff(options.BackoffMs, options.MaxBackoffMs).DelayMs(_failures++);
             _backoffEnd = loop.Steady + backoffMs;
         }
 

@@ -127,8 +127,8 @@ internal sealed partial class ReplicaFetcher
     private void BackOff(FollowedPartition partition, string? problem)
     {
         const int logged = 8;
-        var backoffMs = (long)FirstBackoffMs << Math.Min(partition.Failures++, 20);
-        Delay(partition, Math.Min(backoffMs, _setup.Settings.MaxBackoffMs));
+        var backoff = new ExponentialBackoff(FirstBackoffMs, _setup.Settings.MaxBackoffMs);
+        Delay(partition, backoff.DelayMs(partition.Failures++));
         if (problem is null || partition.Failures < logged || partition.IsFailureLogged)
             return;
         partition.IsFailureLogged = true;

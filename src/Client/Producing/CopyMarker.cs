@@ -15,12 +15,11 @@ public sealed class CopyMarker(RequestRouter router, string topic)
 {
     private const sbyte TopicResource = 2;
     private const sbyte Append = 2;
-    private const long MinBackoffMs = 1000;
-    private const long MaxBackoffMs = 600_000;
+    private static readonly ExponentialBackoff Retries = new(FirstMs: 1000, MaxMs: 600_000);
 
     private readonly HashSet<string> _marked = [];
     private Uuid _topicId;
-    private long _backoffMs = MinBackoffMs;
+    private int _failures;
     private long _retryAt;
 
     /// <summary>
@@ -49,8 +48,7 @@ public sealed class CopyMarker(RequestRouter router, string topic)
             or ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
             or ErrorCode.UnsupportedVersion))
             throw ClusterException.Of(error, $"{CopySources.Setting} of topic {topic}");
-        _retryAt = Environment.TickCount64 + _backoffMs;
-        _backoffMs = Math.Min(2 * _backoffMs, MaxBackoffMs);
+        _retryAt = Environment.TickCount64 + Retries.DelayMs(_failures++);
         return false;
     }
 
@@ -61,7 +59,7 @@ public sealed class CopyMarker(RequestRouter router, string topic)
     public async Task MarkExistingAsync(
         Func<Task<IReadOnlyCollection<string>>> findSources, CancellationToken cancellation)
     {
-        for (IReadOnlyCollection<string>? sources = null; ; await Task.Delay((int)MinBackoffMs, cancellation))
+        for (IReadOnlyCollection<string>? sources = null; ; await Task.Delay(Retries.Delay(0), cancellation))
         {
             try
             {

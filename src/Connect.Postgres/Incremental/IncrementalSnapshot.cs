@@ -8,6 +8,7 @@ using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Snapshots;
 using Millrace.Connect.Postgres.Snapshots.Io;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Incremental;
 
@@ -20,8 +21,7 @@ namespace Millrace.Connect.Postgres.Incremental;
 internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reader, ChangePublisher publisher,
     Signals signals, SnapshotNotices notices, PublishedTransactions published) : IIncrementalSnapshot
 {
-    private const int MinBackoffMs = 20;
-    private const int MaxBackoffMs = 5000;
+    private static readonly ExponentialBackoff Retries = new(FirstMs: 20, MaxMs: 5000);
     private readonly RowChange _row = new() { Operation = Operation.Read };
     private readonly List<TaskCompletionSource<SignalRefusal?>> _waiters = [];
     private PublishedTransactions _published = published;
@@ -34,7 +34,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
     private Sweep? _sweep;
     private byte[] _key = new byte[256];
     private uint _transaction;
-    private int _backoffMs;
+    private int _failures;
     private Lsn _keptSince;
 
     /// <summary>Called when a chunk has been read.</summary>
@@ -119,7 +119,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         var table = _queue.Tables[0];
         if (!table.IsRead)
         {
-            Read(0);
+            Read(failures: 0);
             return;
         }
         _sweep = TopicSweep.Start(table, Stop);
@@ -144,15 +144,16 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         await FinishTableAsync("SUCCEEDED", cancellation);
     }
 
-    private void Read(int backoffMs)
+    private void Read(int failures)
     {
-        _backoffMs = backoffMs;
+        _failures = failures;
+        var backoff = failures == 0 ? TimeSpan.Zero : Retries.Delay(failures - 1);
         _window = _window is null or { IsOverrun: true } ? new SnapshotWindow(_published) : _window;
         _readFor = _window;
         var table = _queue.Tables[0];
         _reading = Task.Run(async () =>
         {
-            await Task.Delay(backoffMs, Stop);
+            await Task.Delay(backoff, Stop);
             return await reader.ReadAsync(table, Stop);
         }, CancellationToken.None);
         Report(_reading);
@@ -193,7 +194,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
             return;
         }
         notices.Awaits(_window.Awaited, "pg_stat_activity.backend_xid");
-        Read(Math.Clamp(2 * _backoffMs, MinBackoffMs, MaxBackoffMs));
+        Read(_failures + 1);
     }
 
     private async ValueTask PublishAsync(SourceOffset position, CancellationToken cancellation)

@@ -73,8 +73,7 @@ internal sealed class KeySet : IDisposable
                     + $"{effect.As("effect")} until it loads.");
             }
 
-            waitMs = (long)Math.Min(
-                _settings.BackoffMs * Math.Pow(2, Math.Min(_failures++, 30)), _settings.MaxBackoffMs);
+            waitMs = new ExponentialBackoff(_settings.BackoffMs, _settings.MaxBackoffMs).DelayMs(_failures++);
         }
 
         // The period covers a tick that comes before this load has ended, and is therefore ignored.

@@ -46,7 +46,8 @@ internal sealed class TopicWriter(RequestRouter router, TopicReader reader, Regi
                 catch (ClusterException failure) when (failure.IsRetriable || IsFenced(failure))
                 {
                     // A random pause lets one of several competing registries finish.
-                    await Task.Delay(RandomNumberGenerator.GetInt32(20 << Math.Min(attempt, 6)), cancellation);
+                    var longest = new ExponentialBackoff(FirstMs: 20, MaxMs: 1280).DelayMs(attempt);
+                    await Task.Delay(RandomNumberGenerator.GetInt32((int)longest), cancellation);
                 }
             }
         }

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Millrace.Protocol;
 using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Schemas.Lookup;
@@ -22,7 +23,8 @@ public sealed class RegistryHttp : IDisposable
     private readonly SocketsHttpHandler _handler;
     private readonly HttpClient _client;
     private readonly RegistryLogin _login;
-    private readonly (int Count, int WaitMs, int MaxWaitMs) _retries;
+    private readonly int _maxRetries;
+    private readonly ExponentialBackoff _backoff;
     private volatile int _current;
 
     /// <exception cref="RegistryException">A setting is invalid.</exception>
@@ -33,8 +35,8 @@ public sealed class RegistryHttp : IDisposable
         _urls = [.. Setting("url").Split(',', Trimmed).DefaultIfEmpty("").Select(UrlOf)];
         var timeout = Number("request.timeout.ms") is > 0 and var ms ? ms
             : Number("http.read.timeout.ms") is > 0 and var read ? read : 30_000;
-        _retries =
-            (Number("max.retries") ?? 0, Number("retries.wait.ms") ?? 1000, Number("retries.max.wait.ms") ?? 20_000);
+        _maxRetries = Number("max.retries") ?? 0;
+        _backoff = new(Number("retries.wait.ms") ?? 1000, Number("retries.max.wait.ms") ?? 20_000);
         _login = new RegistryLogin(Setting, newHandler);
         var tls = Tls();
         _handler = newHandler?.Invoke() ?? new SocketsHttpHandler();
@@ -91,10 +93,9 @@ public sealed class RegistryHttp : IDisposable
             {
                 // The next URL may work.
             }
-            catch (RegistryException failure) when (failure.IsRetriable && retried < _retries.Count)
+            catch (RegistryException failure) when (failure.IsRetriable && retried < _maxRetries)
             {
-                var wait = Math.Min((long)_retries.WaitMs << Math.Min(retried, 20), _retries.MaxWaitMs);
-                await Task.Delay((int)wait, cancellation);
+                await Task.Delay(_backoff.Delay(retried), cancellation);
             }
         }
     }

@@ -14,13 +14,13 @@ internal sealed record ViewServices(SqlHost Host, RequestRouter Server, CatalogT
 /// <summary>Runs a continuous query on a thread of its own, and starts it again after retriable errors.</summary>
 internal sealed class ViewRunner : IDisposable
 {
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(200), MaxBackoff = TimeSpan.FromSeconds(10);
+    private static readonly ExponentialBackoff Restarts = new(FirstMs: 200, MaxMs: 10_000);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly (ViewServices Services, Catalog Catalog, CatalogEntry Entry) _of;
     private readonly Action _changed;
     private volatile QueryStatus _status;
-    private TimeSpan _backoff = MinBackoff;
+    private int _restarts;
 
     /// <param name="changed">Called when the status has changed.</param>
     public ViewRunner(ViewServices services, Catalog catalog, CatalogEntry entry, Action changed)
@@ -29,8 +29,8 @@ internal sealed class ViewRunner : IDisposable
         _status = new QueryStatus(entry.Name, entry.Id, QueryState.Starting);
         Stopped = Topics.Blocking(() =>
         {
-            for (; Run(); _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff)
-                _stop.Token.WaitHandle.WaitOne(_backoff);
+            while (Run())
+                _stop.Token.WaitHandle.WaitOne(Restarts.Delay(_restarts++));
         });
     }
 
@@ -73,7 +73,8 @@ internal sealed class ViewRunner : IDisposable
         catch (Exception e)
         {
             var (isRetriable, log) = (e is ClusterException or IOException or InvalidDataException, services.Host.Log);
-            _backoff = _status is { State: QueryState.Running, Epochs: > 1 } ? MinBackoff : _backoff;
+            if (_status is { State: QueryState.Running, Epochs: > 1 })
+                _restarts = 0;
             Report(_status with
             {
                 State = isRetriable ? QueryState.Retrying : QueryState.Failed,

@@ -130,9 +130,9 @@ public abstract class CaptureConnector : IConnector
     private async Task LoopAsync(CancellationToken cancellation)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stop.Token);
-        var initial = TimeSpan.FromMilliseconds(Config.Int("errors.retry.delay.initial.ms"));
-        var maxDelay = TimeSpan.FromMilliseconds(Config.Int("errors.retry.delay.max.ms"));
-        var delay = initial;
+        var backoff = new ExponentialBackoff(
+            Config.Int("errors.retry.delay.initial.ms"), Config.Int("errors.retry.delay.max.ms"));
+        var failures = 0;
         foreach (var ignored in Config.Ignored)
             Log(ignored);
         for (var retries = 0; ; retries++)
@@ -152,12 +152,12 @@ public abstract class CaptureConnector : IConnector
             }
             catch (Exception e) when (ChangesPlan(e))
             {
-                (delay, retries) = (initial, -1);
-                Retry(e, delay);
+                (failures, retries) = (0, -1);
+                Retry(e, backoff.Delay(failures));
             }
             catch (ConnectorException fenced) when (MayResumeAfter(fenced))
             {
-                Retry(fenced.InnerException!, delay);
+                Retry(fenced.InnerException!, backoff.Delay(failures));
             }
             catch (Exception e) when (Permanent(e) is { } permanent)
             {
@@ -167,8 +167,8 @@ public abstract class CaptureConnector : IConnector
                 && !IsExhausted(HasStreamed ? 0 : retries))
             {
                 if (HasStreamed)
-                    (delay, retries) = (initial, 0);
-                Retry(e, delay);
+                    (failures, retries) = (0, 0);
+                Retry(e, backoff.Delay(failures));
             }
             catch (Exception e) when (e is ConnectorException or ConfigException or ClusterException)
             {
@@ -179,8 +179,8 @@ public abstract class CaptureConnector : IConnector
             {
                 throw Fail(Unexpected(e));
             }
-            await Task.Delay(delay, linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            delay = delay * 2 < maxDelay ? delay * 2 : maxDelay;
+            await Task.Delay(backoff.Delay(failures++), linked.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

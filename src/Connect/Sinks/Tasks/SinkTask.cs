@@ -158,8 +158,8 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             throw new ConnectorException($"{error.Message} (after {_failures - 1} retries)",
                 "restart the task when the target is back, or raise errors.retry.timeout and errors.max.retries",
                     error);
-        var full = Math.Min(_config.Int("errors.retry.delay.max.ms"),
-            _config.Long("errors.retry.delay.initial.ms") << Math.Min(_failures - 1, 30));
+        var full = new ExponentialBackoff(_config.Long("errors.retry.delay.initial.ms"),
+            _config.Int("errors.retry.delay.max.ms")).DelayMs(_failures - 1);
         var asked = Math.Min((error as SinkUnavailableException)?.RetryAfter?.TotalMilliseconds ?? 0, 3_600_000);
         var pause = (long)Math.Max(asked, full - RandomNumberGenerator.GetInt32((int)(full / 2) + 1));
         Update(report => report with { State = "RESTARTING", Retries = report.Retries + 1 }, error.Message, error);
