@@ -207,7 +207,10 @@ public sealed class PrivatePostgres : IAsyncDisposable
         var file = Path.Combine(Data, "pg_hba.conf");
         var rules = await File.ReadAllTextAsync(file);
         var user = rule.Split(' ')[2];
-        await File.WriteAllTextAsync(file, $"{rule}\nhost all {user} all reject\n{rules}");
+
+        // An earlier reload may still read the file, and must not see a part of it.
+        await File.WriteAllTextAsync(file + ".new", $"{rule}\nhost all {user} all reject\n{rules}");
+        File.Move(file + ".new", file, overwrite: true);
         await SqlAsync("postgres", "SELECT pg_reload_conf()");
     }
 
