@@ -15,8 +15,7 @@ namespace Millrace.Broker.Etcd.Members;
 /// </summary>
 internal sealed class Member : IDisposable
 {
-    private const int MinBackoffMs = 100;
-    private const int MaxBackoffMs = 10_000;
+    private static readonly ExponentialBackoff Restarts = new(FirstMs: 100, MaxMs: 10_000);
     private const int LogPollMs = 10;
 
     private readonly ClusterSettings _settings;
@@ -77,13 +76,13 @@ internal sealed class Member : IDisposable
     /// <exception cref="IOException">The member's state cannot be stored.</exception>
     public async Task RunAsync(VoterSurvey survey, CancellationToken stop)
     {
-        for (var backoffMs = MinBackoffMs; ; backoffMs = Math.Min(backoffMs * 2, MaxBackoffMs))
+        for (var restart = 0; ; restart++)
         {
             var members = await AwaitMembershipAsync(survey, stop);
             var watch = Stopwatch.StartNew();
             var process = await RunOnceAsync(members, stop);
-            if (watch.ElapsedMilliseconds > MaxBackoffMs)
-                backoffMs = MinBackoffMs;
+            if (watch.ElapsedMilliseconds > Restarts.MaxMs)
+                restart = 0;
             if (process.WasRemoved || HasLeft)
             {
                 Discard();
@@ -99,7 +98,7 @@ internal sealed class Member : IDisposable
                 _folder.Reconcile();
             }
 
-            await Task.Delay(backoffMs, stop);
+            await Task.Delay(Restarts.Delay(restart), stop);
         }
     }
 

@@ -8,6 +8,7 @@ public sealed class SharedMechanisms
     [Theory]
     [InlineData("src/Protocol/Io/Certificates/",
         @"X509CertificateLoader|X509Certificate2\.CreateFrom|ImportFromPemFile|JksStore")]
+    [InlineData("src/Protocol/ExponentialBackoff.cs", @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b")]
     public void OnlyItsOwnerDoesIt(string owner, string pattern)
     {
         var users = SourceFile.Code
