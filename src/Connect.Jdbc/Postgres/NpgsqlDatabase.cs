@@ -15,6 +15,11 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
 
     protected NpgsqlConnection Connection => _connection!;
 
+    /// <summary>All values travel as text, so the driver need not read the catalog of types.</summary>
+    public static NpgsqlDataSource SourceOf(DriverSettings driver) =>
+        new NpgsqlSlimDataSourceBuilder(driver.ConnectionString).EnableTransportSecurity().EnableArrays()
+            .ConfigureTypeLoading(types => types.EnableTypeLoading(false)).Build();
+
     public override async ValueTask DisposeAsync()
     {
         if (_connection is not null)
@@ -25,9 +30,7 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
-        // All values travel as text, so the driver need not read the catalog of types.
-        _source = new NpgsqlSlimDataSourceBuilder(Settings.Driver.ConnectionString).EnableTransportSecurity()
-            .EnableArrays().ConfigureTypeLoading(types => types.EnableTypeLoading(false)).Build();
+        _source = SourceOf(Settings.Driver);
         _connection = await _source.OpenConnectionAsync(cancellation);
     }
 

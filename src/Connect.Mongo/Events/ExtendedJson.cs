@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo.Events;
@@ -19,6 +20,15 @@ internal enum JsonForm
 
     /// <summary>The relaxed mode with a space after each comma, for updatedFields.</summary>
     Update,
+
+    /// <summary>The strict mode with a space after each comma: DefaultJson of MongoDB's connector.</summary>
+    Strict,
+
+    /// <summary>The canonical mode of version 2: ExtendedJson of MongoDB's connector.</summary>
+    Canonical,
+
+    /// <summary>The relaxed mode with plain strings for dates, ids, decimals and bytes: its SimplifiedJson.</summary>
+    Simplified,
 }
 
 /// <summary>
@@ -47,9 +57,9 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
     [ThreadStatic]
     private static StringBuilder? _hints;
 
-    private bool IsStrict => form == JsonForm.Document;
+    private bool IsStrict => form is JsonForm.Document or JsonForm.Strict;
 
-    private ReadOnlySpan<byte> Comma => form == JsonForm.Update ? ", "u8 : ","u8;
+    private ReadOnlySpan<byte> Comma => form is JsonForm.Document or JsonForm.Key ? ","u8 : ", "u8;
 
     /// <summary>Returns the text of a value, which is valid until the thread's next call.</summary>
     /// <exception cref="FormatException">The value is malformed or too deep.</exception>
@@ -69,10 +79,17 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
     public static string DecimalText(ReadOnlySpan<byte> value) =>
         Decimal128.FromIEEEBits((ulong)Int64(value[8..]), (ulong)Int64(value)).ToString();
 
+    /// <summary>The content of a binary value. The old subtype 2 repeats its length.</summary>
+    public static ReadOnlySpan<byte> BytesOf(ReadOnlySpan<byte> value) =>
+        value[4] == 2 && value.Length >= 9 ? value[9..] : value[5..];
+
     private void Write(BsonType type, ReadOnlySpan<byte> value, FieldRules? rules, int depth)
     {
         if (depth > MaxDepth)
             throw new FormatException($"the document has more than {MaxDepth} levels");
+        if ((form == JsonForm.Canonical && Canonical(type, value))
+            || (form == JsonForm.Simplified && Plainly(type, value)))
+            return;
         var start = output.Length;
         switch (type)
         {
@@ -87,11 +104,64 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
             case BsonType.DateTime: Date(Int64(value)); break;
             case BsonType.Document when rules is { Children.Count: > 0 }: Ruled(value, rules, depth); break;
             case BsonType.Document or BsonType.Array: Members(type == BsonType.Array, value, rules, depth); break;
-            case BsonType.Binary: Binary(value[4], value[4] == 2 && value.Length >= 9 ? value[9..] : value[5..]); break;
+            case BsonType.Binary: Binary(value[4], BytesOf(value)); break;
             default: Rare(type, value, depth); break;
         }
         if (HintOf(type, value, start) is { } hint && depth > 0)
             TypeHints.Add(_hints ??= new StringBuilder(), start, hint);
+    }
+
+    /// <summary>Writes a value that the canonical mode wraps and the relaxed one does not; false for others.</summary>
+    private bool Canonical(BsonType type, ReadOnlySpan<byte> value)
+    {
+        switch (type)
+        {
+            case BsonType.Int32:
+                output.Raw("{\"$numberInt\": \""u8);
+                output.Long(RawFields.Int32(value));
+                output.Raw("\"}"u8);
+                return true;
+            case BsonType.Int64:
+                NumberLong(Int64(value));
+                return true;
+            case BsonType.Double when BinaryPrimitives.ReadDoubleLittleEndian(value) is var number
+                && double.IsFinite(number):
+                output.Raw("{\"$numberDouble\": \""u8);
+                Double(number);
+                output.Raw("\"}"u8);
+                return true;
+            case BsonType.DateTime:
+                output.Raw("{\"$date\": "u8);
+                NumberLong(Int64(value));
+                output.Raw((byte)'}');
+                return true;
+            case DbPointer:
+                output.Raw("{\"$dbPointer\": "u8);
+                Rare(type, value, 0);
+                output.Raw((byte)'}');
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Writes a value that the simplified form makes a string; false for others.</summary>
+    private bool Plainly(BsonType type, ReadOnlySpan<byte> value)
+    {
+        switch (type)
+        {
+            case BsonType.ObjectId: output.String(Convert.ToHexStringLower(value)); break;
+            case BsonType.Decimal128: output.String(DecimalText(value)); break;
+            case BsonType.Symbol: String(RawFields.TextOf(value)); break;
+            case BsonType.Binary: output.Base64(BytesOf(value)); break;
+            case BsonType.DateTime:
+                var seconds = Gregorian.Floor(Int64(value), 1000);
+                var nanos = (int)(Int64(value) - seconds * 1000) * 1_000_000;
+                output.String(new Temporal(LogicalKind.ZonedTimestamp, seconds, nanos, 0).ToString());
+                break;
+            default: return false;
+        }
+        return true;
     }
 
     private string? HintOf(BsonType type, ReadOnlySpan<byte> value, int start) => type switch
@@ -199,7 +269,7 @@ internal readonly struct ExtendedJson(JsonForm form, JsonOutput output)
                 output.Raw("{\"$ref\": "u8);
                 String(RawFields.TextOf(value));
                 Next("$id"u8);
-                ObjectId(value[^12..]);
+                Write(BsonType.ObjectId, value[^12..], null, 0);
                 break;
             case BsonType.MinKey: output.Raw("{\"$minKey\": 1"u8); break;
             case BsonType.MaxKey: output.Raw("{\"$maxKey\": 1"u8); break;

@@ -69,12 +69,14 @@ internal readonly ref struct StreamEvent
     public static byte[] Join(IReadOnlyList<byte[]> fragments)
     {
         var joined = new byte[fragments.Sum(fragment => fragment.Length)];
-        var length = 4;
+        var id = RawFields.Find(fragments[^1], "_id"u8).Field;
+        id.CopyTo(joined.AsSpan(4));
+        var length = 4 + id.Length;
         foreach (var fragment in fragments)
         {
             for (var fields = new RawFields(fragment); fields.Next();)
             {
-                if (fields.Name.SequenceEqual("splitEvent"u8))
+                if (fields.Name.SequenceEqual("splitEvent"u8) || fields.Name.SequenceEqual("_id"u8))
                     continue;
                 fields.Field.CopyTo(joined.AsSpan(length));
                 length += fields.Field.Length;

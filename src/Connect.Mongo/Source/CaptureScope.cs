@@ -60,8 +60,9 @@ internal sealed record CaptureScope(string? Database, string? Collection)
     /// <param name="options">Further options of $changeStream.</param>
     /// <param name="stages">The stages after it.</param>
     /// <param name="awaitMs">How long the server waits for a change before it reports its progress.</param>
-    public RawCursor Watch(
-        MongoServer server, ulong from, BsonDocument options, IEnumerable<BsonValue> stages, int awaitMs)
+    /// <param name="collation">The collation of the stages; null for binary comparisons.</param>
+    public RawCursor Watch(MongoServer server, ulong from, BsonDocument options, IEnumerable<BsonValue> stages,
+        int awaitMs, BsonDocument? collation = null)
     {
         var start = new BsonDocument("startAtOperationTime", MongoServer.Timestamp(from))
             .Add("allChangesForCluster", true, Database is null).AddRange(options);
@@ -70,6 +71,6 @@ internal sealed record CaptureScope(string? Database, string? Collection)
             ["aggregate"] = Collection is null ? 1 : Collection,
             ["pipeline"] = new BsonArray(stages.Prepend(new BsonDocument("$changeStream", start))),
             ["cursor"] = new BsonDocument("batchSize", 1),
-        }, awaitMs);
+        }.Add("collation", collation, collation is not null), awaitMs);
     }
 }

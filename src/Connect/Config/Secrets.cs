@@ -100,7 +100,7 @@ public static partial class Secrets
     [GeneratedRegex(@"(password|passwd|pwd|passphrase|secret|token|credentials?|credentials\.json|jaas\.config"
         + @"|user\.?info|connection\.?string|license|factoryarg|(access|api|secret|private|keystore|account)[._-]?key"
         + @"|keyfile|key\.pem|sse\.(customer\.)?key|oauthbearer\.config|endpoint\.query"
-        + @"|authorization|\Aheaders)\s?\z", RegexOptions.IgnoreCase | RegexOptions.RightToLeft)]
+        + @"|query\.masked|authorization|\Aheaders)\s?\z", RegexOptions.IgnoreCase | RegexOptions.RightToLeft)]
     private static partial Regex SecretName();
 
     /// <summary>Secrets whose names end in an account or in the name of an HTTP header.</summary>

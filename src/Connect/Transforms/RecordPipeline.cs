@@ -40,6 +40,23 @@ internal sealed class RecordPipeline
             ? writer.WriteAsync(new SourceRecord(topic, key.Json, value.Json, Written(headers)), cancellation)
             : Finish(topic, key, value, headers) is { } record ? writer.WriteAsync(record, cancellation) : default;
 
+    /// <summary>Transforms and converts a record; null if a transform drops it, or its failure is tolerated.</summary>
+    public SourceRecord? Finish(ConnectRecord record)
+    {
+        try
+        {
+            return Serialized(Transformed(record));
+        }
+        catch (SubjectException refused)
+        {
+            throw Stopped(refused);
+        }
+        catch (FieldException unfit)
+        {
+            return Skipped(record.Topic, unfit);
+        }
+    }
+
     /// <summary>Returns a notification's record. It stays JSON unless its converter uses a schema registry.</summary>
     public SourceRecord Notification(string topic, in Payload key, in Payload value) => new(topic,
         _keys is RegistryConverter ? Converted(_keys, topic, key) : key.Json,
@@ -77,13 +94,18 @@ internal sealed class RecordPipeline
         }
         catch (FieldException unfit)
         {
-            var problem = (unfit.Field is null ? "" : $"field {unfit.Field}: ") + unfit.Message;
-            if (!_tolerates)
-                throw new ConnectorException($"a record for {topic} does not fit its subject's schema: {problem}",
-                    "register a schema that allows the value, or skip such records with errors.tolerance=all", unfit);
-            _log($"skipped a record for {topic.As("record_topic")} (errors.tolerance=all): {problem.As("e_message")}");
-            return null;
+            return Skipped(topic, unfit);
         }
+    }
+
+    private SourceRecord? Skipped(string topic, FieldException unfit)
+    {
+        var problem = (unfit.Field is null ? "" : $"field {unfit.Field}: ") + unfit.Message;
+        if (!_tolerates)
+            throw new ConnectorException($"a record for {topic} does not fit its subject's schema: {problem}",
+                "register a schema that allows the value, or skip such records with errors.tolerance=all", unfit);
+        _log($"skipped a record for {topic.As("record_topic")} (errors.tolerance=all): {problem.As("e_message")}");
+        return null;
     }
 
     private SourceRecord? Transform(string topic, Payload key, Payload value, IReadOnlyList<RecordHeader> headers)
@@ -96,6 +118,11 @@ internal sealed class RecordPipeline
             Value = value.IsNull ? default : JsonPayload.Open(value.Schema!, value.Json),
             Headers = headers,
         });
+        return Serialized(record);
+    }
+
+    private SourceRecord? Serialized(ConnectRecord? record)
+    {
         return record is null ? null : new SourceRecord(
             record.Topic, _keys.Write(record.Topic, record.KeySchema, record.Key)!,
             _values.Write(record.Topic, record.ValueSchema, record.Value)!, Written(record.Headers))

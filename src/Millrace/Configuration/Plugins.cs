@@ -6,8 +6,10 @@ using Millrace.Connect.Http.Search;
 using Millrace.Connect.Http.Snowflake;
 using Millrace.Connect.Jdbc;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Polling;
 using Millrace.Connect.Mirror;
 using Millrace.Connect.Mongo;
+using Millrace.Connect.Mongo.Native;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.MySql;
 using Millrace.Connect.Objects.Iceberg;
@@ -36,6 +38,8 @@ internal static class Plugins
             Title = "MongoDB",
         },
         new("io.debezium.connector.sqlserver.SqlServerConnector", "sqlserver", () => SqlServerPlugin.Create()),
+        new(NativeSource.Class, "", () => NativeSource.Create()) { Title = "MongoDB's own source" },
+        new(JdbcSource.Class, "", () => JdbcSource.Create()) { Title = "JDBC polling" },
         InstalledPlugin.Sink("io.debezium.connector.jdbc.JdbcSinkConnector",
             () => new SinkPlugin(new JdbcSink(JdbcFlavor.Debezium))),
         InstalledPlugin.Sink("io.confluent.connect.jdbc.JdbcSinkConnector",

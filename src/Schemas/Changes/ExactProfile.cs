@@ -19,6 +19,7 @@ public static class ExactProfile
     public const string Name = "exact";
     public const string ReplacesNull = "value.converter.replace.null.with.default";
     public const string Flatten = "ExtractNewRecordState";
+    private const string Polling = "jdbcsource";
 
     /// <summary>The defaults that the profile changes. Each source takes those that it has.</summary>
     private static readonly Dictionary<string, string> Defaults = new()
@@ -46,6 +47,10 @@ public static class ExactProfile
     public static bool IsOn(IReadOnlyDictionary<string, string> properties) =>
         string.Equals(properties.GetValueOrDefault(Property)?.Trim(), Name, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Whether a source has the profile. The polling source and MongoDB's own class do not.</summary>
+    public static bool IsAvailable(IReadOnlyDictionary<string, string> properties) =>
+        new SourceSettings(properties) is var source && !source.IsOf(Polling) && !source.IsOf("mongosource");
+
     /// <summary>Returns the value that a source's properties give or their profile implies; null for its default.
     /// </summary>
     public static string? Effective(IReadOnlyDictionary<string, string> properties, string name) =>
@@ -57,6 +62,8 @@ public static class ExactProfile
     public static IReadOnlyList<ExactSetting> Differences(IReadOnlyDictionary<string, string> properties)
     {
         var source = new SourceSettings(properties);
+        if (!IsAvailable(properties))
+            return source.IsOf(Polling) ? [new("connector.class", null, "deletes and some updates are missing")] : [];
         return [.. OfChanges(source), .. source.IsOf("mongodb") ? [] : OfValues(source), .. OfFilters(properties)];
     }
 

@@ -15,6 +15,7 @@ public sealed partial class DeclaredSecretsTests
     private static readonly string[] Harmless =
     [
         "collection.field.event.key", "table.field.event.key", "redis.key", // names of fields and keys
+        "output.schema.key", // a schema
         "database.requireAuth", // a list of methods
         "database.sslkey", // a path
         "ssl.ca.pem", "source.cluster.ssl.ca.pem", "target.cluster.ssl.ca.pem", // certificates

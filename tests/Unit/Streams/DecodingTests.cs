@@ -102,6 +102,8 @@ public sealed class DecodingTests
     [InlineData("event.profile=exact transforms=f transforms.f.type=ExtractNewRecordState "
         + "transforms.f.replace.null.with.default=true", "transforms.f.replace.null.with.default")]
     [InlineData("connector.class=MongoDbConnector", "provide.transaction.metadata")]
+    [InlineData("connector.class=com.mongodb.kafka.connect.MongoSourceConnector", "")]
+    [InlineData("connector.class=io.confluent.connect.jdbc.JdbcSourceConnector", "connector.class")]
     [InlineData("connector.class=MySqlConnector decimal.handling.mode=double", "skipped.operations "
         + "provide.transaction.metadata value.converter.replace.null.with.default decimal.handling.mode "
         + "bigint.unsigned.handling.mode enable.time.adjuster event.profile")]

@@ -45,6 +45,11 @@ internal static class CaptureProperties
         new("topic.key.field.replacement", ConfigType.String, "", "Replacement for topic.key.field.regex"),
     ];
 
+    /// <summary>Whether a property is about the task, its converters or Kafka, and not about change events.</summary>
+    public static bool IsOfRuntime(string name) => KafkaProperties.All.Any(property => property.Name == name)
+        || name.Split('.') is ["name" or "connector" or "tasks" or "transforms" or "predicates" or "errors", ..]
+            or ["key" or "value" or "header", "converter", ..] or ["max", "queue", "size", "in", "bytes"];
+
     /// <summary>The properties of sources that have tables and columns.</summary>
     public static IEnumerable<ConfigDefinition> Relational() =>
     [

@@ -38,20 +38,25 @@ internal static class CommonChecks
             if (others.Count > 0)
                 report.Warn(list, $"unknown channel {string.Join(", ", others)}; supported: {known}");
         }
+        report.Check(() => values["snapshot.mode"] = SnapshotProperties.ModeOf(values));
+        foreach (var operation in values["skipped.operations"].Split(',', StringSplitOptions.TrimEntries))
+        {
+            if (operation is not ("" or "none" or "c" or "u" or "d" or "t"))
+                report.Add("skipped.operations", operation, "must be a list of c, u, d, t, or none");
+        }
+    }
+
+    /// <summary>Checks the values that every source has, whatever the form of its records.</summary>
+    public static void CheckRuntime(Dictionary<string, string> values, ConfigReport report)
+    {
         if (long.Parse(values["max.queue.size.in.bytes"], CultureInfo.InvariantCulture) < MinQueueBytes)
             values["max.queue.size.in.bytes"] = DefaultQueueBytes;
         report.Check(() => PropertyChecks.CheckAddresses(values["bootstrap.servers"]));
         if (values["bootstrap.servers"].Length == 0 && values["security.protocol"] != "PLAINTEXT")
             report.Add("security.protocol", values["security.protocol"],
                 "applies only to an external cluster; set bootstrap.servers, or remove this property");
-        report.Check(() => values["snapshot.mode"] = SnapshotProperties.ModeOf(values));
         var prefix = values["topic.prefix"];
         if (prefix.Any(c => !(char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')))
             report.Add("topic.prefix", prefix, "may contain letters, digits, '.', '_' and '-' only");
-        foreach (var operation in values["skipped.operations"].Split(',', StringSplitOptions.TrimEntries))
-        {
-            if (operation is not ("" or "none" or "c" or "u" or "d" or "t"))
-                report.Add("skipped.operations", operation, "must be a list of c, u, d, t, or none");
-        }
     }
 }

@@ -21,6 +21,9 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
     /// <summary>Whether the source has tables with columns, and so the properties for them.</summary>
     public bool Relational { get; init; } = true;
 
+    /// <summary>False if the records are not Debezium's, so that only the runtime's properties are common.</summary>
+    public bool HasChangeEvents { get; init; } = true;
+
     /// <summary>Whether the Default* topic naming strategies leave out the schema.</summary>
     public bool HasSchemalessTopics { get; init; }
 
@@ -52,6 +55,9 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
     /// <summary>Checks values that depend on each other, and changes those that follow from others.</summary>
     public Action<Dictionary<string, string>, ConfigReport> Derive { get; init; } = (_, _) => { };
 
+    /// <summary>The original's properties that are not implemented.</summary>
+    public OriginalProperties Original { get; init; } = OriginalProperties.None;
+
     /// <summary>Checks the final values.</summary>
     public Action<ConnectorConfig, ConfigReport> Check { get; init; } = (_, _) => { };
 
@@ -77,10 +83,12 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
             values.TryAdd(property.Name, ExactProfile.Effective(values, property.Name) ?? property.Default ?? "");
         }
 
-        if (!HasSchemalessTopics)
+        if (HasChangeEvents && !HasSchemalessTopics)
             values[TopicNaming.Property] =
                 values[TopicNaming.Property].Replace(".Default", ".Schema", StringComparison.Ordinal);
-        CommonChecks.Check(values, report);
+        if (HasChangeEvents)
+            CommonChecks.Check(values, report);
+        CommonChecks.CheckRuntime(values, report);
         Derive(values, report);
         CheckParts(new ConnectorConfig(values, given), report);
         report.ThrowIfWrong();
@@ -93,11 +101,15 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
     private Dictionary<string, ConfigDefinition> Table()
     {
         var table = new Dictionary<string, ConfigDefinition>(StringComparer.Ordinal);
-        foreach (var property in CaptureProperties.Identity(defaultName, connectorClass).Concat(own))
+        foreach (var property in Shared(CaptureProperties.Identity(defaultName, connectorClass)).Concat(own))
             table[property.Name] = property;
-        foreach (var property in (Relational ? CaptureProperties.Relational() : []).Concat(CaptureProperties.Common))
+        var relational = Relational ? CaptureProperties.Relational() : [];
+        foreach (var property in Shared(relational.Concat(CaptureProperties.Common)))
             table.TryAdd(property.Name, property);
         return table;
+
+        IEnumerable<ConfigDefinition> Shared(IEnumerable<ConfigDefinition> all) =>
+            all.Where(property => HasChangeEvents || CaptureProperties.IsOfRuntime(property.Name));
     }
 
     private ConfigDefinition? Named(string key) =>
@@ -121,6 +133,8 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
         }
         else if (TransformChain.IsUnlisted(properties, key))
             report.Warn(key, $"its name is not listed in {key[..key.IndexOf('.', StringComparison.Ordinal)]}");
+        else if (Original.Check(key, properties[key], report))
+            return;
         else if (IsCommonFamily(key) || IsFamily(key) || Owns(properties, key)
             || ConverterConfig.IsSetting(properties, key))
             values[key] = properties[key];
@@ -134,9 +148,13 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
     /// <summary>Constructs the parts that parse properties of their own.</summary>
     private void CheckParts(ConnectorConfig config, ConfigReport report)
     {
-        report.Check(() => _ = new ColumnRules(config));
-        report.Check(() => _ = new TopicNaming(config));
-        report.Check(() => _ = new RecordKeys(config));
+        if (HasChangeEvents)
+        {
+            report.Check(() => _ = new ColumnRules(config));
+            report.Check(() => _ = new TopicNaming(config));
+            report.Check(() => _ = new RecordKeys(config));
+        }
+
         report.Check(() => TransformChain.Of(config.All, _ => { }, report));
         report.Check(() => config.ClientSettings(""));
         report.Check(() => _ = (config.KeyConverter(), config.ValueConverter()));

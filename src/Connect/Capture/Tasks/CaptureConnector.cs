@@ -4,6 +4,7 @@ using Millrace.Connect.Capture.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sources;
 using Millrace.Connect.Sources.Io;
 using Millrace.Protocol;
 
@@ -126,6 +127,42 @@ public abstract class CaptureConnector : IConnector
 
     /// <summary>Called after the last attempt of a connector that was told to stop.</summary>
     private protected virtual Task StoppedAsync() => Task.CompletedTask;
+
+    /// <summary>Runs an attempt with a new writer, and ends it as soon as the writer's thread fails.</summary>
+    /// <param name="committed">Receives each committed position, and its number of source transactions.</param>
+    /// <param name="attempt">Opens the writer with the given callback for its failure, and writes.</param>
+    /// <param name="cancellation">Stops the attempt.</param>
+    private protected async Task WithWriterAsync(Action<ISourceOffset, int> committed,
+        Func<SourceWriter, Action<Exception>, CancellationToken, Task> attempt, CancellationToken cancellation)
+    {
+        var failure = new TaskCompletionSource<Exception>();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var output = new SourceWriter(BootstrapServers, Config, Keys, committed, Log)
+        {
+            AbortsOnDispose = FlushOnStop,
+        };
+#pragma warning disable CA2025 // Both paths below await the task.
+        var running = attempt(output, error => failure.TrySetResult(error), stop.Token);
+#pragma warning restore CA2025
+        if (await Task.WhenAny(running, failure.Task) != running)
+        {
+            await stop.CancelAsync();
+            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw KafkaErrors.Translate(await failure.Task, Config);
+        }
+
+        try
+        {
+            await running;
+        }
+        catch (Exception e) when (Translated(e) is var known && known != e)
+        {
+            throw known;
+        }
+    }
+
+    /// <summary>The error with which <see cref="WithWriterAsync"/> ends in place of the attempt's.</summary>
+    private protected virtual Exception Translated(Exception error) => KafkaErrors.Translate(error, Config);
 
     private async Task LoopAsync(CancellationToken cancellation)
     {

@@ -23,34 +23,8 @@ internal sealed class SourceConnector(
 
     private SourceProgress Own => (SourceProgress)Progress;
 
-    private protected override async Task AttemptAsync(CancellationToken cancellation)
-    {
-        var failure = new TaskCompletionSource<Exception>();
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        using var output = new SourceWriter(
-            BootstrapServers, Config, Keys, (offset, count) => Own.Committed((CaptureOffset)offset, count), Log)
-        {
-            AbortsOnDispose = FlushOnStop,
-        };
-#pragma warning disable CA2025 // Both paths below await the task.
-        var running = RunAsync(output, error => failure.TrySetResult(error), stop.Token);
-#pragma warning restore CA2025
-        if (await Task.WhenAny(running, failure.Task) != running)
-        {
-            await stop.CancelAsync();
-            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            throw KafkaErrors.Translate(await failure.Task, Config);
-        }
-
-        try
-        {
-            await running;
-        }
-        catch (Exception e) when (Translated(e) is var known && known != e)
-        {
-            throw known;
-        }
-    }
+    private protected override Task AttemptAsync(CancellationToken cancellation) =>
+        WithWriterAsync((offset, count) => Own.Committed((CaptureOffset)offset, count), RunAsync, cancellation);
 
     private protected override async Task WatchAsync(bool isResting, CancellationToken cancellation)
     {
@@ -90,7 +64,8 @@ internal sealed class SourceConnector(
         $"cannot capture from {kind.Product}: {error.Message}",
         "restart the connector when the cause is removed; it continues at its stored position", error);
 
-    private Exception Translated(Exception error) => error is OperationCanceledException or ConnectorException ? error
+    private protected override Exception Translated(Exception error) =>
+        error is OperationCanceledException or ConnectorException ? error
         : kind.Explain(error, Config) ?? KafkaErrors.Translate(error, Config);
 
     private async Task RunAsync(SourceWriter output, Action<Exception> failed, CancellationToken cancellation)

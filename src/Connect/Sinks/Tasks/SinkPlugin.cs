@@ -163,8 +163,8 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         var settings = source.Differences.ToList();
         if (settings.Count == 0)
             yield break;
-        var profile =
-            ExactProfile.IsOn(source.Properties) ? "" : $"set {ExactProfile.Property}={ExactProfile.Name}, or ";
+        var lacksProfile = ExactProfile.IsAvailable(source.Properties) && !ExactProfile.IsOn(source.Properties);
+        var profile = lacksProfile ? $"set {ExactProfile.Property}={ExactProfile.Name}, or " : "";
         yield return new Finding("source_not_exact",
             $"the target can differ from the tables of connector {source.Name}: {string.Join("; ", settings)}",
             $"in connector {source.Name}, {profile}change the settings whose effect is not intended")

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Text;
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
@@ -22,6 +24,7 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     private ISourceOffset? _state;
     private ISourceOffset? _written;
     private int _untilState;
+    private PartitionOffsets? _partitions;
 
     /// <summary>What the connector stores beside its position; it changes rarely and may be large.</summary>
     public ISourceOffset? State
@@ -39,6 +42,13 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     /// </summary>
     public IEnumerable<SourceRecord> RecordsOf(ISourceOffset offset)
     {
+        if (offset is PartitionOffsets partitions)
+        {
+            foreach (var (key, value) in partitions.Since(_partitions))
+                yield return new SourceRecord(_topic, key, value);
+            _partitions = partitions;
+            yield break;
+        }
         yield return new SourceRecord(_topic, keys.Position, offset.ToJson());
         if ((offset.State ?? State) is not { } state || (ReferenceEquals(state, _written) && --_untilState > 0))
             yield break;
@@ -63,6 +73,38 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     public async Task<StoredOffsets> PeekAsync(CancellationToken cancellation) =>
         await ReadNewestAsync(cancellation) ?? new StoredOffsets(null, null);
 
+    /// <summary>Reads the offsets of all source partitions, after <see cref="ReadAsync"/> has created the topic.
+    /// </summary>
+    public async Task<PartitionOffsets> ReadPartitionsAsync(CancellationToken cancellation) => _partitions =
+        await PeekPartitionsAsync(cancellation) ?? throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, _topic);
+
+    /// <summary>Reads the offsets of all source partitions; null if the topic does not exist.</summary>
+    public async Task<PartitionOffsets?> PeekPartitionsAsync(CancellationToken cancellation)
+    {
+        if (await router.RangesAsync(_topic, cancellation) is not { } whole)
+            return null;
+        var prefix = PartitionOffsets.PrefixOf(config.Name);
+        var newest = new Dictionary<string, ReadRecord>(StringComparer.Ordinal);
+        await ScanAsync(whole, record =>
+        {
+            if (!record.Key.AsSpan().StartsWith(prefix))
+                return;
+            var key = Encoding.UTF8.GetString(record.Key!);
+            if (!newest.TryGetValue(key, out var other) || other.Partition == record.Partition
+                || other.Timestamp < record.Timestamp)
+                newest[key] = record;
+        }, cancellation);
+        return new(config.Name, newest.Where(pair => pair.Value.Value is not null)
+            .ToImmutableDictionary(pair => pair.Key, pair => pair.Value.Value!));
+    }
+
+    /// <summary>Writes tombstones for all source partitions. It fences a running instance.</summary>
+    public async Task DeletePartitionsAsync(CancellationToken cancellation)
+    {
+        if (await PeekPartitionsAsync(cancellation) is { } stored)
+            await CommitAsync([.. stored.Since(null).Select(entry => (entry.Key, (byte[]?)null))], cancellation);
+    }
+
     /// <summary>Writes tombstones for the connector's position and state. It fences a running instance.</summary>
     public async Task DeleteAsync(CancellationToken cancellation)
     {
@@ -74,15 +116,20 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     /// <param name="position">The new position.</param>
     /// <param name="keepsState">False if the state belongs to the old position, and is deleted.</param>
     /// <param name="cancellation">Cancels the change.</param>
-    public async Task WriteAsync(byte[] position, bool keepsState, CancellationToken cancellation)
+    public Task WriteAsync(byte[] position, bool keepsState, CancellationToken cancellation) => WriteAsync(
+        keepsState ? [(keys.Position, position)] : [(keys.Position, position), (keys.State, null)], cancellation);
+
+    /// <summary>Stores values and tombstones in one transaction. It fences a running instance.</summary>
+    public async Task WriteAsync((byte[] Key, byte[]? Value)[] records, CancellationToken cancellation)
     {
         await new Topics(router, config, log).EnsureCompactedAsync(_topic, cancellation);
-        await CommitAsync(
-            keepsState ? [(keys.Position, position)] : [(keys.Position, position), (keys.State, null)], cancellation);
+        await CommitAsync(records, cancellation);
     }
 
     private async Task CommitAsync((byte[] Key, byte[]? Value)[] records, CancellationToken cancellation)
     {
+        if (records.Length == 0)
+            return;
         var timeout = TimeSpan.FromMilliseconds(
             Math.Min(config.Int("transaction.timeout.ms"), DeletionTimeout.TotalMilliseconds));
         using var producer = new TransactionalProducer(router, new(config.TransactionalId(), timeout), log);
@@ -124,11 +171,25 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
         static byte[]? Newest(Dictionary<int, ReadRecord> found) => found.Values.MaxBy(it => it.Timestamp)?.Value;
     }
 
-    /// <summary>Returns each partition's last record of either key; waits for open transactions.</summary>
+    /// <summary>Returns each partition's last record of either key.</summary>
     private async Task<(Dictionary<int, ReadRecord> Positions, Dictionary<int, ReadRecord> States)> ScanAsync(
         Dictionary<int, OffsetRange> ranges, CancellationToken cancellation)
     {
         var (positions, states) = (new Dictionary<int, ReadRecord>(), new Dictionary<int, ReadRecord>());
+        await ScanAsync(ranges, record =>
+        {
+            if (record.Key.AsSpan().SequenceEqual(keys.Position))
+                positions[record.Partition] = record;
+            else if (record.Key.AsSpan().SequenceEqual(keys.State))
+                states[record.Partition] = record;
+        }, cancellation);
+        return (positions, states);
+    }
+
+    /// <summary>Reads the committed records of the ranges; waits for open transactions.</summary>
+    private async Task ScanAsync(
+        Dictionary<int, OffsetRange> ranges, Action<ReadRecord> take, CancellationToken cancellation)
+    {
         using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted);
         fetches.Add(_topic, ranges);
         for (var isLogged = false; await fetches.NextAsync(cancellation) is { } fetched;)
@@ -139,14 +200,8 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
                 isLogged = true;
             }
             foreach (var record in fetched.SelectMany(data => data.Records))
-            {
-                if (record.Key.AsSpan().SequenceEqual(keys.Position))
-                    positions[record.Partition] = record;
-                else if (record.Key.AsSpan().SequenceEqual(keys.State))
-                    states[record.Partition] = record;
-            }
+                take(record);
         }
-        return (positions, states);
     }
 }
 

@@ -72,6 +72,10 @@ internal sealed class SourceWriter : IDisposable
         return stored;
     }
 
+    /// <inheritdoc cref="OffsetStore.ReadPartitionsAsync"/>
+    public Task<PartitionOffsets> ReadPartitionsAsync(CancellationToken cancellation) =>
+        _offsets.ReadPartitionsAsync(cancellation);
+
     public void Dispose()
     {
         _loop.Dispose();

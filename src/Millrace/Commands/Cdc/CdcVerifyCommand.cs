@@ -7,6 +7,7 @@ using Millrace.Connect;
 using Millrace.Connect.Capture;
 using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
 
 namespace Millrace.Commands.Cdc;
 
@@ -55,7 +56,9 @@ internal static class CdcVerifyCommand
         var differing = new List<string>();
         using var line = new ProgressLine();
         var verification = (Plugins.All.Of(config.Given) as ICapturePlugin ?? throw new UsageException(
-            $"Connector {config.Name} is a sink; use 'millrace connector verify'."))
+            Plugins.All.TypeOf(config.Given) == ConnectorType.Sink
+                ? $"Connector {config.Name} is a sink; use 'millrace connector verify'."
+                : $"Connector {config.Name} cannot be verified: only Debezium's connector classes can."))
             .NewVerification(config, config.BootstrapServers!);
         verification.Differs = isTable ? Print : differing.Add;
         verification.Progress = (table, rows) => line.Show($"{table}: {rows} rows");

@@ -1,4 +1,5 @@
 using Millrace.Configuration;
+using Millrace.Connect.Capture;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol.Config;
@@ -12,11 +13,11 @@ internal static class ConnectorReference
     /// <param name="text">Only properties whose names contain this text are written.</param>
     public static void Write(TextWriter output, string text = "")
     {
-        foreach (var ofType in Plugins.All.Installed.GroupBy(plugin => plugin.Type))
+        foreach (var group in Plugins.All.Installed.GroupBy(GroupOf))
         {
-            var sections = ofType.Select(plugin => new Section(plugin.Class, RowsOf(plugin, text))).ToList();
+            var sections = group.Select(plugin => new Section(plugin.Class, RowsOf(plugin, text))).ToList();
             var shared = sections[0].Rows.Where(row => sections.TrueForAll(it => it.Rows.Contains(row))).ToList();
-            Table(output, ofType.Key == ConnectorType.Sink ? "All sinks" : "All sources", shared);
+            Table(output, group.Key, shared);
             foreach (var alike in sections.GroupBy(section => string.Join('\n', section.Rows)))
             {
                 var classes = string.Join(", ", alike.Select(section => section.Class));
@@ -24,6 +25,9 @@ internal static class ConnectorReference
             }
         }
     }
+
+    private static string GroupOf(InstalledPlugin plugin) => plugin.Type == ConnectorType.Sink ? "All sinks"
+        : plugin.Load() is ICapturePlugin ? "All sources of Debezium" : "All other sources";
 
     private static List<string> RowsOf(InstalledPlugin plugin, string text) =>
     [

@@ -1,0 +1,82 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Jdbc.Config;
+
+namespace Millrace.Connect.Jdbc.Polling;
+
+/// <summary>The polling source's configuration. Immutable.</summary>
+internal sealed class PollingSettings
+{
+    private const string UrlProperty = "connection.url";
+
+    /// <summary>Parameters of the JDBC drivers that change what is read, each with the value that does not.</summary>
+    private static readonly (string Name, string Harmless)[] Unsupported =
+        [("sessionVariables", ""), ("initSql", ""), ("yearIsDateType", "true"), ("transformedBitIsBoolean", "false")];
+
+    /// <exception cref="ConfigException">The URL or a mapping is wrong.</exception>
+    public PollingSettings(ConnectorConfig config)
+    {
+        Config = config;
+        Url = JdbcUrl.Parse(config.String(UrlProperty));
+        if (Url.Product is not (Product.Postgres or Product.MySql))
+            throw new ConfigException(UrlProperty, null,
+                "must begin with jdbc:postgresql://, jdbc:mysql:// or jdbc:mariadb://; no other database is polled");
+        foreach (var (key, value) in config.Family("connection.").Where(p => JdbcProperties.IsDriverParameter(p.Key)))
+            Url.Parameters.TryAdd(key["connection.".Length..], value);
+        foreach (var (name, harmless) in Unsupported)
+        {
+            if (Url.Take(name)?.Equals(harmless, StringComparison.OrdinalIgnoreCase) == false)
+                throw new ConfigException(UrlProperty, null, $"has the parameter {name}, which is not supported");
+        }
+        SearchPath = Url.Parameters.GetValueOrDefault("currentSchema");
+        ZeroDatesAreNull = IsMySql && Url.Take("zeroDateTimeBehavior")?.ToUpperInvariant() switch
+        {
+            null or "EXCEPTION" => false,
+            "CONVERT_TO_NULL" or "CONVERTTONULL" => true,
+            _ => throw new ConfigException(UrlProperty, null,
+                "must give zeroDateTimeBehavior one of the values EXCEPTION, CONVERT_TO_NULL"),
+        };
+        Driver = new DriverSettings(Url, config.String("connection.user"), config.String("connection.password"));
+        Zone = DatabaseZone.Find(config.String("db.timezone"))!;
+        Incrementing = new ColumnMapping(config, "incrementing.column.name", "incrementing.column.mapping");
+        Timestamps = new ColumnMapping(config, "timestamp.column.name", "timestamp.columns.mapping");
+    }
+
+    public ConnectorConfig Config { get; }
+
+    public JdbcUrl Url { get; }
+
+    public DriverSettings Driver { get; }
+
+    public DatabaseZone Zone { get; }
+
+    public ColumnMapping Incrementing { get; }
+
+    public ColumnMapping Timestamps { get; }
+
+    /// <summary>Where PostgreSQL finds a query's tables; null for the user's own setting.</summary>
+    public string? SearchPath { get; }
+
+    public bool ZeroDatesAreNull { get; }
+
+    public bool IsMySql => Url.Product == Product.MySql;
+
+    public bool UsesIncrementing => Config.String("mode") is "incrementing" or "timestamp+incrementing";
+
+    public bool UsesTimestamp => Config.String("mode") is "timestamp" or "timestamp+incrementing";
+
+    /// <summary>The SELECT to poll; null if tables are polled.</summary>
+    public string? Query =>
+        (Config.String("query") + Config.String("query.masked")).Trim().TrimEnd(';') is { Length: > 0 } sql
+            ? sql : null;
+
+    public string Suffix => Config.String("query.suffix").TrimEnd(';');
+
+    public IEnumerable<string> TableTypes => Config.List("table.types").Select(type => type.ToUpperInvariant());
+
+    /// <summary>The isolation level in SQL; null for the database's default.</summary>
+    public string? Isolation =>
+        Config.String("transaction.isolation.mode") is var mode and not "DEFAULT" ? mode.Replace('_', ' ') : null;
+
+    public string NumericMapping => Config.String("numeric.mapping") is { Length: > 0 } mapping ? mapping
+        : Config.Bool("numeric.precision.mapping") ? "precision_only" : "none";
+}

@@ -1,0 +1,64 @@
+using Millrace.Connect.Config;
+using Millrace.Connect.Mongo.Source;
+using MongoDB.Driver;
+
+namespace Millrace.Connect.Mongo.Native;
+
+/// <summary>Connects as the source with Debezium's names does, and reports problems under MongoDB's names.</summary>
+internal static class NativeConnection
+{
+    /// <summary>A name comes before those that it begins with.</summary>
+    private static readonly (string Debezium, string Own)[] Names =
+    [
+        (ClientSettings.Url, "connection.uri"),
+        ("mongodb.ssl.truststore.password", "connection.ssl.truststorePassword"),
+        ("mongodb.ssl.truststore.type", "connection.ssl.truststore.type"),
+        ("mongodb.ssl.truststore", "connection.ssl.truststore"),
+        ("mongodb.ssl.keystore.password", "connection.ssl.keystorePassword"),
+        ("mongodb.ssl.keystore.type", "connection.ssl.keystore.type"),
+        ("mongodb.ssl.keystore", "connection.ssl.keystore"),
+    ];
+
+    /// <exception cref="ConfigException">connection.uri is invalid, or asks for what is not supported.</exception>
+    public static MongoUrl UrlOf(ConnectorConfig config)
+    {
+        try
+        {
+            return ClientSettings.UrlOf(Translated(config));
+        }
+        catch (ConfigException e)
+        {
+            throw new ConfigException(Renamed(e.Key), e.Value, Renamed(e.Remedy));
+        }
+    }
+
+    public static async Task<MongoServer> OpenAsync(ConnectorConfig config, CancellationToken cancellation)
+    {
+        MongoServer server;
+        try
+        {
+            server = await MongoServer.OpenAsync(Translated(config), cancellation);
+        }
+        catch (ConnectorException e)
+        {
+            throw new ConnectorException(Renamed(e.Problem), Renamed(e.Remedy), e);
+        }
+        if (!server.IsStandalone)
+            return server;
+        server.Dispose();
+        throw new ConnectorException("a standalone MongoDB server has no change stream",
+            "start mongod with --replSet rs0, and run rs.initiate()");
+    }
+
+    private static ConnectorConfig Translated(ConnectorConfig config)
+    {
+        var values = SourceSettings.All.All.ToDictionary(pair => pair.Key, pair => pair.Value.Default ?? "");
+        values["name"] = config.Name;
+        foreach (var (debezium, own) in Names)
+            values[debezium] = config.String(own);
+        return config.With(values);
+    }
+
+    private static string Renamed(string text) =>
+        Names.Aggregate(text, (result, name) => result.Replace(name.Debezium, name.Own, StringComparison.Ordinal));
+}
