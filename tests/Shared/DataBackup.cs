@@ -35,7 +35,7 @@ internal sealed class DataBackup : IDisposable
     public async Task RestoreTo(string directory, string name)
     {
         await ChildProcess.Run("", "rm", "-r", Path.Combine(directory, name));
-        await ChildProcess.Run("", "cp", "-a", Path.Combine(Copy, name), directory);
+        await ChildProcess.Run("", "cp", "-a", Path.Combine(Copy, name), Path.Combine(directory, name));
     }
 
     public void Dispose() => _folder.Delete(recursive: true);

@@ -20,7 +20,6 @@ public sealed class QuorumRecovery(KafkaCluster cluster)
     public async Task<IReadOnlyList<HostPort>> FindVotersAsync(CancellationToken cancellation = default)
     {
         const string Voters = "controller.quorum.voters";
-        const string Bootstrap = "controller.quorum.bootstrap.servers";
         var description = await cluster.DescribeAsync(cancellation);
         foreach (var broker in description.Brokers)
         {
@@ -28,7 +27,7 @@ public sealed class QuorumRecovery(KafkaCluster cluster)
             {
                 var settings = await cluster.Configs.DescribeAsync(
                     new ConfigResource(ConfigResourceType.Broker, $"{broker.Id}"), cancellation);
-                var entries = settings.Where(it => it.Name is Voters or Bootstrap)
+                var entries = settings.Where(it => it.Name == Voters)
                     .SelectMany(it => ConfigText.Items(it.Value ?? "")).ToList();
                 var isSingleNode = entries is [var only] && only.StartsWith($"{broker.Id}@", StringComparison.Ordinal);
                 return isSingleNode ? []

@@ -60,6 +60,13 @@ internal sealed partial class EtcdProcess
     public bool IsOutOfSpace =>
         Reason is { } reason && (reason.Contains("no space left") || reason.Contains("disk quota"));
 
+    /// <summary>
+    /// Whether etcd lacks entries that it has acknowledged to its leader, as after a return of its disk to a snapshot.
+    /// Read it after the exit.
+    /// </summary>
+    public bool HasLostEntries =>
+        Reason is { } reason && reason.Contains("tocommit(") && reason.Contains("out of range");
+
     /// <summary>The start of the command line that runs etcd.</summary>
     /// <exception cref="RefusedNodeException">A program is missing.</exception>
     public static string[] Command(string searchPath)

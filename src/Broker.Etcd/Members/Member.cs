@@ -12,6 +12,7 @@ namespace Millrace.Broker.Etcd.Members;
 /// it dies.
 /// <para>1. Its data is discarded only when etcd or the store says that it is removed, never by a node's own list.
 /// </para>
+/// <para>2. A member that has lost acknowledged entries never runs again, because it may have lost votes too.</para>
 /// </summary>
 internal sealed class Member : IDisposable
 {
@@ -86,6 +87,13 @@ internal sealed class Member : IDisposable
             if (process.WasRemoved || HasLeft)
             {
                 Discard();
+            }
+            else if (process.HasLostEntries)
+            {
+                _log("This voter's etcd data is older than what it has acknowledged, as after a return to a disk "
+                    + "snapshot. The data is moved aside, and the voter joins again.");
+                _folder.MoveDataAside();
+                Watch.Reset();
             }
             else
             {

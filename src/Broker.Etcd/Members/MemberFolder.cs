@@ -103,14 +103,11 @@ internal sealed partial class MemberFolder : IDisposable
             Directory.Delete($"{Path}/{Data}", recursive: true);
     }
 
-    public void Dispose()
-    {
-        _handle.Dispose();
-        _disk.CloseIdle();
-    }
-
-    /// <summary>Only the latest former data is kept, because the node's own log has the same metadata.</summary>
-    private void MoveDataAside()
+    /// <summary>
+    /// Like <see cref="Discard"/>, but keeps the data. Only the latest former data is kept, because the node's own log
+    /// has the same metadata.
+    /// </summary>
+    public void MoveDataAside()
     {
         var aside = $"{Path}/{Data}-replaced";
         if (HasLog)
@@ -123,6 +120,12 @@ internal sealed partial class MemberFolder : IDisposable
         Discard();
         _disk.Delete(Restarts.WithoutEtcd);
         _disk.FlushDirectory(".");
+    }
+
+    public void Dispose()
+    {
+        _handle.Dispose();
+        _disk.CloseIdle();
     }
 
     private void RecordOrigin()

@@ -9,6 +9,7 @@ namespace Millrace.Integration.Cluster;
 public sealed class RecoveryTests
 {
     private const StringComparison Ordinal = StringComparison.Ordinal;
+    private const string EtcdData = "__cluster_metadata-0/etcd/data";
 
     [Fact]
     public async Task ALostMajorityIsRebuiltFromTheSurvivor()
@@ -99,6 +100,37 @@ public sealed class RecoveryTests
         load.AssertAllAreIn(cluster.Bootstrap);
     }
 
+    [Fact(Explicit = true)]
+    public async Task LostControllersAreRebuiltFromABrokerWhileAnotherIsDown()
+    {
+        await using var cluster = new MillraceCluster();
+        var controllers = cluster.Nodes.ToList();
+        controllers.ForEach(node => node.Settings["process.roles"] = "controller");
+        var broker = cluster.AddBroker(4);
+        var absent = cluster.AddBroker(5);
+        string[] atBroker = ["--bootstrap", broker.Bootstrap];
+        await cluster.StartAll();
+        await Run(cluster, 0, ["topic", "create", "t", "-p", "2", "-r", "2", .. atBroker]);
+        using var load = new NumberedLoad(broker.Bootstrap, "t", 2);
+        await load.Advance();
+        await load.Stop();
+        await Task.WhenAll(cluster.Nodes.Select(node => node.Terminate()));
+        controllers.ForEach(node => node.Wipe());
+
+        var started = Task.WhenAll(controllers.Append(broker).Select(node => node.Start()));
+        string[] atVoter = ["--bootstrap-controller", cluster.Voters.Split('@')[^1]];
+        await AwaitStep(cluster, "waits for node 5,", [.. atVoter, .. atBroker]);
+        await Run(cluster, null, ["cluster", "recover", "--execute", .. atVoter, .. atBroker]);
+        await started;
+
+        string[] blind = ["cluster", "recover", "--execute", "-o", "json", "--bootstrap", absent.Bootstrap, .. atVoter];
+        Assert.Contains("not_inspected", await Run(cluster, 1, blind), Ordinal);
+        Assert.Contains("t-0", await Run(cluster, 0, ["cluster", "recover", .. atBroker]), Ordinal);
+        await absent.Start();
+        await Run(cluster, 0, ["cluster", "status", "--wait", "100", .. atBroker]);
+        load.AssertAllAreIn(broker.Bootstrap);
+    }
+
     [Fact]
     public async Task ANodeStartsAgainAfterItsMasterKeyIsLost()
     {
@@ -130,22 +162,26 @@ public sealed class RecoveryTests
         }
     }
 
-    [Fact(Explicit = true)]
-    public async Task ARestoredEtcdMemberIsReplaced()
+    /// <summary>A snapshot of a disk keeps the member's folder itself, so only etcd notices it.</summary>
+    [Theory(Explicit = true)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ARestoredEtcdMemberIsReplaced(bool isDiskSnapshot)
     {
         await using var cluster = await MillraceCluster.Start();
         var restored = cluster[3];
         await restored.Terminate();
         using var backup = await DataBackup.Of(restored.Data);
         await restored.Start();
+        await Run(cluster, 0, "cluster", "status", "--wait", "100");
         await Run(cluster, 0, "topic", "create", "later");
         await restored.Terminate();
-        await backup.RestoreTo(restored.Data);
+        await (isDiskSnapshot ? backup.RestoreTo(restored.Data, EtcdData) : backup.RestoreTo(restored.Data));
 
         await restored.Start();
 
-        Assert.True(Directory.Exists(Path.Combine(restored.Data, "__cluster_metadata-0", "etcd", "data-replaced")));
         await Poll.Until(() => restored.Process.Errors.Contains("as a new etcd member", Ordinal), () => cluster.Errors);
+        Assert.True(Directory.Exists(Path.Combine(restored.Data, $"{EtcdData}-replaced")));
         await Run(cluster, 0, "cluster", "status", "--wait", "100");
         await cluster[1].Kill();
         await Run(cluster, 0, "topic", "create", "with-its-vote", "-r", "2");
@@ -191,10 +227,11 @@ public sealed class RecoveryTests
         return JsonNode.Parse(output[..(output.LastIndexOf('}') + 1)])!;
     }
 
-    /// <summary>Runs a command against node 3, and returns its output and errors.</summary>
+    /// <summary>Runs a command, by default against node 3, and returns its output and errors.</summary>
     private static async Task<string> Run(MillraceCluster cluster, int? exitCode, params string[] arguments)
     {
-        await using var command = MillraceServer.Run([.. arguments, "--bootstrap", cluster[3].Bootstrap]);
+        await using var command = MillraceServer.Run(
+            arguments.Contains("--bootstrap") ? arguments : [.. arguments, "--bootstrap", cluster[3].Bootstrap]);
         using var deadline = ChildProcess.Deadline();
         var output = await command.Output.ReadToEndAsync(deadline.Token);
         var code = await command.Exit(deadline.Token);
