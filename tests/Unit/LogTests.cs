@@ -39,6 +39,13 @@ public sealed class LogTests
         clock.Seconds++;
         limit.Pass("it goes on");
         Assert.Equal(["Suppressed 80 more lines like: {} sends garbage", "it goes on"], written[21..]);
+
+        written.Clear();
+        foreach (var name in Enumerable.Repeat("no_key", 25).Append("sync_binlog"))
+            limit.Pass($"{name.As("finding")}: {written.Count}");
+        clock.Seconds++;
+        limit.Pass("it goes on");
+        Assert.Equal(["sync_binlog: 20", "Suppressed 5 more lines like: no_key: {}", "it goes on"], written[20..]);
     }
 
     [Fact]

@@ -35,7 +35,7 @@ internal sealed class NoticeLimit(Action<Notice> log, TimeProvider clock)
                 _second = clock.GetTimestamp();
             }
 
-            var own = _counts.Count < MaxKinds ? notice.Kind : "";
+            var own = _counts.Count < MaxKinds ? KindOf(notice) : "";
             isLeftOut = ++CollectionsMarshal.GetValueRefOrAddDefault(_counts, own, out _) > MaxPerKind;
         }
 
@@ -44,4 +44,9 @@ internal sealed class NoticeLimit(Action<Notice> log, TimeProvider clock)
         if (!isLeftOut)
             log(notice);
     }
+
+    /// <summary>All findings have one text, which begins with their name, so each name is a kind of its own.</summary>
+    private static string KindOf(Notice notice) => notice.Kind.StartsWith("{}", StringComparison.Ordinal)
+        && notice.Values.FirstOrDefault(value => value.Key == "finding").Value is { } name
+            ? $"{name}{notice.Kind[2..]}" : notice.Kind;
 }
