@@ -11,11 +11,21 @@ namespace Millrace.Connect.Capture.Model;
 /// </summary>
 internal interface ISourceDatabase : IAsyncDisposable
 {
+    /// <summary>The name of the finding of <see cref="CheckReplicationAsync"/>.</summary>
+    const string ReplicaStopped = "replica_stopped";
+
     /// <summary>Every table that the user can see, captured or not, except the system's.</summary>
     Task<IReadOnlyList<SourceTable>> TablesAsync(CancellationToken cancellation);
 
     /// <summary>Checks the server's settings and the user's privileges. Changes nothing.</summary>
     Task<IReadOnlyList<Finding>> CheckAsync(IReadOnlyList<SourceTable> captured, CancellationToken cancellation);
+
+    /// <summary>Reports a server that no longer gets the changes of its own source. Runs every few seconds.</summary>
+    Task<Finding?> CheckReplicationAsync(CancellationToken cancellation) => Task.FromResult<Finding?>(null);
+
+    /// <summary>Searches the log for where the properties let a first start without a snapshot begin; null for its end.
+    /// </summary>
+    Task<FirstStart?> FindEarlierStartAsync(CancellationToken cancellation) => Task.FromResult<FirstStart?>(null);
 
     /// <summary>
     /// A position after every transaction that a query has seen so far. The stream must reach it without further writes
@@ -59,6 +69,9 @@ internal interface ISourceDatabase : IAsyncDisposable
 /// <param name="Position">Everything before it is in the topics.</param>
 /// <param name="State">What the source stored with the position; null if nothing, as after Debezium.</param>
 internal sealed record StreamStart(LogPosition Position, JsonNode? State);
+
+/// <summary>A position for a connector that has none, and the source's state there.</summary>
+internal sealed record FirstStart(LogPosition Position, ISourceOffset? State);
 
 /// <summary>The tables as they were at one position of the log.</summary>
 internal interface ISnapshotView : IAsyncDisposable
@@ -123,7 +136,7 @@ internal interface IChangeOutput
     /// <summary>Reports in the open transaction that a table is dropped, so a resync need not find it.</summary>
     void Dropped(string table);
 
-    /// <summary>Reports DDL in the open transaction. A chunk that was read before it is read again.</summary>
+    /// <summary>Reports DDL in the open transaction. An open chunk is read again, and the checks run.</summary>
     void SchemaChanged();
 
     /// <summary>Reports DDL that may change the order of a table's key. Its unfinished snapshots start over.</summary>

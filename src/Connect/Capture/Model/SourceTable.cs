@@ -22,6 +22,8 @@ internal sealed record SourceTable(string Schema, string Name) : IRuleTable
     /// <summary>The columns that are nullable and have a default.</summary>
     public IReadOnlyList<string> NullableWithDefault { get; init; } = [];
 
+    public IReadOnlyList<string> Originals { get; init; } = [];
+
     /// <summary>The database's estimate; null if it has none.</summary>
     public long? Rows { get; init; }
 

@@ -56,11 +56,18 @@ internal sealed class TableRules
     /// <summary>Receives a hint about a rule that does not do what it says.</summary>
     public Action<Finding> Found { get; init; } = _ => { };
 
+    /// <summary>Whether the database takes a table's name in any case. The source sets it when it connects.</summary>
+    public bool IgnoresCase { get; set; }
+
+    /// <summary>Compares a table's name with one that a property spells out.</summary>
+    public StringComparer Names => IgnoresCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+
     public void Add(string table) => _added = _added.Add(table);
 
     public bool Includes(string schema, string table) => Includes(new SourceTable(schema, table));
 
     public bool Includes(SourceTable table) => _added.Contains(table.FullName)
+        || (IgnoresCase && _added.Contains(table.FullName, Names))
         || (Passes(table.Schema, _lists[0], _lists[1]) && Passes(table.RuleName, _lists[2], _lists[3])
             && (!table.IsUnlogged || _lists[2].Count > 0));
 

@@ -38,5 +38,5 @@ internal sealed record ColumnRule(ColumnRuleKind Kind, string Property, IReadOnl
 internal readonly record struct RuleColumn(IEnumerable<string> Names, IEnumerable<string> Aliases)
 {
     public static RuleColumn Of(IRuleTable table, string column) =>
-        new(table.RuleNames.Select(name => $"{name}.{column}"), []);
+        new(table.RuleNames.Concat(table.Originals).Select(name => $"{name}.{column}"), []);
 }

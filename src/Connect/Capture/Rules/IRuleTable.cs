@@ -13,6 +13,9 @@ internal interface IRuleTable
     /// <summary>The names by which a rule can select the table, its own first.</summary>
     IEnumerable<string> RuleNames { get; }
 
+    /// <summary>The tables that this one is a working copy of, whose column rules also apply to it.</summary>
+    IReadOnlyList<string> Originals => [];
+
     /// <summary>The table's topic under a naming, before any routing.</summary>
     string NameUnder(TopicNaming naming);
 

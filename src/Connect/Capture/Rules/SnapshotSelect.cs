@@ -8,9 +8,11 @@ internal static class SnapshotSelect
     public const string Prefix = "snapshot.select.statement.overrides.";
 
     /// <summary>The user's own SELECT, or null.</summary>
-    public static string? Override(ConnectorConfig config, IRuleTable table) =>
+    public static string? Override(ConnectorConfig config, IRuleTable table, bool ignoresCase = false) =>
         config.All.GetValueOrDefault(Prefix + table.FullName)
-        ?? config.All.GetValueOrDefault(Prefix + table.RuleNames.First());
+        ?? config.All.GetValueOrDefault(Prefix + table.RuleNames.First())
+        ?? (ignoresCase ? config.Family(Prefix).FirstOrDefault(
+            it => it.Key.Equals(Prefix + table.FullName, StringComparison.OrdinalIgnoreCase)).Value : null);
 
     /// <summary>Returns a test of whether snapshot.include.collection.list lets a table's rows be read.</summary>
     public static Func<IRuleTable, bool> Included(ConnectorConfig config)

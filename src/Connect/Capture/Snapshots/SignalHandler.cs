@@ -22,13 +22,16 @@ internal abstract class SignalHandler(
 
     protected SnapshotNotices Notices => notices;
 
+    /// <summary>Compares the names of tables.</summary>
+    protected virtual StringComparison Comparison => StringComparison.Ordinal;
+
     public bool TryTake([NotNullWhen(true)] out Signal? signal) => arrived.TryTake(out signal);
 
     /// <summary>A row that is inserted into the signal table is a signal.</summary>
     public void Changed(TableSchema table, RowChange change)
     {
         if (_table.Length == 0 || change.Operation != Operation.Create || change.After.Count < 3 || table.HasOwnEnvelope
-            || !_table.EndsWith(table.Table, StringComparison.Ordinal) || _table != $"{table.Schema}.{table.Table}")
+            || !_table.EndsWith(table.Table, Comparison) || !_table.Equals($"{table.Schema}.{table.Table}", Comparison))
             return;
         var (id, type, data) = (Text(0), Text(1), Text(2));
         if (Signal.ParseData(data) is { } parsed)

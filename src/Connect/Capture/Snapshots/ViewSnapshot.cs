@@ -50,7 +50,7 @@ internal sealed class ViewSnapshot(CaptureContext context, ISnapshotView view, C
             (table, new TableSnapshot(table.FullName, InitialSignal)
             {
                 IsAttach = true,
-                Select = SnapshotSelect.Override(context.Config, table),
+                Select = SnapshotSelect.Override(context.Config, table, context.Source.Tables.IgnoresCase),
                 Filter = context.Kind.SnapshotFilter(context.Config, table),
             }));
 

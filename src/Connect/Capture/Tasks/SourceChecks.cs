@@ -66,8 +66,13 @@ internal sealed class SourceChecks(SourceContext context)
         foreach (var rule in _rules.Keys.Rules.Except(captured.Select(_rules.Keys.RuleOf)))
             yield return Hint("pattern_without_table",
                 $"'{rule!.Table}' in {RecordKeys.Property} sets the key of no captured table", remedy);
+        foreach (var name in context.Config.Family(SnapshotSelect.Prefix)
+            .Select(it => it.Key[SnapshotSelect.Prefix.Length..])
+            .Except(captured.SelectMany(table => table.RuleNames.Append(table.FullName)), _rules.Names))
+            yield return Hint("pattern_without_table", $"snapshot.select.statement.overrides names {name}, which is no "
+                + "captured table, so its query is not used", $"spell the name as the database does{example}");
         if (context.Config.String("signal.data.collection") is { Length: > 0 } signals
-            && !all.Any(table => table.FullName == signals))
+            && !all.Any(table => _rules.Names.Equals(table.FullName, signals)))
             yield return Hint("signal_table", $"signal.data.collection names {signals}, which does not exist",
                 "create it with id, type and data, or correct the name");
     }

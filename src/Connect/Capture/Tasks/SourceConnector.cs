@@ -12,6 +12,8 @@ internal sealed class SourceConnector(
     SourceKind kind, ConnectorConfig config, string bootstrapServers, Action<Notice> log)
     : CaptureConnector(config, bootstrapServers, new SourceProgress(), log)
 {
+    private const int WatchesPerCheck = 5;
+
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WatchBackoff = TimeSpan.FromSeconds(5);
@@ -37,8 +39,13 @@ internal sealed class SourceConnector(
             try
             {
                 await using var database = await kind.OpenAsync(kind.ContextOf(Config), cancellation);
-                for (; ; await Task.Delay(WatchInterval, cancellation))
+                for (var count = 0L; ; await Task.Delay(WatchInterval, cancellation))
+                {
                     Own.Watched(await database.EndAsync(cancellation));
+                    if (count++ % WatchesPerCheck == 0)
+                        Progress.Findings.Replace(finding => finding.Name == ISourceDatabase.ReplicaStopped,
+                            await database.CheckReplicationAsync(cancellation) is { } stopped ? [stopped] : [], Log);
+                }
             }
             catch (Exception) when (!cancellation.IsCancellationRequested)
             {
@@ -84,11 +91,11 @@ internal sealed class SourceConnector(
             throw new ConnectorException(errors);
         if (found.FindAll(f => f.Severity == Severity.Wait) is { Count: > 0 } obstacles)
             throw new NotReadyException(new ConnectorException(obstacles).Message);
-        if (offsets.Position.AsSpan().IndexOf("\"incremental_snapshot_collections\""u8) >= 0)
-            found.Add(new Finding("snapshot_not_continued", "Debezium had not finished an incremental snapshot, and it "
-                + "is not continued", $"request it again: millrace cdc snapshot {Config.Name} TABLE")
-            { Severity = Severity.Hint });
         Progress.Findings.Start(found, Log);
+        if (offsets.Position.AsSpan().IndexOf("\"incremental_snapshot_collections\""u8) >= 0)
+            Progress.Findings.Add(new Finding("snapshot_not_continued", "Debezium had not finished an incremental "
+                + "snapshot, and it is not continued", $"request it again: millrace cdc snapshot {Config.Name} TABLE")
+            { Severity = Severity.Hint }, Log);
         var topics = captured.DistinctBy(source.Tables.TopicOf).ToDictionary(source.Tables.TopicOf, t => t.FullName);
         Progress.Capture(topics, output.Writer.Pending);
         var start = await new SourceStart(context, database, captured) { KnownGap = _gap, IsRetry = _hasStarted }
@@ -99,7 +106,7 @@ internal sealed class SourceConnector(
         using var stream = new SourceStream(context, start, Signals);
         try
         {
-            await stream.RunAsync(database, start.Start, cancellation);
+            await stream.RunAsync(database, start.Start, found, cancellation);
         }
         finally
         {

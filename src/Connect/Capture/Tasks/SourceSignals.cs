@@ -13,6 +13,9 @@ internal sealed class SourceSignals(CaptureContext context, StreamHead head, Sig
 
     public bool HasStreamed => _streamed.Count > 0;
 
+    protected override StringComparison Comparison =>
+        context.Source.Tables.IgnoresCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
+
     public override void Add(Signal signal) => _streamed.Enqueue(signal);
 
     /// <summary>Applies the waiting signals, and stores their effect with the position after them.</summary>

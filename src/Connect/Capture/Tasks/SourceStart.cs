@@ -72,14 +72,19 @@ internal sealed class SourceStart(CaptureContext context, ISourceDatabase databa
         var readsRows = _mode != "no_data";
         context.Progress.Enter(ConnectorState.Snapshot);
         await Task.Delay(readsRows ? _config.Int("snapshot.delay.ms") : 0, cancellation);
+        if (!readsRows && await database.FindEarlierStartAsync(cancellation) is { } earlier)
+        {
+            await SkippedAsync(cancellation);
+            return new CaptureOffset(earlier.Position, SnapshotQueue.Empty, new CaptureState(earlier.State, Lists));
+        }
+
         await using var view = await database.OpenViewAsync(readsRows ? _readers : 0, null, cancellation);
         var start = new CaptureOffset(view.Position, SnapshotQueue.Empty, new CaptureState(view.State, Lists));
         await view.DescribeAsync(
             context.NewPublisher(context.Kind.NewSourceBlock(_config, view.Position), context.Writer), cancellation);
         if (!readsRows)
         {
-            await new SnapshotReport(context.Notifications, context.Progress, context.Source.Log)
-                .SkippedAsync(cancellation);
+            await SkippedAsync(cancellation);
             return start with { Log = context.Kind.FirstPosition(_config) ?? start.Log };
         }
 
@@ -89,6 +94,10 @@ internal sealed class SourceStart(CaptureContext context, ISourceDatabase databa
         return await new ViewSnapshot(context, view, start)
             .RunAsync(ViewSnapshot.Initial(context, tables), cancellation);
     }
+
+    private async Task SkippedAsync(CancellationToken cancellation) =>
+        await new SnapshotReport(context.Notifications, context.Progress, context.Source.Log)
+            .SkippedAsync(cancellation);
 
     private async Task<CaptureOffset> ResumeAsync(CaptureOffset stored, CancellationToken cancellation)
     {

@@ -7,8 +7,8 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Capture.Tasks;
 
 /// <summary>
-/// Runs a source's stream, and beside it the incremental snapshots, signals and heartbeats, until one of them fails or
-/// the connector stops.
+/// Runs a source's stream, and beside it the incremental snapshots, signals, heartbeats and checks, until one of them
+/// fails or the connector stops.
 /// </summary>
 internal sealed class SourceStream : IDisposable
 {
@@ -32,7 +32,12 @@ internal sealed class SourceStream : IDisposable
         _heartbeatMs = context.Config.Int("heartbeat.interval.ms");
     }
 
-    public async Task RunAsync(ISourceDatabase database, StreamStart start, CancellationToken cancellation)
+    /// <param name="database">The source.</param>
+    /// <param name="start">Where the stream starts.</param>
+    /// <param name="found">The findings of the start's checks.</param>
+    /// <param name="cancellation">Stops the stream.</param>
+    public async Task RunAsync(
+        ISourceDatabase database, StreamStart start, IReadOnlyList<Finding> found, CancellationToken cancellation)
     {
         var (config, log) = (_context.Config, _context.Source.Log);
         var channels = config.List("signal.enabled.channels");
@@ -49,6 +54,7 @@ internal sealed class SourceStream : IDisposable
             BesideAsync(snapshot.RunAsync, stop.Token),
             BesideAsync(TickAsync, stop.Token),
             BesideAsync(HeartbeatActionAsync, stop.Token),
+            BesideAsync(new RepeatedChecks(_context, _head, found).RunAsync, stop.Token),
         ];
         var first = await Task.WhenAny(tasks);
         await stop.CancelAsync();
