@@ -1,9 +1,11 @@
 using Millrace.Connect.Capture.Model;
 using Millrace.Connect.MySql.Checks;
+using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
+using Millrace.Connect.MySql.Sessions.Io;
 using Millrace.Connect.MySql.Snapshots;
 using Millrace.Connect.MySql.Streaming;
 
@@ -21,11 +23,11 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
     public async Task<IReadOnlyList<SourceTable>> TablesAsync(CancellationToken cancellation)
     {
         var tables = await server.QueryAsync("SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_ROWS, DATA_LENGTH FROM "
-            + $"information_schema.TABLES WHERE {OfUsers} AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') "
-            + "ORDER BY 1, 2", cancellation);
+            + $"information_schema.TABLES WHERE {OfUsers} AND {CatalogReader.HasRows} ORDER BY 1, 2", cancellation);
         var columns = (await server.QueryAsync("SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, IS_NULLABLE, "
-            + $"COLUMN_DEFAULT FROM information_schema.COLUMNS WHERE {OfUsers} ORDER BY ORDINAL_POSITION",
-            cancellation)).ToLookup(row => (row[0], row[1]));
+            + $"COLUMN_DEFAULT, {(server.IsMariaDb ? "GENERATION_EXPRESSION" : "NULL")} "
+            + $"FROM information_schema.COLUMNS WHERE {OfUsers} ORDER BY ORDINAL_POSITION", cancellation))
+            .ToLookup(row => (row[0], row[1]));
         var indexes = (await server.QueryAsync("SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, COLUMN_NAME, NULLABLE, "
             + $"SEQ_IN_INDEX FROM information_schema.STATISTICS WHERE {OfUsers} AND NON_UNIQUE = 0", cancellation))
             .ToLookup(row => (row[0], row[1]));
@@ -34,7 +36,9 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
             Key = [.. indexes[(row[0], row[1])].GroupBy(part => part[2])
                 .OrderByDescending(index => index.Key == IndexDefinition.Primary)
                 .FirstOrDefault(index => index.All(part => part[3] is not null && part[4] != "YES"))
-                ?.OrderBy(part => Server.Number(part[5])).Select(part => part[3]!) ?? []],
+                ?.OrderBy(part => Server.Number(part[5])).Select(part => part[3]!)
+                .Except(columns[(row[0], row[1])].Where(it => it[5] == "ROW END").Select(it => it[2]!)) ?? []],
+            Originals = TableSchemas.OriginalsOf(new TableName(row[0]!, row[1]!)),
             Columns = [.. columns[(row[0], row[1])].Select(column => column[2]!)],
             NullableWithDefault = [.. columns[(row[0], row[1])] // MariaDB reports a missing default as the word NULL
                 .Where(column => column[3] == "YES" && column[4] is not (null or "NULL")).Select(column => column[2]!)],
@@ -49,6 +53,16 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
 
     public async Task<LogPosition> EndAsync(CancellationToken cancellation) => await server.EndAsync(cancellation);
 
+    public Task<Finding?> CheckReplicationAsync(CancellationToken cancellation) =>
+        Replication.CheckAsync(server, cancellation);
+
+    public async Task<FirstStart?> FindEarlierStartAsync(CancellationToken cancellation)
+    {
+        var time = MySqlProperties.StartTimeOf(server.Context.Config);
+        return time is null && !MySqlProperties.ReadsWholeBinlog(server.Context.Config) ? null
+            : await new EarlierStart(server, (await SchemasAsync(cancellation)).Types).FindAsync(time, cancellation);
+    }
+
     public async Task<IReadOnlyList<LogGap>> GapsAsync(
         StreamStart start, IReadOnlyList<SourceTable> captured, CancellationToken cancellation) =>
         await Gaps.FindAsync(server, (BinlogPosition)start.Position, cancellation) is { } gap ? [gap] : [];
@@ -58,7 +72,7 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
         if (published is BinlogPosition position)
             await Visibility.WaitAsync(server, position, cancellation);
         var names = await server.QueryAsync("SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE "
-            + $"{OfUsers} AND TABLE_TYPE = 'BASE TABLE'", cancellation);
+            + $"{OfUsers} AND {CatalogReader.HasRows}", cancellation);
         var captured = names.Select(row => new TableName(row[0]!, row[1]!)).Where(new CatalogReader(server).IsCaptured);
         var view = new SnapshotView(await SchemasAsync(cancellation));
         try
@@ -86,12 +100,24 @@ internal sealed class MySqlDatabase(Server server, string connector) : ISourceDa
             isVisible || query.Limit is null ? "" : " LOCK IN SHARE MODE", cancellation);
     }
 
-    public Task ExecuteAsync(string sql, CancellationToken cancellation) => server.QueryAsync(sql, cancellation);
+    /// <summary>The heartbeat has a connection of its own, which can keep a client's settings.</summary>
+    public async Task ExecuteAsync(string sql, CancellationToken cancellation)
+    {
+        await server.QueryAsync(server.Client.Statement, cancellation);
+        await server.QueryAsync(sql, cancellation);
+    }
 
     public async Task StreamAsync(StreamStart start, IChangeOutput output, CancellationToken cancellation)
     {
         using var stream = new ChangeStream(await SchemasAsync(cancellation), start, output);
-        await stream.RunAsync(cancellation);
+        try
+        {
+            await stream.RunAsync(cancellation);
+        }
+        catch (MySqlServerException e) when (Gaps.Of(e) is { } gap)
+        {
+            throw new LogGapException(gap, e);
+        }
     }
 
     public async ValueTask DisposeAsync()

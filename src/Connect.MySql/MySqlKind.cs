@@ -30,8 +30,12 @@ internal sealed class MySqlKind(string product, string connectorClass) : SourceK
     public override SourceBlock NewSourceBlock(ConnectorConfig config, LogPosition at) =>
         new BinlogSource(config, _name) { Origin = new(((BinlogPosition)at).File, ((BinlogPosition)at).Offset) };
 
-    public override async Task<ISourceDatabase> OpenAsync(SourceContext context, CancellationToken cancellation) =>
-        new MySqlDatabase(await Server.OpenAsync(context, cancellation), _name);
+    public override async Task<ISourceDatabase> OpenAsync(SourceContext context, CancellationToken cancellation)
+    {
+        var server = await Server.OpenAsync(context, cancellation);
+        context.Tables.IgnoresCase = server.Setting("lower_case_table_names") != "0";
+        return new MySqlDatabase(server, _name);
+    }
 
     public override ConnectorException? Explain(Exception error, ConnectorConfig config)
     {
@@ -45,6 +49,8 @@ internal sealed class MySqlKind(string product, string connectorClass) : SourceK
             1044 or 1142 or 1143 or 1227 => "GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "
                 + $"the user {config.String("database.user")}",
             _ when HasSameId(server) => "give each connector and replica its own database.server.id, or remove it",
+            _ when Gaps.Of(server) is { Name: "gtid_mode_changed" } =>
+                "set gtid_mode to ON_PERMISSIVE or OFF_PERMISSIVE until the connector has read these transactions",
             Gaps.CannotSendBinlog => "check the binlog with mysqlbinlog; if it is damaged, delete the connector's "
                 + "offsets to take a new snapshot",
             _ => $"see {product}'s documentation of error {server.Code}",

@@ -88,6 +88,10 @@ internal sealed class BinlogEvent
     /// <summary>Query.</summary>
     public uint ThreadId { get; set; }
 
+    /// <summary>Query: whether the header says that the statement depends on its session, as with a temporary table.
+    /// </summary>
+    public bool UsesTemporaryTable => (Bytes.Span[17] & 0x04) != 0;
+
     /// <summary>Query: the error with which the statement ended after it had changed something; 0 if none.</summary>
     public int ErrorCode { get; set; }
 

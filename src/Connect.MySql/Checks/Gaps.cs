@@ -32,7 +32,25 @@ internal static class Gaps
             if (file is null && !usesGtids)
                 return new LogGap("binlog_purged", $"the binlog file of the position {position} has been purged");
         }
-        return server.IsMariaDb && usesGtids ? await TryAsync(server, position, cancellation) : null;
+        var mayBeRefused = server.IsMariaDb ? usesGtids : server.HasGtids != (position.Gtids is not null);
+        return mayBeRefused ? await TryAsync(server, position, cancellation) : null;
+    }
+
+    /// <summary>The gap behind the server's refusal to send more of its binlog; null if a new position cannot help.
+    /// </summary>
+    public static LogGap? Of(MySqlServerException error)
+    {
+        if (error.Code != CannotSendBinlog)
+            return null;
+        if (Mentions("Cannot replicate anonymous", "Cannot replicate GTID"))
+            return new LogGap("gtid_mode_changed", "the server does not send the transactions from before gtid_mode "
+                + "was changed; it does with gtid_mode=ON_PERMISSIVE or OFF_PERMISSIVE, until the connector has read "
+                + $"them. It reports: {error.Message}");
+        return !Mentions("truncated", "bogus", "corrupt", "crc", "max_allowed_packet", "impossible position") ? null
+            : new LogGap("binlog_damaged", $"the server cannot read its binlog after the position: {error.Message}");
+
+        bool Mentions(params string[] texts) =>
+            texts.Any(text => error.Message.Contains(text, StringComparison.OrdinalIgnoreCase));
     }
 
     private static async Task<LogGap?> FindInGtidsAsync(
@@ -58,20 +76,26 @@ internal static class Gaps
             ? new LogGap("binlog_purged", $"the transactions {missed} have been purged from the binlog") : null;
     }
 
-    /// <summary>MariaDB does not list what it has purged, but refuses to start after it.</summary>
+    /// <summary>
+    /// MariaDB does not list what it has purged, but refuses to start after it. MySQL refuses the first transaction
+    /// that does not fit its gtid_mode.
+    /// </summary>
     private static async Task<LogGap?> TryAsync(Server server, BinlogPosition position, CancellationToken cancellation)
     {
         try
         {
-            await using var events = server.ScanAsync(position, cancellation).GetAsyncEnumerator(cancellation);
-            await events.MoveNextAsync();
+            await foreach (var next in server.ScanAsync(position, cancellation))
+            {
+                if (server.IsMariaDb || next.Kind == EventKind.Gtid)
+                    break;
+            }
             return null;
         }
         catch (MySqlServerException e) when (e.Code == CannotSendBinlog)
         {
-            return new LogGap(
+            return Of(e) ?? new LogGap(
                 e.Message.Contains("purged", StringComparison.Ordinal) ? "binlog_purged" : "transactions_lost",
-                $"the binlog does not continue after {position.Gtids}: {e.Message}");
+                $"the binlog does not continue after {position.Gtids?.ToString() ?? position.Describe()}: {e.Message}");
         }
     }
 }

@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Capture.Model;
 using Millrace.Connect.MySql.Ddl;
-using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions.Io;
@@ -25,6 +24,8 @@ internal sealed partial class Preflight(Server server)
         _account = at < 0 ? user : $"{TableName.Quote(user[..at])}@{TableName.Quote(user[(at + 1)..])}";
         CheckSettings();
         await CheckReplicationAsync(cancellation);
+        if (await Replication.CheckAsync(server, cancellation) is { } stopped)
+            _found.Add(stopped);
         if (server.Setting("log_bin") == "ON")
             await CheckBinlogAsync(captured, cancellation);
         await CheckDatabasesAsync(cancellation);
@@ -199,8 +200,16 @@ internal sealed partial class Preflight(Server server)
         var table = CatalogReader.Parse(server, name, sql);
         if (table.Unknown is { } reason)
             Error("table_definition", $"cannot capture {name}: {reason}", $"add {name} to table.exclude.list");
-        if (table.IsVersioned)
-            _found.Add(TableSchemas.Versioned(name.ToString()));
+        if (table.Columns.Any(column => column is { IsRowEnd: true, Type: "bigint" }))
+            Error("system_versioning", $"{name} is versioned by transaction IDs, so MariaDB logs its changes as "
+                + "statements, without their rows", $"add {name} to table.exclude.list");
+        if (OldFraction().IsMatch(sql))
+            _found.Add(new Finding("temporal_format", $"{name} has fractions of seconds in the format of MariaDB 5.3, "
+                + "whose row events cannot be read",
+                $"SET GLOBAL mysql56_temporal_format = ON; ALTER TABLE {name.Quoted()} FORCE;")
+            {
+                Severity = server.Context.Config.String("gap.policy") == "resync" ? Severity.Hint : Severity.Error,
+            });
         if (Engine().Match(sql) is { Success: true, Groups: [_, { Value: not ("InnoDB" or "ROCKSDB") } engine] })
             Hint("storage_engine", $"{name} uses {engine}, which has no snapshots, so changes during the initial "
                 + "snapshot may appear twice", $"ALTER TABLE {name.Quoted()} ENGINE=InnoDB;");
@@ -212,6 +221,9 @@ internal sealed partial class Preflight(Server server)
             Hint("enum_label", $"a label of {name}.{column.Name} has a question mark. If the server shows it in place "
                 + "of a character such as an emoji, streamed events do too", "change the column to VARCHAR");
     }
+
+    [GeneratedRegex(@"\([1-6]\) /\* mariadb-5\.3 \*/")]
+    private static partial Regex OldFraction();
 
     [GeneratedRegex(@"^GRANT .*\b(SELECT|ALL PRIVILEGES)\b.* ON ")]
     private static partial Regex ReadGrant();

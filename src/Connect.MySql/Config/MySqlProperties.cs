@@ -1,3 +1,4 @@
+using System.Globalization;
 using Millrace.Connect.Capture.Config;
 using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
@@ -9,9 +10,9 @@ namespace Millrace.Connect.MySql.Config;
 internal static class MySqlProperties
 {
     public const string OnlyCapturedTables = "schema.history.internal.store.only.captured.tables.ddl";
+    public const string StartTime = "binlog.start.time";
 
     private const string Java = "it is for a Java process";
-    private const string Utc = "TIMESTAMP values are read in UTC, and other times have no zone";
     private const string Never = "an event that is not understood always stops the connector";
 
     private static readonly Dictionary<string, string> Ignored = new()
@@ -19,18 +20,10 @@ internal static class MySqlProperties
         ["binlog.buffer.size"] = "transactions are always published after their commit",
         ["connect.keep.alive"] = "a lost connection is always opened again",
         ["connect.keep.alive.interval.ms"] = "a lost connection is always opened again",
-        ["database.allowPublicKeyRetrieval"] = "the server's key is requested when a login needs it",
-        ["database.characterEncoding"] = "text is read in each column's character set",
-        ["database.connectionTimeZone"] = Utc,
         ["database.dbname"] = "database.include.list chooses the databases",
-        ["database.initial.statements"] = "the connector sets up its own sessions",
         ["database.jdbc.driver"] = Java,
         ["database.protocol"] = Java,
         ["database.server.id.offset"] = "one connection reads the binlog",
-        ["database.serverTimezone"] = Utc,
-        ["driver.allowPublicKeyRetrieval"] = "the server's key is requested when a login needs it",
-        ["driver.connectionTimeZone"] = Utc,
-        ["driver.serverTimezone"] = Utc,
         ["connector.adapter"] = "the server's product is detected",
         ["event.deserialization.failure.handling.mode"] = Never,
         ["gtid.new.channel.position"] = "a new GTID source is always read from its start",
@@ -53,7 +46,9 @@ internal static class MySqlProperties
                 ["database.history.store.only.captured.tables.ddl"] = OnlyCapturedTables,
                 ["database.history.store.only.monitored.tables.ddl"] = OnlyCapturedTables,
             },
+            IsFamily = DriverProperties.IsKnown,
             Owns = BooleanColumns.Owns,
+            Derive = DriverProperties.Derive,
             Check = (config, report) =>
             {
                 _ = new BooleanColumns(config);
@@ -63,8 +58,27 @@ internal static class MySqlProperties
                 Exclusive(config, "database.include.list", "database.exclude.list");
                 Exclusive(config, "gtid.source.includes", "gtid.source.excludes");
                 _ = new GtidSources(config);
+                if (StartTimeOf(config) is not null && config.String("snapshot.mode") != "no_data")
+                    report.Add(StartTime, config.String(StartTime), "needs snapshot.mode=no_data");
             },
         };
+
+    /// <summary>Whether snapshot.mode is never, which is no_data except for where the first stream starts.</summary>
+    public static bool ReadsWholeBinlog(ConnectorConfig config) =>
+        "never".Equals(config.Given.GetValueOrDefault("snapshot.mode")?.Trim(), StringComparison.OrdinalIgnoreCase);
+
+    /// <exception cref="ConfigException">The value is no time with an offset.</exception>
+    public static DateTimeOffset? StartTimeOf(ConnectorConfig config)
+    {
+        var text = config.String(StartTime);
+        if (text.Length == 0)
+            return null;
+        string[] formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFzzz", "yyyy-MM-dd'T'HH:mm:ss.FFFFFF'Z'"];
+        if (DateTimeOffset.TryParseExact(
+            text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+            return time;
+        throw new ConfigException(StartTime, text, "must be a time with its offset, such as 2025-03-01T08:00:00Z");
+    }
 
     private static void Exclusive(ConnectorConfig config, string include, string exclude)
     {
@@ -96,6 +110,8 @@ internal static class MySqlProperties
         new("connect.timeout.ms", ConfigType.Int, "30000", "Time limit for connecting and logging in", AtLeast(1)),
         new("database.query.timeout.ms", ConfigType.Int, "600000",
             "How long the server may be silent during a query; 0 for no limit", AtLeast(0)),
+        new(DriverProperties.InitialStatements, ConfigType.String, "",
+            "Statements for each session but the binlog's, separated by semicolons"),
         new("database.include.list", ConfigType.List, "", "Regular expressions for the databases to capture"),
         new("database.exclude.list", ConfigType.List, "", "Regular expressions for the databases not to capture"),
     ];
@@ -105,6 +121,8 @@ internal static class MySqlProperties
         new("database.server.id", ConfigType.Long, "0",
             "The connector's ID as a replica, unique among the server's replicas; 0 picks a random one",
             Between(0, uint.MaxValue)),
+        new(StartTime, ConfigType.String, "",
+            "With snapshot.mode=no_data and no stored position: stream from this time, such as 2025-03-01T08:00:00Z"),
         new("gtid.source.includes", ConfigType.List, "", "Regular expressions for the GTID sources to read"),
         new("gtid.source.excludes", ConfigType.List, "", "Regular expressions for the GTID sources not to read"),
         new("gtid.source.filter.dml.events", ConfigType.Boolean, "true",

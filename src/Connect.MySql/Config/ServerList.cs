@@ -11,6 +11,16 @@ internal static class ServerList
     public static IReadOnlyList<MySqlEndpoint> Of(ConnectorConfig config) =>
         [.. config.String("database.hostname").Split(',', StringSplitOptions.TrimEntries).Select(it => Of(config, it))];
 
+    /// <summary>Translates MariaDB's spellings of a TLS mode.</summary>
+    public static string SslModeOf(string mode) => mode switch
+    {
+        "disable" => "disabled",
+        "trust" => "required",
+        "verify-ca" => "verify_ca",
+        "verify-full" or "verify_full" => "verify_identity",
+        _ => mode,
+    };
+
     private static MySqlEndpoint Of(ConnectorConfig config, string entry)
     {
         var (host, port) = (entry.Trim('[', ']'), config.Int("database.port"));
@@ -22,14 +32,8 @@ internal static class ServerList
         }
         return new MySqlEndpoint(host, port, config.String("database.user"), config.String("database.password"))
         {
-            SslMode = config.String("database.ssl.mode") switch
-            {
-                "disable" => "disabled",
-                "trust" => "required",
-                "verify-ca" => "verify_ca",
-                "verify-full" => "verify_identity",
-                var mode => mode,
-            },
+            SslMode = SslModeOf(config.String("database.ssl.mode")),
+            TlsVersions = DriverProperties.TlsVersions(config.All),
             Truststore = config.String("database.ssl.truststore"),
             TruststorePassword = config.String("database.ssl.truststore.password"),
             Keystore = config.String("database.ssl.keystore"),

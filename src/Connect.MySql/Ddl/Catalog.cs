@@ -33,6 +33,10 @@ internal sealed class Catalog(Func<TableName, bool> isTracked, bool ignoresCase)
 
     public TableDefinition? Find(TableName name) => _tables.GetValueOrDefault(KeyOf(name));
 
+    /// <summary>Whether a table is known not to exist.</summary>
+    public bool IsAbsent(TableName name) =>
+        isTracked(name) && CharsetOf(name.Database) is not null && Find(name) is null;
+
     public string? CharsetOf(string database) => _databases.GetValueOrDefault(KeyOf(new(database, "")).Database);
 
     public void Put(TableDefinition table)

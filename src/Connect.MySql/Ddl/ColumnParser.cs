@@ -13,15 +13,20 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
             edit.AddedIndexes.Add(new IndexDefinition(null, [name], IsUnique: true));
         var column = DataTypes.Read(tokens, name);
         string? after = null;
+        var isNullable = false;
         while (!tokens.IsAtItemEnd && !tokens.IsAny("partition", "remove"))
         {
             if (tokens.Take("first"))
                 after = "";
             else if (tokens.Take("after"))
                 after = tokens.Name();
+            else if (tokens.Take("null"))
+                isNullable = true;
             else
                 column = WithCharset(column) ?? WithKey(column) ?? WithAttribute(column);
         }
+        if (column.Type == "timestamp" && tokens.Context.HasImplicitTimestamps && !isNullable)
+            column = WithImplicitDefault(column);
         edit.Columns.Add(new ColumnEdit(old, _ => column) { IsConditional = isConditional, After = after });
     }
 
@@ -37,6 +42,14 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
             DefaultTimeZone = column.Type == "timestamp" && text is not null ? zone : null,
         };
     }
+
+    /// <summary>The default is the current time or the zero date, and a schema shows both as 1970-01-01.</summary>
+    private ColumnDefinition WithImplicitDefault(ColumnDefinition column) => column switch
+    {
+        { Generated: true } => column with { NotNull = column.NotNull || !tokens.Context.IsMariaDb },
+        { DefaultKind: DefaultKind.None } => column with { NotNull = true, DefaultKind = DefaultKind.Now },
+        _ => column with { NotNull = true },
+    };
 
     private (DefaultKind, string?) Literal()
     {
@@ -106,6 +119,8 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
             return ReadDefault()(column);
         if (tokens.Take("comment"))
             return column with { Comment = tokens.Next().Text };
+        if (tokens.Take("as", "row"))
+            return column with { Generated = true, NotNull = true, IsRowEnd = tokens.Next().Is("end") };
         if (tokens.Take("as"))
             return column with { Generated = true };
         if (tokens.Take("with", "system", "versioning"))
@@ -114,8 +129,8 @@ internal sealed class ColumnParser(Tokens tokens, TableEdit edit)
             tokens.Table();
         else if (tokens.Take("constraint") && !tokens.Peek().Is("check"))
             tokens.Name();
-        else if (!tokens.Take("set", "default") && !tokens.Take("column_format", "default")
-            && !tokens.Take("storage", "default"))
+        else if (!tokens.Take("set", "default") && !tokens.Take("set", "null")
+            && !tokens.Take("column_format", "default") && !tokens.Take("storage", "default"))
             tokens.Skip();
         return column;
     }

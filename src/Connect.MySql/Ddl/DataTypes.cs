@@ -80,6 +80,8 @@ internal static class DataTypes
             // Without strict mode, the servers turn a VARCHAR that is too long into a TEXT type.
             return InCharset(column with { Type = "text", Charset = charset }, charset, null);
         }
+        if (charset != "binary" && column.Labels.Count > 0)
+            column = column with { Labels = [.. column.Labels.Select(label => label.TrimEnd(' '))] };
         return charset != "binary" || column.Type is "enum" or "set" ? column with { Charset = charset } : column with
         {
             Type = column.Type switch { "char" => "binary", "varchar" => "varbinary", var other => other },
@@ -149,7 +151,7 @@ internal static class DataTypes
                     => System.Text.Encoding.ASCII.GetString(bytes),
                 _ => throw new FormatException($"the label {token.Text} is not text"),
             };
-            labels.Add(label.TrimEnd(' '));
+            labels.Add(label);
         }
         while (tokens.Take(","));
         return labels;

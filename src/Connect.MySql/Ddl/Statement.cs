@@ -35,13 +35,32 @@ internal sealed record DropTables(IReadOnlyList<TableName> Tables) : Statement(T
 
 internal sealed record TruncateTable(TableName Name) : Statement([Name]);
 
-/// <summary>A change of rows that is logged as a statement.</summary>
-/// <param name="Tables">Empty if the statement does not name them, as when it calls a function.</param>
+internal sealed record DropTemporaryTables(IReadOnlyList<TableName> Names) : Statement([]);
+
+/// <summary>A change of rows that is logged as a statement, or CREATE TEMPORARY TABLE.</summary>
+/// <param name="Tables">The tables that it writes by name.</param>
 internal sealed record RowStatement(IReadOnlyList<TableName> Tables) : Statement(Tables)
 {
     /// <summary>Whether it is CREATE TABLE ... SELECT, whose columns only the server knows.</summary>
     public bool Creates { get; init; }
+
+    public TableName? CreatesTemporary { get; init; }
+
+    /// <summary>The tables of an UPDATE with joins, each written if it has the unqualified column.</summary>
+    public IReadOnlyList<(TableName Table, string Column)> Candidates { get; init; } = [];
+
+    /// <summary>The names that a parenthesis follows. Most are built-in functions or keywords.</summary>
+    public IReadOnlyList<Mention> Calls { get; init; } = [];
+
+    /// <summary>Whether the parser has stopped early, so that it may write more tables.</summary>
+    public bool IsUnreadable { get; init; }
 }
+
+/// <summary>A name in a statement.</summary>
+/// <param name="Name">The name, in the default database unless it is qualified.</param>
+/// <param name="IsQualified">Whether the statement gives the database.</param>
+/// <param name="IsCalled">Whether it stands where the name of a routine can.</param>
+internal sealed record Mention(TableName Name, bool IsQualified, bool IsCalled);
 
 /// <summary>DDL that the parser does not understand.</summary>
 internal sealed record UnreadableStatement(IReadOnlyList<TableName> Tables, string Reason) : Statement(Tables);

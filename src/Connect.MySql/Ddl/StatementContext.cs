@@ -18,6 +18,9 @@ internal sealed record StatementContext(string Database)
     /// <summary>The session's time zone; null for UTC.</summary>
     public string? TimeZone { get; init; }
 
+    /// <summary>Whether explicit_defaults_for_timestamp is off, so that a TIMESTAMP is NOT NULL by default.</summary>
+    public bool HasImplicitTimestamps { get; init; }
+
     public bool RealAsFloat => (SqlMode & 1) != 0;
 
     public bool AnsiQuotes => (SqlMode & 4) != 0;

@@ -6,14 +6,15 @@ namespace Millrace.Connect.MySql.Ddl;
 /// </summary>
 internal sealed class StatementParser
 {
+    private readonly string _sql;
     private readonly Tokens _tokens;
     private readonly List<TableName> _named = [];
 
-    private StatementParser(Tokens tokens) => _tokens = tokens;
+    private StatementParser(string sql, StatementContext context) => (_sql, _tokens) = (sql, new(sql, context));
 
     public static Statement Parse(string sql, StatementContext context)
     {
-        var parser = new StatementParser(new Tokens(sql, context));
+        var parser = new StatementParser(sql, context);
         try
         {
             return parser.Read();
@@ -49,10 +50,8 @@ internal sealed class StatementParser
             "drop" => ReadDrop(),
             "rename" when _tokens.TakeAny("table", "tables") => ReadRename(),
             "truncate" => ReadTruncate(),
-            "insert" or "replace" => ReadInsert(),
-            "update" or "delete" or "with" => ReadTargets(),
-            "load" when _tokens.IsAny("data", "xml") => ReadLoad(),
-            "select" or "do" or "call" => new RowStatement([]),
+            "insert" or "replace" or "update" or "delete" or "with" or "select" or "do" or "call" => ReadRows(),
+            "load" when _tokens.IsAny("data", "xml") => ReadRows(),
             _ => new OtherStatement(),
         };
     }
@@ -75,6 +74,11 @@ internal sealed class StatementParser
                 Replaces = replaces,
             };
         }
+        if (_tokens.Take("temporary") && _tokens.TakeAny("table", "sequence"))
+        {
+            _tokens.Take("if", "not", "exists");
+            return ReadRows() with { CreatesTemporary = _tokens.Table() };
+        }
         if (!_tokens.IsAny("table", "sequence"))
             return ReadCreateIndex(replaces);
         var parser = new TableParser(_tokens);
@@ -85,7 +89,7 @@ internal sealed class StatementParser
             return new CreateTable(name, ifNotExists, _tokens.Table(), parser.Edit);
         if (!parser.Edit.IsSequence)
             parser.ReadCreate();
-        return parser.HasQuery ? new RowStatement([name]) { Creates = true }
+        return parser.HasQuery ? ReadRows() with { Tables = [name], Creates = true }
             : new CreateTable(name, ifNotExists, null, parser.Edit);
     }
 
@@ -149,6 +153,7 @@ internal sealed class StatementParser
 
     private Statement ReadDrop()
     {
+        var isTemporary = _tokens.Take("temporary");
         var kind = _tokens.Next();
         _tokens.Take("if", "exists");
         if (kind.Is("database") || kind.Is("schema"))
@@ -164,7 +169,7 @@ internal sealed class StatementParser
         do
             Table();
         while (_tokens.Take(","));
-        return new DropTables(_named);
+        return isTemporary ? new DropTemporaryTables(_named) : new DropTables(_named);
     }
 
     private RenameTables ReadRename()
@@ -188,34 +193,5 @@ internal sealed class StatementParser
         return new TruncateTable(Table());
     }
 
-    private RowStatement ReadInsert()
-    {
-        _tokens.TakeAny("low_priority", "delayed", "high_priority");
-        _tokens.Take("ignore");
-        _tokens.Take("into");
-        return new RowStatement([Table()]);
-    }
-
-    private RowStatement ReadLoad()
-    {
-        while (!_tokens.IsAtEnd && !_tokens.Take("into", "table"))
-            _tokens.Next();
-        return new RowStatement([Table()]);
-    }
-
-    /// <summary>An UPDATE or DELETE may change several tables, so every name before SET or WHERE counts.</summary>
-    private RowStatement ReadTargets()
-    {
-        while (!_tokens.IsAtEnd && !_tokens.IsAny("set", "where"))
-        {
-            if (_tokens.Peek().IsName && !_tokens.IsAny("from", "using", "join", "on", "as", "ignore", "low_priority")
-                && (!_tokens.Peek(1).Is(".") || _tokens.Peek(2).IsName))
-                Table();
-            else if (_tokens.Peek().Is("(") && _tokens.Peek(1).Is("select"))
-                _tokens.Skip();
-            else
-                _tokens.Next();
-        }
-        return new RowStatement(_named);
-    }
+    private RowStatement ReadRows() => RowStatementParser.Parse(_sql, _tokens.Context);
 }

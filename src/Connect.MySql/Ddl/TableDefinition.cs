@@ -61,10 +61,10 @@ internal sealed record TableDefinition(TableName Name)
 
     /// <summary>
     /// The positions of the primary key's columns, or else of the first unique index that allows no NULL. Empty if the
-    /// table has neither.
+    /// table has neither. The end of a system-versioned row is left out, because all current rows have the same.
     /// </summary>
     public int[] Key() => Indexes.Where(index => index.IsUnique)
         .OrderByDescending(index => index.Name == IndexDefinition.Primary)
-        .Select(index => index.Columns.Select(IndexOf).ToArray())
+        .Select(index => index.Columns.Select(IndexOf).Where(at => at < 0 || !Columns[at].IsRowEnd).ToArray())
         .FirstOrDefault(key => key.All(column => column >= 0 && Columns[column].NotNull)) ?? [];
 }

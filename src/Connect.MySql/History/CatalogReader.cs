@@ -14,7 +14,10 @@ namespace Millrace.Connect.MySql.History;
 /// </summary>
 internal sealed class CatalogReader(Server server)
 {
-    public const string ChangedByDdl = "later DDL changes it at ";
+    /// <summary>The condition for the tables with rows in information_schema.TABLES.</summary>
+    public const string HasRows = "TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED')";
+
+    private const string ChangedByDdl = "later DDL changes it at ";
 
     private static readonly string[] SystemDatabases = ["mysql", "sys", "information_schema", "performance_schema"];
 
@@ -51,6 +54,34 @@ internal sealed class CatalogReader(Server server)
         return (catalog.Find(name) ?? new TableDefinition(name) { Unknown = "it is not a table" }) with { Name = name };
     }
 
+    /// <summary>Whether a definition is unknown because DDL follows the catalog's position.</summary>
+    public static bool IsChangedLater(TableDefinition table) =>
+        table.Unknown?.StartsWith(ChangedByDdl, StringComparison.Ordinal) == true;
+
+    /// <summary>Whether a statement may change the definitions of the tables that it names.</summary>
+    public static bool Redefines(Statement statement) => statement
+        is not (TruncateTable or RowStatement { Creates: false } or AlterTable { Edit.KeepsDefinition: true });
+
+    /// <summary>Whether the server lists a table with rows of this name, as opposed to a view or nothing.</summary>
+    public async Task<bool> ExistsAsync(TableName name, CancellationToken cancellation) =>
+        await server.QueryAsync($"SELECT 1 FROM information_schema.TABLES WHERE {HasRows} "
+            + $"AND TABLE_SCHEMA = {Literal(name.Database)} AND TABLE_NAME = {Literal(name.Table)}",
+            cancellation) is not [];
+
+    /// <summary>A table's present definition; null if it does not exist or the user may not read it.</summary>
+    public async Task<TableDefinition?> ReadAsync(TableName name, CancellationToken cancellation)
+    {
+        try
+        {
+            var create = await server.QueryAsync($"SHOW CREATE TABLE {name.Quoted()}", cancellation);
+            return Parse(server, name, create[0][1]!);
+        }
+        catch (MySqlServerException e) when (IsAboutTable(e))
+        {
+            return null;
+        }
+    }
+
     public bool IsCaptured(TableName name) =>
         !IsSystem(name.Database) && server.Context.Tables.Includes(name.Database, name.Table);
 
@@ -68,7 +99,7 @@ internal sealed class CatalogReader(Server server)
         {
             var changed = statement switch
             {
-                TruncateTable or RowStatement { Creates: false } or AlterTable { Edit.KeepsDefinition: true } => [],
+                _ when !Redefines(statement) => [],
                 DropDatabase or CreateDatabase { Replaces: true } =>
                     [.. present.Tables.Select(table => table.Name).Where(name =>
                         name.Database.Equals(DatabaseOf(statement), StringComparison.OrdinalIgnoreCase))],
@@ -97,7 +128,7 @@ internal sealed class CatalogReader(Server server)
     {
         var found = new List<TableName>();
         foreach (var row in await server.QueryAsync("SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES "
-            + "WHERE TABLE_TYPE = 'BASE TABLE'", cancellation))
+            + $"WHERE {HasRows}", cancellation))
         {
             var name = new TableName(row[0]!, row[1]!);
             if (IsCaptured(name) && catalog.Find(name) is null or { Unknown: TableDefinition.NotListed }
@@ -123,7 +154,7 @@ internal sealed class CatalogReader(Server server)
     }
 
     /// <summary>The statements from a position to the binlog's end, each with its file and offset.</summary>
-    public async IAsyncEnumerable<(Statement, string Place)> StatementsAfterAsync(
+    public async IAsyncEnumerable<(Statement, BinlogPosition Place)> StatementsAfterAsync(
         BinlogPosition position, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var isHere = position.Server == server.Identity;
@@ -132,17 +163,21 @@ internal sealed class CatalogReader(Server server)
         await foreach (var next in server.ScanAsync(isHere ? position with { Gtids = null } : position, cancellation))
         {
             if (next.Kind == EventKind.Query && !next.Sql.Span.SequenceEqual("BEGIN"u8))
-                yield return ((await server.ParseAsync(next, cancellation)).Statement, $"{next.File}:{next.Start}");
+                yield return ((await server.ParseAsync(next, cancellation)).Statement,
+                    new BinlogPosition(next.File, next.Start) { Server = server.Identity });
         }
     }
 
-    private static string? DatabaseOf(Statement statement) => statement switch
+    public static string? DatabaseOf(Statement statement) => statement switch
     {
         CreateDatabase create => create.Name,
         AlterDatabase alter => alter.Name,
         DropDatabase drop => drop.Name,
         _ => null,
     };
+
+    private static string Literal(string text) =>
+        $"'{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)}'";
 
     private static UserPattern[] Patterns(ConnectorConfig config, string property) =>
         [.. config.Regexes(property)];

@@ -17,19 +17,22 @@ internal sealed class Server : IAsyncDisposable
 {
     private const string Names = "'log_bin','binlog_format','binlog_row_image','gtid_mode','server_id','server_uuid',"
         + "'lower_case_table_names','read_only','character_set_server','collation_server','sync_binlog','wsrep_on',"
-        + "'log_slave_updates','log_replica_updates','binlog_expire_logs_seconds','binlog_rows_query_log_events'";
+        + "'log_slave_updates','log_replica_updates','binlog_expire_logs_seconds','binlog_rows_query_log_events',"
+        + "'explicit_defaults_for_timestamp'";
 
     private readonly SemaphoreSlim _turn = new(1);
     private readonly ServerConnection _sql;
     private Dictionary<string, string> _settings = [];
     private Charsets? _charsets;
 
-    private Server(SourceContext context, MySqlEndpoint endpoint, ServerConnection sql) =>
-        (Context, Endpoint, _sql) = (context, endpoint, sql);
+    private Server(SourceContext context, MySqlEndpoint endpoint, ServerConnection sql, ClientSettings client) =>
+        (Context, Endpoint, _sql, Client) = (context, endpoint, sql, client);
 
     public SourceContext Context { get; }
 
     public MySqlEndpoint Endpoint { get; }
+
+    public ClientSettings Client { get; }
 
     public bool IsMariaDb => _sql.IsMariaDb;
 
@@ -65,6 +68,12 @@ internal sealed class Server : IAsyncDisposable
 
     public static long Number(string? text) => long.Parse(text ?? "0", CultureInfo.InvariantCulture);
 
+    /// <summary>MariaDB before 11 puts 5.5.5- before its version.</summary>
+    public bool IsAtLeast(int major, int minor, int patch = 0) =>
+        Version.TryParse(string.Concat(_sql.Version.Replace("5.5.5-", "", StringComparison.Ordinal)
+            .TakeWhile(c => c == '.' || char.IsAsciiDigit(c))), out var version)
+        && version >= new Version(major, minor, patch);
+
     /// <summary>A global variable's value at the time of connecting; empty if the server has none.</summary>
     public string Setting(string name) => _settings.GetValueOrDefault(name, "");
 
@@ -74,17 +83,14 @@ internal sealed class Server : IAsyncDisposable
         LowerCasesNames = Setting("lower_case_table_names") == "1",
     };
 
-    public async Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation)
+    public async Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation) =>
+        (await RunAsync(sql, cancellation)).Rows;
+
+    /// <summary>Returns each row's values by the names of their columns.</summary>
+    public async Task<List<Dictionary<string, string?>>> QueryByNameAsync(string sql, CancellationToken cancellation)
     {
-        await _turn.WaitAsync(cancellation);
-        try
-        {
-            return await _sql.QueryAsync(sql, cancellation);
-        }
-        finally
-        {
-            _turn.Release();
-        }
+        var (columns, rows) = await RunAsync(sql, cancellation);
+        return rows.ConvertAll(row => columns.Select(column => column.Name).Zip(row).ToDictionary());
     }
 
     public async Task<string> ScalarAsync(string sql, CancellationToken cancellation) =>
@@ -94,14 +100,13 @@ internal sealed class Server : IAsyncDisposable
         _charsets ??= await Charsets.LoadAsync(QueryAsync, cancellation);
 
     /// <summary>Opens another session on the same server.</summary>
-    public Task<ServerConnection> ConnectAsync(CancellationToken cancellation) =>
-        ConnectAsync(Context, Endpoint, cancellation);
+    public async Task<ServerConnection> ConnectAsync(CancellationToken cancellation) =>
+        (await ConnectAsync(Context, Endpoint, cancellation)).Session;
 
     /// <summary>The columns of SHOW BINARY LOG STATUS, which older servers know by another name.</summary>
     public async Task<string?[]> StatusAsync(CancellationToken cancellation)
     {
-        var version = _sql.Version.Split('.');
-        var isOld = IsMariaDb || (Number(version[0]), Number(version[1])).CompareTo((8, 2)) < 0;
+        var isOld = IsMariaDb || !IsAtLeast(8, 2);
         return (await QueryAsync(isOld ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS", cancellation))
             .FirstOrDefault() ?? throw new ConnectorException(
                 "the server writes no binlog", "add log_bin to the server's configuration and restart it");
@@ -175,8 +180,9 @@ internal sealed class Server : IAsyncDisposable
             ServerCharset = query.ServerCollation > 0
                 ? DataTypes.Charset(charsets.NameOf(query.ServerCollation)) : null,
             TimeZone = query.TimeZone,
+            HasImplicitTimestamps = !HasExplicitTimestamps(query),
         });
-        return (query.ErrorCode != 0 && statement is not (RowStatement or OtherStatement)
+        return (query.ErrorCode != 0 && statement is not (RowStatement or OtherStatement or DropTemporaryTables)
             ? new UnreadableStatement(statement.Tables, $"it failed halfway with error {query.ErrorCode}")
             : statement, sql);
     }
@@ -190,7 +196,8 @@ internal sealed class Server : IAsyncDisposable
     private static async Task<Server> OpenAsync(
         SourceContext context, MySqlEndpoint endpoint, CancellationToken cancellation)
     {
-        var server = new Server(context, endpoint, await ConnectAsync(context, endpoint, cancellation));
+        var (session, client) = await ConnectAsync(context, endpoint, cancellation);
+        var server = new Server(context, endpoint, session, client);
         try
         {
             var rows = await server.QueryAsync($"SHOW GLOBAL VARIABLES WHERE Variable_name IN ({Names})", cancellation);
@@ -204,8 +211,7 @@ internal sealed class Server : IAsyncDisposable
         }
     }
 
-    /// <summary>Overrides the defaults that would change SHOW CREATE TABLE, cut a result or end a session.</summary>
-    private static async Task<ServerConnection> ConnectAsync(
+    private static async Task<(ServerConnection Session, ClientSettings Client)> ConnectAsync(
         SourceContext context, MySqlEndpoint endpoint, CancellationToken cancellation)
     {
         var sql = await ServerConnection.OpenAsync(endpoint, cancellation);
@@ -213,17 +219,34 @@ internal sealed class Server : IAsyncDisposable
         {
             if (context.Config.Int("database.query.timeout.ms") is var timeout and > 0)
                 sql.ReadTimeout = TimeSpan.FromMilliseconds(timeout);
-            await sql.QueryAsync("SET SESSION sql_mode='', sql_quote_show_create=1, time_zone='+00:00', autocommit=1, "
-                + "sql_select_limit=18446744073709551615, sql_big_selects=1, wait_timeout=2147483, "
-                + "net_write_timeout=86400, " + (sql.IsMariaDb
-                    ? "max_statement_time=0, idle_transaction_timeout=0, idle_readonly_transaction_timeout=0"
-                    : "max_execution_time=0"), cancellation);
-            return sql;
+            return (sql, await SessionSetup.RunAsync(sql, context.Config, cancellation));
         }
         catch
         {
             await sql.DisposeAsync();
             throw;
+        }
+    }
+
+    /// <summary>MariaDB before 10.10 may not log the setting, which then looks as if it were off.</summary>
+    private bool HasExplicitTimestamps(BinlogEvent query) => query.ExplicitDefaultsForTimestamp switch
+    {
+        true => true,
+        false when !IsMariaDb || IsAtLeast(10, 10) => false,
+        _ => Setting("explicit_defaults_for_timestamp") == "ON",
+    };
+
+    private async Task<(List<ResultColumn> Columns, List<string?[]> Rows)> RunAsync(
+        string sql, CancellationToken cancellation)
+    {
+        await _turn.WaitAsync(cancellation);
+        try
+        {
+            return await _sql.QueryWithColumnsAsync(sql, cancellation);
+        }
+        finally
+        {
+            _turn.Release();
         }
     }
 }

@@ -6,6 +6,9 @@ internal sealed record MySqlEndpoint(string Host, int Port, string User, string 
     /// <summary>database.ssl.mode: disabled, preferred, required, verify_ca or verify_identity.</summary>
     public string SslMode { get; init; } = "preferred";
 
+    /// <summary>The allowed versions, TLSv1.2 or TLSv1.3; empty for those that the system allows.</summary>
+    public IReadOnlyList<string> TlsVersions { get; init; } = [];
+
     /// <summary>The file of trusted CAs; empty for the system's.</summary>
     public string Truststore { get; init; } = "";
 

@@ -12,6 +12,7 @@ internal sealed class ReadSession : IAsyncDisposable
 {
     private readonly SemaphoreSlim _turn = new(1);
     private bool _isSnapshot;
+    private bool _isClient;
 
     private ReadSession(ServerConnection connection) => Connection = connection;
 
@@ -65,11 +66,21 @@ internal sealed class ReadSession : IAsyncDisposable
         }
     }
 
+    /// <summary>Gives the session the settings for a user's SQL, until it is released.</summary>
+    public async Task ActAsClientAsync(ClientSettings client, CancellationToken cancellation)
+    {
+        _isClient = true;
+        await Connection.QueryAsync(client.Statement, cancellation);
+    }
+
     /// <param name="isUsable">False if a result is unread or the connection has failed.</param>
     public async ValueTask ReleaseAsync(bool isUsable)
     {
         try
         {
+            if (isUsable && _isClient)
+                await Connection.QueryAsync(RowLayout.SessionSetup, CancellationToken.None);
+            _isClient = false;
             if (isUsable)
                 await Connection.QueryAsync(_isSnapshot ? "ROLLBACK TO unlocked" : "ROLLBACK", CancellationToken.None);
         }

@@ -2,6 +2,7 @@ using System.Text;
 using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.MySql.Ddl;
+using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Types;
 
 namespace Millrace.Connect.MySql.Snapshots;
@@ -14,11 +15,12 @@ internal sealed class RowQuery
     private readonly TableDefinition _table;
     private readonly RowLayout _layout;
     private readonly TableQuery _query;
+    private readonly Server _server;
 
     /// <exception cref="FormatException">The table lacks a column of the order.</exception>
-    public RowQuery(TableDefinition table, RowLayout layout, TableQuery query)
+    public RowQuery(TableDefinition table, RowLayout layout, TableQuery query, Server server)
     {
-        (_table, _layout, _query) = (table, layout, query);
+        (_table, _layout, _query, _server) = (table, layout, query, server);
         Order = [.. query.OrderBy.Select(name => table.IndexOf(name) is var index and >= 0
             ? index : throw new FormatException($"it has no column {name}"))];
     }
@@ -26,13 +28,20 @@ internal sealed class RowQuery
     /// <summary>The positions of the columns that order the rows.</summary>
     public int[] Order { get; }
 
+    public static string Derived(string select) => $"({select.TrimEnd().TrimEnd(';')}\n) AS chosen";
+
     public string Select(string columns)
     {
-        var sql = new StringBuilder($"SELECT {columns} FROM ").Append(_query.Select is { } select
-            ? $"({select.TrimEnd().TrimEnd(';')}\n) AS chosen" : _table.Name.Quoted());
+        // MySQL reads a TIMESTAMP of a merged subquery through local time, which has one hour twice in a year.
+        var isMaterialized = _query.Select is not null && !_server.IsMariaDb && _server.Client.IsNamedZone
+            && _table.Columns.Any(column => column.Type == "timestamp");
+        var sql = new StringBuilder($"SELECT {(isMaterialized ? "/*+ NO_MERGE(chosen) */ " : "")}{columns} FROM ")
+            .Append(_query.Select is { } select ? Derived(select) : _table.Name.Quoted());
         string?[] conditions =
         [
             _query.After is null ? null : Compare(_query.After, ">", ">"),
+            _query.After is [var first, ..] && IsLocal(Order[0]) && !IsZero(first) // lets the server use the index
+                ? $"{NameOf(Order[0])} > {Literal(Order[0], first)} - INTERVAL 1 DAY" : null,
             _query.UpTo is null ? null : Compare(_query.UpTo, "<", "<="),
             _query.Filter is null ? null : _query.Filter + "\n",
         ];
@@ -60,6 +69,15 @@ internal sealed class RowQuery
         _table.Columns[column].Type is "binary" or "varbinary" or "bit" or "tinyblob" or "blob" or "mediumblob"
             or "longblob";
 
+    private static bool IsZero(string date) => date.StartsWith("0000", StringComparison.Ordinal);
+
+    /// <summary>Whether a key is in UTC while the session, which runs a user's condition, has another zone.</summary>
+    private bool IsLocal(int column) => _query.Filter is not null && _table.Columns[column].Type == "timestamp"
+        && _server.Client.TimeZone != ClientSettings.Utc;
+
+    private string Literal(int column, string key) =>
+        _layout.Literal(column, IsBinary(column) ? Convert.FromHexString(key) : Encoding.UTF8.GetBytes(key));
+
     private string NameOf(int column) => TableName.Quote(_table.Columns[column].Name);
 
     /// <summary>Compares column by column, because the servers use no index for (a, b) &gt; (x, y).</summary>
@@ -71,8 +89,12 @@ internal sealed class RowQuery
         for (var i = Order.Length - 1; i >= 0; i--)
         {
             var (name, column) = (NameOf(Order[i]), Order[i]);
-            var value = _layout.Literal(
-                column, IsBinary(column) ? Convert.FromHexString(key[i]) : Encoding.UTF8.GetBytes(key[i]));
+            var value = Literal(column, key[i]);
+            if (IsLocal(column))
+            {
+                name = $"UNIX_TIMESTAMP({name})";
+                value = IsZero(key[i]) ? "0" : $"TIMESTAMPDIFF(MICROSECOND, '1970-01-01', {value}) * 0.000001";
+            }
             condition = condition.Length == 0 ? $"{name} {last} {value}"
                 : $"{name} {leading} {value} OR ({name} = {value} AND ({condition}))";
         }

@@ -40,7 +40,7 @@ internal sealed class SnapshotView(TableSchemas schemas) : ISnapshotView
             _catalog = _definitions.NewCatalog();
             await _definitions.CompleteAsync(_catalog, _position, cancellation);
             if (!_catalog.Tables.Any(table => _definitions.IsCaptured(table.Name)
-                && table.Unknown?.StartsWith(CatalogReader.ChangedByDdl, StringComparison.Ordinal) == true))
+                && CatalogReader.IsChangedLater(table)))
             {
                 _renamed = new RenamedTables(_server, _catalog, _position);
                 return;

@@ -19,6 +19,7 @@ internal sealed class TableReader : ITableReader
     private readonly RowQuery _query;
     private readonly TableName _name;
     private bool _isAtEnd;
+    private UnreadableTableException? _refusal;
 
     private TableReader(ReadSession session, TableName name, TableSchema schema, RowLayout layout, RowQuery query) =>
         (_session, _name, Schema, _layout, _query) = (session, name, schema, layout, query);
@@ -44,12 +45,14 @@ internal sealed class TableReader : ITableReader
             if (table.Unknown is not null || (isUnchanged is not null && !await isUnchanged(table)))
                 throw new FormatException(table.Unknown ?? "DDL has changed it since the snapshot began");
             var (schema, layout) = await schemas.BuildAsync(table, cancellation);
-            var rows = new RowQuery(table, layout, query);
-            var selected = schema.Columns.Concat(schema.Keys).Concat(schema.Identity.Where(_ => table.Key().Length > 0))
-                .Select(column => column.Index).Concat(rows.Order).ToHashSet();
+            if (query.Select is not null || query.Filter is not null)
+                await session.ActAsClientAsync(schemas.Server.Client, cancellation);
             if (query.Select is not null)
-                await KeepOfferedAsync(sql, table, rows, selected, cancellation);
-            layout = layout.WithSelected(selected.Contains);
+                (query, layout) =
+                    await new UserQuery(schemas.Server, sql, schema).PrepareAsync(query, layout, cancellation);
+            var rows = new RowQuery(table, layout, query, schemas.Server);
+            if (query.Select is null)
+                layout = Narrowed(layout, schema, table, rows.Order, hasFilter: query.Filter is not null);
             await sql.StartQueryAsync(rows.Select(layout.SelectList) + suffix, cancellation);
             return new TableReader(session, name, schema, layout, rows);
         }
@@ -86,22 +89,15 @@ internal sealed class TableReader : ITableReader
         await _session.ReleaseAsync(_isAtEnd);
     }
 
-    /// <summary>A user's query may leave columns out; they are published as null.</summary>
-    private static async Task KeepOfferedAsync(ServerConnection sql, TableDefinition table, RowQuery rows,
-        HashSet<int> selected, CancellationToken cancellation)
+    /// <summary>Selects only the columns that are needed, because the user may lack the privilege for others.</summary>
+    private static RowLayout Narrowed(
+        RowLayout layout, TableSchema schema, TableDefinition table, int[] order, bool hasFilter)
     {
-        foreach (var column in selected.ToList())
-        {
-            try
-            {
-                await sql.QueryAsync(
-                    rows.Select(TableName.Quote(table.Columns[column].Name)) + " LIMIT 0", cancellation);
-            }
-            catch (MySqlServerException e) when (e.Code == 1054 && selected.Count > 1)
-            {
-                selected.Remove(column);
-            }
-        }
+        var selected = schema.Columns.Concat(schema.Keys).Concat(schema.Identity.Where(_ => table.Key().Length > 0))
+            .Select(column => column.Index).Concat(order).ToHashSet();
+        return layout.WithSelected(selected.Contains, !hasFilter ? null : selected
+            .Where(column => table.Columns[column].Type == "timestamp")
+            .ToDictionary(column => column, column => ResultReader.OfTimestamp(layout.ReaderOf(column))));
     }
 
     /// <summary>Classes 22 and 42 are errors of one statement; 1412 means that DDL rebuilt the table.</summary>
@@ -116,10 +112,20 @@ internal sealed class TableReader : ITableReader
     {
         try
         {
-            if (!_session.Connection.TryReadRow(out var bytes))
-                return false;
-            _layout.ReadQueryRow(bytes.Span, row);
-            return true;
+            while (_session.Connection.TryReadRow(out var bytes))
+            {
+                if (_refusal is not null)
+                    continue;
+                _layout.ReadQueryRow(bytes.Span, row);
+                return true;
+            }
+            return false;
+        }
+        catch (FormatException e)
+        {
+            // The session can read other tables only after the end of this result.
+            _refusal = Unreadable(e, _name);
+            return TryRead(row);
         }
         catch (MySqlServerException e) when (Unreadable(e, _name) is { } unreadable)
         {
@@ -136,6 +142,6 @@ internal sealed class TableReader : ITableReader
             if (!_isAtEnd && TryRead(row))
                 return true;
         }
-        return false;
+        return _refusal is null ? false : throw _refusal;
     }
 }

@@ -72,7 +72,8 @@ internal sealed class ChangeStream : IDisposable
                 isFirst = false;
                 if (next.Kind is EventKind.Gtid or EventKind.Query)
                     publisher.Decoder ??= stream.Decoder.ForReplay();
-                if (_transaction.Add(next) is var outcome and not Outcome.Open)
+                var savepoint = await SavepointNames.OfAsync(next, _server, cancellation);
+                if (_transaction.Add(next, savepoint) is var outcome and not Outcome.Open)
                     await EndAsync(next, outcome, publisher, cancellation);
             }
         }

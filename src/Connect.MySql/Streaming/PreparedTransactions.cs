@@ -54,7 +54,8 @@ internal sealed class PreparedTransactions(Server server, Func<TransactionAssemb
         {
             if (next.File != file || !commit.IsAtOrAfter(next.File, next.End))
                 break;
-            if (assembler.Add(next) == Outcome.XaPrepared && assembler.Xa == id)
+            var savepoint = await SavepointNames.OfAsync(next, server, cancellation);
+            if (assembler.Add(next, savepoint) == Outcome.XaPrepared && assembler.Xa == id)
                 Add(id, assembler.TakeSpool());
         }
         return _spools.Remove(id, out var found) ? found : null;

@@ -27,7 +27,7 @@ internal enum Outcome
 internal sealed class TransactionAssembler(Func<TableMap, bool> isCaptured, bool keepsStatements, string directory)
     : IDisposable
 {
-    private readonly Dictionary<string, long> _savepoints = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, long> _savepoints = [];
     private bool _isOpen;
     private (int Events, int Rows) _published;
 
@@ -58,7 +58,9 @@ internal sealed class TransactionAssembler(Func<TableMap, bool> isCaptured, bool
         return taken;
     }
 
-    public Outcome Add(BinlogEvent next)
+    /// <param name="next">The event.</param>
+    /// <param name="savepoint">The result of <see cref="SavepointNames"/> for it.</param>
+    public Outcome Add(BinlogEvent next, string? savepoint)
     {
         switch (next.Kind)
         {
@@ -67,7 +69,7 @@ internal sealed class TransactionAssembler(Func<TableMap, bool> isCaptured, bool
                 (Gtid, CommitMicros) = (next.Gtid, next.CommitMicros);
                 return next.BeginsTransaction ? Begin(next) : Outcome.Open;
             case EventKind.Query:
-                return AddStatement(next);
+                return AddStatement(next, savepoint);
             case EventKind.Xid:
                 return End(Outcome.Committed);
             case EventKind.XaPrepare:
@@ -121,7 +123,7 @@ internal sealed class TransactionAssembler(Func<TableMap, bool> isCaptured, bool
     }
 
     /// <summary>The statements that control transactions are written by the server, always in this spelling.</summary>
-    private Outcome AddStatement(BinlogEvent query)
+    private Outcome AddStatement(BinlogEvent query, string? savepoint)
     {
         if (!_isOpen)
             Open();
@@ -140,10 +142,10 @@ internal sealed class TransactionAssembler(Func<TableMap, bool> isCaptured, bool
             Xa = Encoding.ASCII.GetString(sql).Split(' ')[2].ToLowerInvariant();
             return End(sql[3] == 'C' ? Outcome.XaCommitted : Outcome.XaRolledBack);
         }
-        if (sql.StartsWith("SAVEPOINT "u8))
-            _savepoints[SavepointOf(sql["SAVEPOINT ".Length..])] = Spool.Length;
-        else if (sql.StartsWith("ROLLBACK TO "u8))
-            Spool.Truncate(SavepointLength(SavepointOf(sql["ROLLBACK TO ".Length..])));
+        if (savepoint is not null && sql.StartsWith("SAVEPOINT "u8))
+            _savepoints[savepoint] = Spool.Length;
+        else if (savepoint is not null)
+            Spool.Truncate(SavepointLength(savepoint));
         else if (!sql.StartsWith("XA END "u8))
             Spool.Add(query);
         return HasBegun ? Outcome.Open : End(Outcome.Committed);
@@ -151,6 +153,4 @@ internal sealed class TransactionAssembler(Func<TableMap, bool> isCaptured, bool
 
     /// <summary>A savepoint that was set before the transaction's first change is not always logged.</summary>
     private long SavepointLength(string name) => Math.Min(_savepoints.GetValueOrDefault(name), Spool.Length);
-
-    private static string SavepointOf(ReadOnlySpan<byte> name) => Encoding.UTF8.GetString(name).Trim('`', '"');
 }

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Capture.Rules;
 using Millrace.Connect.Cdc;
@@ -17,13 +16,14 @@ namespace Millrace.Connect.MySql.Streaming;
 /// 1. A changed catalog is stored in the same Kafka transaction as the position after the change.
 /// 2. A change of a captured table is published, or reported by <see cref="Missed"/>.
 /// </summary>
-internal sealed partial class TransactionPublisher(Server server, StreamTables tables, IChangeOutput output)
+internal sealed class TransactionPublisher(Server server, StreamTables tables, IChangeOutput output)
 {
     private readonly BinlogSource _source = (BinlogSource)output.Source;
     private readonly SchemaChanges _schemaChanges = new(server.Context.Config, (BinlogSource)output.Source);
     private readonly RowChange _change = new();
     private readonly bool _hasMetadata = server.Context.Config.Bool("provide.transaction.metadata");
-    private readonly HashSet<TableName> _truncated = [];
+    private readonly DdlEffects _effects = new(tables.Schemas, tables, output);
+    private readonly StatementSessions _sessions = new(server, tables);
     private int _storedVersion = tables.Catalog.Version;
     private bool _hasBegun;
 
@@ -82,13 +82,9 @@ internal sealed partial class TransactionPublisher(Server server, StreamTables t
         await BeginAsync(null, 0, cancellation);
         Missed(new Finding("xa_prepare_purged",
             $"the XA transaction {xa} is committed at {end}, but the binlog with its rows has been purged",
-            "keep the binlog for longer than an XA transaction stays prepared"), Captured(null));
+            "keep the binlog for longer than an XA transaction stays prepared"), tables.Captured(null));
         await EndAsync(end, cancellation);
     }
-
-    /// <summary>The tables that gh-ost, pt-online-schema-change and LHM fill and later discard.</summary>
-    [GeneratedRegex("^(_.+_(gho|new|del|old)|lhm[na]_.+)$")]
-    private static partial Regex ToolTable();
 
     private async ValueTask BeginAsync(string? id, long micros, CancellationToken cancellation)
     {
@@ -127,14 +123,24 @@ internal sealed partial class TransactionPublisher(Server server, StreamTables t
     private async ValueTask PublishRowsAsync(
         BinlogEvent rows, StreamTable table, int skippedRows, CancellationToken cancellation)
     {
+        while (tables.Replaced.TryDequeue(out var replaced))
+            _effects.Replaced(replaced.Stored, replaced.Present);
         if (table is { Schema: { } schema, Layout: { } layout } && rows.HasAllColumns)
         {
-            for (; layout.ReadChange(rows, _change); _source.Row++)
+            try
             {
-                if (_source.Row >= skippedRows)
-                    await output.PublishAsync(schema, _change, cancellation);
+                for (; layout.ReadChange(rows, _change); _source.Row++)
+                {
+                    var isCurrent = table.RowEnd is not { } end || VersionedRows.ToCurrent(_change, end);
+                    if (isCurrent && _source.Row >= skippedRows)
+                        await output.PublishAsync(schema, _change, cancellation);
+                }
+                return;
             }
-            return;
+            catch (ConnectorException e) when (e.InnerException is KeyNotFoundException label)
+            {
+                table = table with { Problem = label.Message };
+            }
         }
         var name = new TableName(rows.Table.Database, rows.Table.Name);
         if (table.Problem == TableDefinition.NotListed)
@@ -154,97 +160,27 @@ internal sealed partial class TransactionPublisher(Server server, StreamTables t
     private async ValueTask ApplyAsync(BinlogEvent query, long micros, CancellationToken cancellation)
     {
         var (statement, sql) = await server.ParseAsync(query, cancellation);
-        if (statement is OtherStatement)
+        if (_sessions.Follow(statement, query) || statement is OtherStatement)
             return;
-        var captured = statement.Tables.Where(tables.Reader.IsCaptured).Distinct().ToList();
-        if (statement is RowStatement { Creates: false })
-        {
-            // A call of a stored function names no table, and may change any of its database.
-            captured = statement.Tables.Count == 0 ? Captured(query.Database) : captured;
-            if (captured.Count == 0)
-                return;
-        }
+        var changed = statement is RowStatement rows ? await _sessions.ChangedByAsync(rows, query, cancellation) : [];
+        if (statement is RowStatement { Creates: false } && changed.Count == 0)
+            return;
         await BeginAsync(null, micros, cancellation);
         output.CommitMicros = micros;
-        if (statement is RowStatement && captured.Count > 0)
+        if (changed.Count > 0)
         {
-            Missed(new Finding("binlog_format", $"a change of {string.Join(", ", captured.Take(5))} at "
+            Missed(new Finding("binlog_format", $"a change of {string.Join(", ", changed.Take(5))} at "
                 + $"{_source.Describe()} is logged as a statement, without its rows",
-                "leave binlog_format at ROW in every session"), captured);
+                "leave binlog_format at ROW in every session"), changed);
         }
-        foreach (var name in captured.Where(name => tables.Catalog.MayReorder(statement, name)))
-            output.KeyChanged(name.ToString());
-        var keys = captured.ConvertAll(KeyOf);
-        tables.Apply(statement);
-        if (captured.Count > 0)
-            output.SchemaChanged();
-        await ReportRowsAsync(statement, captured, keys, cancellation);
+        if (statement is not RowStatement { Creates: false })
+            await _effects.ApplyAsync(statement, cancellation);
         foreach (var change in _schemaChanges.IsEnabled ? SchemaChanges.Of(statement, sql, tables.Catalog) : [])
         {
             var (key, value) = _schemaChanges.Write(change, new SourcePosition { CommitMicros = micros });
             await output.SendAsync(_schemaChanges.Topic, key, value, cancellation);
         }
     }
-
-    /// <summary>Handles DDL that adds or removes rows or changes their keys, all without row events.</summary>
-    private async ValueTask ReportRowsAsync(Statement statement, List<TableName> captured,
-        List<IReadOnlyList<string>?> oldKeys, CancellationToken cancellation)
-    {
-        if (statement is TruncateTable && captured is [var truncated])
-        {
-            if (server.Context.Config.List("skipped.operations").Contains("t") && _truncated.Add(truncated))
-                server.Context.Log($"a TRUNCATE of {truncated.ToString().As("table")} is skipped, so its topic keeps "
-                    + $"the old keys. To publish truncates, set skipped.operations without t, such as none");
-            await output.PublishAsync(await tables.SchemaOfAsync(truncated, cancellation),
-                new RowChange { Operation = Operation.Truncate }, cancellation);
-        }
-        foreach (var name in statement is DropTables ? captured : [])
-            output.Dropped(name.ToString());
-        var unlogged = statement switch
-        {
-            AlterTable { Edit.UnloggedRows: not null } => captured,
-            AlterTable { Edit.NewName: { } name } alter => Arrived([(alter.Name, name)]),
-            RenameTables rename => Arrived(rename.Pairs),
-            _ => [],
-        };
-        foreach (var name in unlogged.Where(name => captured.Contains(name) && tables.Catalog.Find(name) is not null))
-            output.Resync(name.ToString());
-        foreach (var (name, before) in captured.Zip(oldKeys).Where(it => !unlogged.Contains(it.First)))
-        {
-            if (before is not null && KeyOf(name) is { } now && !before.SequenceEqual(now))
-                server.Context.Findings.Add(KeyChanged(name, before, now), server.Context.Log);
-        }
-    }
-
-    private static Finding KeyChanged(TableName name, IReadOnlyList<string> before, IReadOnlyList<string> now) => new(
-        "key_changed", $"the key of {name} changed between ({string.Join(", ", before)}) and "
-        + $"({string.Join(", ", now)}): records with one key do not replace or delete records with the other",
-        $"keep the old key with {RecordKeys.Property}, or rebuild the topic: empty it, and request a snapshot")
-    {
-        Severity = Severity.Hint,
-    };
-
-    /// <summary>The columns of a table's record key; null if its definition is not known.</summary>
-    private IReadOnlyList<string>? KeyOf(TableName name) => tables.Catalog.Find(name) is not { Unknown: null } table
-        ? null : server.Context.Tables.KeyOf(
-            new SourceTable(name.Database, name.Table) { Key = [.. table.Key().Select(i => table.Columns[i].Name)] },
-            table.Columns.Select(column => column.Name));
-
-    /// <summary>The new names that have other rows than before. A schema-change tool's copy has the same.</summary>
-    private static List<TableName> Arrived(IEnumerable<(TableName From, TableName To)> renames) =>
-    [
-        .. renames.Where(it => it.From != it.To && !ToolTable().IsMatch(it.To.Table)
-                && !(ToolTable().IsMatch(it.From.Table) && it.From.Table.Contains(it.To.Table, StringComparison.Ordinal)
-                    && !it.From.Table.EndsWith("_old", StringComparison.Ordinal)
-                    && !it.From.Table.EndsWith("_del", StringComparison.Ordinal)))
-            .Select(it => it.To),
-    ];
-
-    private List<TableName> Captured(string? database) =>
-    [
-        .. tables.Catalog.Tables.Select(table => table.Name)
-            .Where(name => (database is null || name.Database == database) && tables.Reader.IsCaptured(name)),
-    ];
 
     /// <summary>Applies gap.policy to changes that cannot be published.</summary>
     private void Missed(Finding finding, List<TableName> affected, string? remedy = null)

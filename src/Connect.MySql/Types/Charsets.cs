@@ -73,6 +73,20 @@ internal sealed class Charsets
         return decoder;
     }
 
+    /// <summary>Returns a text with a question mark for each character that the character set lacks.</summary>
+    public async ValueTask<string> AsStoredAsync(string text, string charset, CancellationToken cancellation)
+    {
+        if (Ascii.IsValid(text))
+            return text;
+        var repertoire = (await DecoderAsync(charset, cancellation)).Repertoire;
+        return string.Concat(text.EnumerateRunes().Select(rune => charset switch
+        {
+            "ascii" => rune.IsAscii,
+            "utf8mb3" or "ucs2" => rune.IsBmp,
+            _ => repertoire?.Contains(rune.Value) != false,
+        } ? rune.ToString() : "?"));
+    }
+
     private static int Number(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
 
     /// <summary>Has the server convert every sequence of bytes that may be one character.</summary>

@@ -57,6 +57,9 @@ internal sealed record ColumnDefinition(string Name, string Type)
 
     public bool Generated { get; init; }
 
+    /// <summary>Whether the column ends the period of a row in a system-versioned table.</summary>
+    public bool IsRowEnd { get; init; }
+
     /// <summary>Whether the column is in row events but cannot be selected, like MariaDB's hash columns.</summary>
     public bool Hidden { get; init; }
 }

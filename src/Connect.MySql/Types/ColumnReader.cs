@@ -190,6 +190,6 @@ internal sealed class ColumnReader(ColumnDefinition column, TextDecoder text, bo
         }
     }
 
-    private InvalidDataException UnknownLabel() => new(
-        $"column {column.Name} has a value beyond the {_labels.Length} of its definition, which may be outdated");
+    private KeyNotFoundException UnknownLabel() => new(
+        $"column {column.Name} has a value beyond the {_labels.Length} labels of its definition");
 }

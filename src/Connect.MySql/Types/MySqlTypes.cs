@@ -89,6 +89,43 @@ internal sealed class MySqlTypes(TypeModes modes, Charsets charsets)
         return columns;
     }
 
+    /// <summary>Gives the labels of ENUM and SET columns the form in which the server stores them.</summary>
+    public async ValueTask<IReadOnlyList<ColumnDefinition>> AsStoredAsync(
+        IReadOnlyList<ColumnDefinition> columns, CancellationToken cancellation)
+    {
+        var stored = new List<ColumnDefinition>();
+        foreach (var column in columns)
+        {
+            var labels = new List<string>();
+            foreach (var label in column.Labels)
+                labels.Add(await charsets.AsStoredAsync(label, column.Charset ?? "binary", cancellation));
+            stored.Add(labels.Count == 0 ? column : column with { Labels = labels });
+        }
+        return stored;
+    }
+
+    /// <summary>Returns a column's type that reports each value that another may share its event value with.</summary>
+    /// <param name="column">A column of the record key.</param>
+    /// <param name="type">Its type.</param>
+    /// <param name="report">Receives the cause and the remedy.</param>
+    public ColumnType Watched(ColumnDefinition column, ColumnType type, Action<(string Cause, string Remedy)> report)
+    {
+        const int DoubleDigits = 15;
+        var family = column.Family();
+        var isRounded = family == TypeFamily.Decimal && modes.Values.Decimal == DecimalMode.Double;
+        var isTemporal = family is TypeFamily.Date or TypeFamily.Time or TypeFamily.DateTime or TypeFamily.Timestamp;
+        return isRounded || isTemporal ? type with { Write = Write } : type;
+
+        void Write(ReadOnlySpan<byte> text, JsonOutput output)
+        {
+            if (isRounded && text.Trim("-0."u8) is var digits && digits.Length - digits.Count((byte)'.') > DoubleDigits)
+                report(("more digits than a double holds", "set decimal.handling.mode=precise or string"));
+            else if (isTemporal && _temporal.LossOf(family, text) is { } loss)
+                report(loss);
+            type.Write(text, output);
+        }
+    }
+
     private static (string, string) Allowed(ColumnDefinition column) =>
         ("allowed", string.Join(',', column.Labels.Select(label => label.Replace(",", "\\,"))));
 

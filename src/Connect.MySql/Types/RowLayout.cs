@@ -9,7 +9,8 @@ namespace Millrace.Connect.MySql.Types;
 /// Reads the rows of one version of a table, from row events and from queries, in the text of
 /// <see cref="ColumnReader"/>. Owned by one task. A row is valid until the next one is read.
 /// </summary>
-internal sealed class RowLayout(ColumnReader[] columns, Charsets charsets, Func<int, bool>? isSelected = null)
+internal sealed class RowLayout(
+    ColumnReader[] columns, Charsets charsets, Func<int, bool>? isSelected = null, ResultReader?[]? results = null)
 {
     /// <summary>Makes a session return values as they are stored, and lets it read for long.</summary>
     public const string SessionSetup = "SET time_zone = '+00:00', character_set_results = NULL, sql_mode = '', "
@@ -25,11 +26,17 @@ internal sealed class RowLayout(ColumnReader[] columns, Charsets charsets, Func<
     private JsonDiffs? _diffs;
 
     /// <summary>The expressions whose results <see cref="ReadQueryRow"/> reads.</summary>
-    public string SelectList => string.Join(", ", columns.Select(
-        (reader, i) => reader.Column.Hidden || isSelected?.Invoke(i) == false ? "NULL" : reader.Selected));
+    public string SelectList => string.Join(", ", columns.Select((reader, i) =>
+        reader.Column.Hidden || isSelected?.Invoke(i) == false ? "NULL" : results?[i]?.Selected ?? reader.Selected));
+
+    public ColumnReader ReaderOf(int column) => columns[column];
 
     /// <summary>A layout with buffers of its own that selects NULL for the other columns.</summary>
-    public RowLayout WithSelected(Func<int, bool> selects) => new(columns, charsets, selects);
+    /// <param name="selects">Whether a column is selected.</param>
+    /// <param name="readers">The readers of the columns that a user's SQL or its session may change.</param>
+    public RowLayout WithSelected(Func<int, bool> selects, IReadOnlyDictionary<int, ResultReader>? readers = null) =>
+        new(columns, charsets, selects,
+            readers is null ? null : [.. columns.Select((_, i) => readers.GetValueOrDefault(i))]);
 
     /// <summary>Describes how the table map contradicts the columns; null if its rows can be read.</summary>
     public string? Mismatch(TableMap table)
@@ -41,7 +48,8 @@ internal sealed class RowLayout(ColumnReader[] columns, Charsets charsets, Func<
     }
 
     /// <summary>Reads the next row of an event whose table has no <see cref="Mismatch"/>; false at its end.</summary>
-    /// <exception cref="ConnectorException">The row is malformed.</exception>
+    /// <exception cref="ConnectorException">The row is malformed, or it has a label that the definition lacks. The
+    /// cause of the latter is a <see cref="KeyNotFoundException"/>.</exception>
     public bool ReadChange(BinlogEvent rows, RowChange change)
     {
         if (rows.Rows.IsEmpty)
@@ -61,6 +69,11 @@ internal sealed class RowLayout(ColumnReader[] columns, Charsets charsets, Func<
             if (reader.Rest.Length == rows.Rows.Length)
                 throw new InvalidDataException("its rows have no columns");
         }
+        catch (KeyNotFoundException e)
+        {
+            throw new ConnectorException($"cannot read the binlog event at {rows.Place}: {e.Message}",
+                "restart the connector with snapshot.mode=recovery", e);
+        }
         catch (InvalidDataException e)
         {
             throw rows.Corrupt(e);
@@ -79,6 +92,8 @@ internal sealed class RowLayout(ColumnReader[] columns, Charsets charsets, Func<
             var (start, isNull) = (output.Length, reader.Rest is [SelectedNull, ..]);
             if (isNull)
                 reader.Byte();
+            else if (results?[i] is { } result)
+                result.Read(reader.PackedBytes(), output);
             else
                 columns[i].ReadSelected(reader.PackedBytes(), output);
             _values[i] = (isNull ? ValueKind.Null : ValueKind.Text, start, output.Length - start);

@@ -55,6 +55,21 @@ internal sealed class TemporalTypes(TypeModes modes)
         }
     }
 
+    /// <summary>
+    /// Why other values have the same event value as this one, and how to prevent it; otherwise null.
+    /// </summary>
+    public (string Cause, string Remedy)? LossOf(TypeFamily family, ReadOnlySpan<byte> text)
+    {
+        if (family != TypeFamily.Time && !IsValid(text))
+            return (ZeroDate, "correct the dates, or choose another key with message.key.columns");
+        if (family != TypeFamily.Time && modes.AdjustsYears && Two(text, 0) == 0)
+            return ("a year before 100", "set enable.time.adjuster=false");
+        var point = text.IndexOf((byte)'.');
+        var hasMicros = point >= 0 && text[(point + 1)..].TrimEnd((byte)'0').Length > 3;
+        return hasMicros && family != TypeFamily.Timestamp && modes.Values.Time == TimeMode.Connect
+            ? ("microseconds", "set time.precision.mode=adaptive_time_microseconds") : null;
+    }
+
     private static int Two(ReadOnlySpan<byte> text, int at) => ((text[at] - '0') * 10) + text[at + 1] - '0';
 
     /// <summary>The microseconds of [-]HH:MM:SS[.ffffff], whose hours may have three digits.</summary>

@@ -22,6 +22,9 @@ internal sealed class TextDecoder
 
     public static TextDecoder Utf8 { get; } = new(null);
 
+    /// <summary>The code points of a character set that is no form of Unicode; otherwise null.</summary>
+    public IReadOnlySet<int>? Repertoire { get; private init; }
+
     /// <summary>The decoder of a Unicode character set; null for the others.</summary>
     public static TextDecoder? OfUnicode(string charset) => charset switch
     {
@@ -38,7 +41,10 @@ internal sealed class TextDecoder
     public static TextDecoder OfTable(IReadOnlyDictionary<int, int> characters, bool isGb18030)
     {
         var longest = isGb18030 ? CodePagesEncodingProvider.Instance.GetEncoding("GB18030") : null;
-        return new TextDecoder(Lookup, Enumerable.Range(0, 128).All(b => characters.GetValueOrDefault(b, -1) == b));
+        return new TextDecoder(Lookup, Enumerable.Range(0, 128).All(b => characters.GetValueOrDefault(b, -1) == b))
+        {
+            Repertoire = isGb18030 ? null : characters.Values.ToHashSet(),
+        };
 
         (int, int) Lookup(ReadOnlySpan<byte> text)
         {

@@ -21,7 +21,15 @@ public sealed class DdlTests
     [InlineData("INSERT INTO mysql.rds_heartbeat2 (id) VALUES (1)", "mysql.rds_heartbeat2")]
     [InlineData("REPLACE INTO percona.checksums SELECT count(*) FROM t", "percona.checksums")]
     [InlineData("/* app */ insert ignore t values (1)", "d.t")]
-    [InlineData("UPDATE a JOIN e.b USING (id) SET a.x = (SELECT 1 FROM c)", "d.a e.b d.id")]
+    [InlineData("UPDATE a JOIN e.b USING (id) SET a.x = (SELECT 1 FROM c)", "d.a")]
+    [InlineData("UPDATE (a x, e.b AS y) LEFT JOIN (SELECT 1) c ON f(1, 2) SET y.n = g(1, 2), e.y.m = 2", "e.b")]
+    [InlineData("UPDATE a FORCE INDEX FOR JOIN (i), b SET a.x = 1, b.x = 2", "d.a d.b")]
+    [InlineData("DELETE x, b.* FROM a x JOIN b JOIN c WHERE c.id = x.id", "d.a d.b")]
+    [InlineData("DELETE FROM b USING a, b", "d.b")]
+    [InlineData("WITH c AS (SELECT 1 FROM u FOR UPDATE) UPDATE t SET v = replace(v, 'a', 'b')", "d.t")]
+    [InlineData("INSERT t SELECT * FROM u ON DUPLICATE KEY UPDATE v = 1", "d.t")]
+    [InlineData("SET STATEMENT max_statement_time = 1 FOR UPDATE t SET v = 1", "d.t")]
+    [InlineData("CREATE TEMPORARY TABLE t (a timestamp ON UPDATE now())", "")]
     [InlineData("DELETE FROM `t` WHERE id IN (SELECT id FROM u)", "d.t")]
     [InlineData("LOAD DATA INFILE 'into table x' INTO TABLE t", "d.t")]
     [InlineData("CREATE TABLE t AS SELECT 1", "d.t")]
@@ -54,12 +62,28 @@ public sealed class DdlTests
 
     [Theory]
     [InlineData("CREATE DEFINER=`root`@`%` TRIGGER x BEFORE INSERT ON t FOR EACH ROW INSERT INTO u VALUES (1)")]
-    [InlineData("CREATE TEMPORARY TABLE t (a int)")]
-    [InlineData("DROP /*!40005 TEMPORARY */ TABLE IF EXISTS `t`")]
     [InlineData("RENAME USER a TO b")]
     [InlineData("GRANT ALTER ON TABLE t TO x")]
     [InlineData("/* 99999 DROP TABLE t */")]
     public void OtherStatementsChangeNoTable(string sql) => Assert.IsType<OtherStatement>(Parse(sql));
+
+    [Fact]
+    public void DroppedTemporaryTableLeavesThePermanentOne() =>
+        Assert.NotNull(CatalogOf(Rich, "DROP /*!40005 TEMPORARY */ TABLE IF EXISTS `t`").Find(Table));
+
+    [Theory]
+    [InlineData("_a_b_gho", "a_b", true)]
+    [InlineData("__t_new", "_t t", true)]
+    [InlineData("lhmn_t", "t", true)]
+    [InlineData("_t_20240101120000_del", "t", false)]
+    [InlineData("lhma_2024_01_01_12_00_00_123_t", "t", false)]
+    [InlineData("t_new", "", false)]
+    public void CopiesOfToolsNameTheirTables(string copy, string originals, bool isFilled)
+    {
+        var name = new TableName("d", copy);
+        Assert.Equal(originals, string.Join(' ', ToolCopies.OriginalsOf(name).Select(it => it.Table)));
+        Assert.Equal(isFilled, ToolCopies.IsSwap(name, new TableName("d", originals.Split(' ')[^1])));
+    }
 
     [Fact]
     public void DefaultsAndLabelsAreUnescaped()

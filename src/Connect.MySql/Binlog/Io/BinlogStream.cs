@@ -106,7 +106,7 @@ internal sealed class BinlogStream : IAsyncDisposable
     private static string Settings(DumpRequest request, bool isMariaDb)
     {
         var nanoseconds = (long)request.Heartbeat.TotalNanoseconds;
-        var settings = "SET net_write_timeout = 3600, @master_binlog_checksum = 'CRC32', "
+        var settings = "SET NAMES utf8mb4, net_write_timeout = 3600, @master_binlog_checksum = 'CRC32', "
             + $"@master_heartbeat_period = {nanoseconds}, ";
         return settings + (!isMariaDb ? $"@source_binlog_checksum = 'CRC32', @source_heartbeat_period = {nanoseconds}"
             : request.Gtids is null ? "@mariadb_slave_capability = 4"

@@ -40,6 +40,8 @@ internal static class MySqlTls
             return new SslClientAuthenticationOptions
             {
                 TargetHost = endpoint.Host,
+                EnabledSslProtocols = endpoint.TlsVersions.Aggregate(
+                    SslProtocols.None, (all, version) => all | Enum.Parse<SslProtocols>($"Tls1{version[^1]}")),
                 ClientCertificateContext = keystore.Context(),
                 CertificateChainPolicy = Policy(endpoint),
             };

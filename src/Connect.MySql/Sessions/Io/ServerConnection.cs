@@ -90,30 +90,38 @@ internal sealed class ServerConnection : IAsyncDisposable
     public static bool IsEnd(ReadOnlySpan<byte> message) => message is [0xFE, ..] and { Length: < 9 };
 
     /// <summary>Runs one statement and returns all of its rows.</summary>
-    public async Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation)
+    public async Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation) =>
+        (await QueryWithColumnsAsync(sql, cancellation)).Rows;
+
+    /// <summary>Runs one statement and returns the description of its columns, and all of its rows.</summary>
+    public async Task<(List<ResultColumn> Columns, List<string?[]> Rows)> QueryWithColumnsAsync(
+        string sql, CancellationToken cancellation)
     {
         List<string?[]> rows = [];
-        await StartQueryAsync(sql, cancellation);
+        var columns = await StartQueryAsync(sql, cancellation);
         do
         {
             while (TryReadRow(out var row))
                 rows.Add(Strings(row.Span));
         }
         while (await WaitForRowsAsync(cancellation));
-        return rows;
+        return (columns, rows);
     }
 
-    /// <summary>Sends a statement. All of its rows must be read before the next one.</summary>
-    public async Task StartQueryAsync(string sql, CancellationToken cancellation)
+    /// <summary>Sends a statement and returns its columns. All of its rows must be read before the next one.</summary>
+    public async Task<List<ResultColumn>> StartQueryAsync(string sql, CancellationToken cancellation)
     {
         await CommandAsync((byte[])[QueryCommand, .. Encoding.UTF8.GetBytes(sql)], cancellation);
         try
         {
             _columns = (int)new ByteReader((await Channel.ReadAsync(cancellation)).Span).Packed();
-            // The column definitions and the EOF packet after them.
-            for (var i = 0; _columns > 0 && i <= _columns; i++)
-                await Channel.ReadAsync(cancellation);
+            List<ResultColumn> columns = [];
+            while (columns.Count < _columns)
+                columns.Add(ResultColumn.Parse((await Channel.ReadAsync(cancellation)).Span));
+            if (_columns > 0)
+                await Channel.ReadAsync(cancellation); // the EOF packet after them
             _isBusy = _hasRows = _columns > 0;
+            return columns;
         }
         catch (MySqlServerException)
         {

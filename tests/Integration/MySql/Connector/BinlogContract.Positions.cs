@@ -145,6 +145,65 @@ public abstract partial class BinlogContract
         await rig.VerifiedAsync();
     }
 
+    /// <summary>The table is altered after each start, so only the DDL before it gives its columns.</summary>
+    [Fact]
+    public async Task FirstStartMayBeTheBinlogsBeginningOrATime()
+    {
+        await using var source = await DatabaseAsync();
+        await source.LoseLogAsync("");
+        var time = DateTimeOffset.UtcNow;
+        await source.SqlAsync(Simple, "INSERT t VALUES (1, 'before')", "ALTER TABLE t ADD a int FIRST");
+        var last = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        await Poll.Until(() => (time = DateTimeOffset.UtcNow).ToUnixTimeSeconds() > last, () => "the clock stands");
+        await source.SqlAsync("INSERT t VALUES (7, 2, 'after')", "ALTER TABLE t DROP a");
+        await using var whole = Connector(source, "snapshot.mode=never");
+        await using var timed =
+            Connector(source, "snapshot.mode=no_data", "binlog.start.time=2001-01-01T00:00:00+02:00");
+        Assert.Contains("is before the binlog", (await FailureAsync(timed)).Problem, StringComparison.Ordinal);
+        timed.Set($"binlog.start.time={time:yyyy-MM-dd'T'HH:mm:ss.ffffff}Z");
+        await Task.WhenAll(whole.StartAsync(), timed.StartAsync());
+        await timed.RecordsAsync(timed.TopicOf("t"), 1);
+        await timed.StopAsync();
+        await source.SqlAsync("INSERT t VALUES (3, 'new')");
+        await timed.StartAsync();
+
+        string[] all = ["c id=1 v=before", "c a=7 id=2 v=after", "c id=3 v=new"];
+        Assert.Equal(all, await ChangesAsync(whole, "t", 3));
+        Assert.Equal(all[1..], await ChangesAsync(timed, "t", 2));
+        var stored = await source.Plugin.OffsetsAsync(
+            source.Plugin.Validate(whole.Properties), _servers.Bootstrap, Cancellation);
+        Assert.Equal(HasGtids, stored[0].Offset!["gtids"] is not null);
+    }
+
+    [Fact]
+    public async Task GtidModeThatChangesDuringAStopIsAGap()
+    {
+        Assert.SkipWhen(HasGtids, "the server must start without GTIDs");
+        RequireFull();
+        _servers.Require();
+        await using var server = await PrivateMySql.StartWithBinlogAsync(_product, _settings);
+        await using var source = await MySqlTestSource.CreateAsync(server);
+        await source.SqlAsync(
+            "CREATE TABLE IF NOT EXISTS t (id bigint PRIMARY KEY, v text)", "INSERT t VALUES (1, 'a')",
+            "ALTER TABLE t ADD n int", "SET GLOBAL enforce_gtid_consistency = ON");
+        await using var rig = Connector(source, "snapshot.mode=never");
+        await rig.StartAsync();
+        Assert.Equal(["c id=1 v=a"], await ChangesAsync(rig, "t", 1));
+        foreach (var modes in new[] { "OFF_PERMISSIVE ON_PERMISSIVE ON", "ON_PERMISSIVE OFF_PERMISSIVE OFF" })
+        {
+            await rig.StopAsync();
+            await source.SqlAsync(
+                ["UPDATE t SET id = id + 1", .. modes.Split(' ').Select(mode => $"SET GLOBAL gtid_mode = {mode}")]);
+            rig.Set("gap.policy=fail");
+            Assert.Contains(await rig.PreflightAsync(), found => found.Name == "gtid_mode_changed");
+            Assert.Contains("gap.policy=resync", (await FailureAsync(rig)).Remedy, StringComparison.Ordinal);
+            rig.Set("gap.policy=resync");
+            await rig.StartAsync();
+            await rig.VerifiedAsync();
+            await rig.AssertFoldsToTableAsync("t");
+        }
+    }
+
     /// <summary>eventuate-local#33: two readers with one ID kept ending each other's stream.</summary>
     [Fact]
     public async Task SharedServerIdIsNamed()

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect;
 using Millrace.Connect.MySql.Ddl;
+using Millrace.Connect.MySql.History;
 using Millrace.Integration.Connect;
 
 namespace Millrace.Integration.MySql.Connector;
@@ -24,7 +25,8 @@ public abstract partial class BinlogContract
             DdlSamples.RandomAlter(catalog.Find(new(source.Database, "r"))!, random, step))))
         {
             await session.QueryAsync(sql, Cancellation);
-            catalog.Apply(StatementParser.Parse(sql, context));
+            var statement = StatementParser.Parse(sql, context);
+            catalog.Apply(statement);
             var actual = await session.QueryAsync("SELECT TABLE_NAME, COLUMN_NAME, DATA_TYPE, "
                 + "COLUMN_TYPE LIKE '%unsigned%', NULLIF(CHARACTER_SET_NAME, 'binary'), IS_NULLABLE = 'NO', "
                 + "COLUMN_KEY = 'PRI' FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = DATABASE() "
@@ -37,6 +39,13 @@ public abstract partial class BinlogContract
             Assert.True(expected.SequenceEqual(found), $"after {sql}\nthe server has "
                 + $"{string.Join(", ", expected.Except(found))}\nthe parser has "
                 + $"{string.Join(", ", found.Except(expected))}");
+            foreach (var table in statement.Tables.Select(catalog.Find).OfType<TableDefinition>())
+            {
+                var shown = new Catalog(_ => true, ignoresCase: false);
+                var create = await session.QueryAsync($"SHOW CREATE TABLE {table.Name.Quoted()}", Cancellation);
+                shown.Apply(StatementParser.Parse(create[0][1]!, context));
+                Assert.True(DefinitionCheck.AreSame(table, shown.Find(table.Name)!), $"{sql} differs");
+            }
         }
     }
 

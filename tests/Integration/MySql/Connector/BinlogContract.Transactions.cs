@@ -81,7 +81,7 @@ public abstract partial class BinlogContract
         await using var rig = Connector(source);
         await rig.StartAsync();
         await source.SqlAsync("BEGIN", "SAVEPOINT first", "INSERT t VALUES (9, 'undone')", NotUndone(1),
-            "ROLLBACK TO first", "INSERT t VALUES (1, 'kept')", "SAVEPOINT a", "INSERT t VALUES (2, 'undone')",
+            "ROLLBACK TO first", "INSERT t VALUES (1, 'kept')", "SAVEPOINT `á`", "INSERT t VALUES (2, 'undone')",
             "SAVEPOINT b", "UPDATE t SET v = 'undone'", NotUndone(2), "ROLLBACK TO A",
             "INSERT t VALUES (3, 'kept')", "COMMIT",
             "BEGIN", "INSERT t VALUES (4, 'undone')", NotUndone(3), "ROLLBACK", "INSERT t VALUES (5, 'kept')");

@@ -15,14 +15,14 @@ public abstract partial class BinlogContract : SourceContract
     private static readonly string[] OftenOnMySql =
     [
         nameof(EventsHaveTheColumnsOfTheirTimeAlsoAfterAStop), nameof(XaRowsComeAtTheirCommitOrNever),
-        nameof(GapIsReportedAndAResyncRepairsIt),
+        nameof(GapIsReportedAndAResyncRepairsIt), nameof(UsersSqlRunsAsInAClientAndKeepsItsOwnTypes),
     ];
 
     /// <summary>These restart servers or keep them busy, and run only in the long form.</summary>
     private static readonly string[] Costly =
     [
         nameof(RandomKillsLoseNothingAndRepeatNothing), nameof(SnapshotUnderLoadJoinsTheStream),
-        nameof(TransactionLargerThanMemorySurvivesALostConnection),
+        nameof(TransactionLargerThanMemorySurvivesALostConnection), nameof(StoppedReplicaIsReported),
     ];
 
     private readonly Servers _servers;
@@ -62,6 +62,10 @@ public abstract partial class BinlogContract : SourceContract
            select $"{change["op"]} " + string.Join(' ', ((change["after"] ?? change["before"])?.AsObject() ?? [])
                .Select(column => $"{column.Key}={column.Value}")),
     ];
+
+    /// <summary>Waits for a finding whose problem contains a text.</summary>
+    private static Task FindingAsync(SourceRig rig, string name, string text) => rig.UntilAsync(() =>
+        rig.Status.Findings.Any(it => it.Name == name && it.Problem.Contains(text, StringComparison.Ordinal)));
 
     private async Task<MySqlTestSource> DatabaseAsync(params string[] statements)
     {

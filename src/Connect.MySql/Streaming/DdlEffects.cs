@@ -1,0 +1,150 @@
+using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc;
+using Millrace.Connect.MySql.Ddl;
+using Millrace.Connect.MySql.Events;
+using Millrace.Protocol;
+
+namespace Millrace.Connect.MySql.Streaming;
+
+/// <summary>
+/// Applies DDL to the catalog, and handles what it does without row events: rows that arrive under a captured name or
+/// leave it, and records that get another key. Owned by the stream, and used in an open transaction.
+/// </summary>
+internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, IChangeOutput output)
+{
+    private readonly SourceContext _context = schemas.Server.Context;
+    private readonly HashSet<TableName> _truncated = [];
+
+    public async ValueTask ApplyAsync(Statement statement, CancellationToken cancellation)
+    {
+        var catalog = tables.Catalog;
+        var named = statement switch
+        {
+            DropDatabase drop => tables.Captured(drop.Name),
+            CreateDatabase { Replaces: true } create => tables.Captured(create.Name),
+            _ => statement.Tables.Where(tables.Reader.IsCaptured),
+        };
+        var before = named.Distinct().ToDictionary(name => name, catalog.Find);
+        foreach (var name in before.Keys.Where(name => catalog.MayReorder(statement, name)))
+            output.KeyChanged(name.ToString());
+        await tables.ApplyAsync(statement, cancellation);
+        if (before.Count > 0)
+            output.SchemaChanged();
+        foreach (var (name, old) in before)
+            await ReportAsync(statement, name, old, cancellation);
+    }
+
+    /// <summary>Reports a stored definition that the server's has replaced.</summary>
+    public void Replaced(TableDefinition stored, TableDefinition present)
+    {
+        var (name, resyncs) = (present.Name.ToString(), _context.Config.String("gap.policy") == "resync");
+        Hint("definition_changed", $"the definition of {name} differs from the one that the binlog gave, as after DDL "
+            + "with sql_log_bin=0. The server's is used from now on, and earlier events may have wrong values",
+            resyncs ? "none needed: the table is read again"
+                : $"publish the rows again: millrace cdc snapshot {_context.Config.Name} {name}");
+        output.KeyChanged(name);
+        output.SchemaChanged();
+        ReportKey(stored, present);
+        if (resyncs)
+            output.Resync(name);
+    }
+
+    private static IReadOnlyList<(TableName From, TableName To)> RenamesOf(Statement statement) => statement switch
+    {
+        AlterTable { Edit.NewName: { } name } alter => [(alter.Name, name)],
+        RenameTables rename => rename.Pairs,
+        _ => [],
+    };
+
+    private static string LeftBehind(TableName name) => $"the rows of {name} are gone";
+
+    private async ValueTask ReportAsync(
+        Statement statement, TableName name, TableDefinition? old, CancellationToken cancellation)
+    {
+        var renames = RenamesOf(statement).Where(it => it.From != it.To).ToList();
+        var sources = renames.Where(it => it.To == name && !ToolCopies.IsCopy(name)).Select(it => it.From).ToList();
+        var now = tables.Catalog.Find(name);
+        if (statement is TruncateTable)
+        {
+            await TruncateAsync(name, cancellation);
+        }
+        else if (now is null || statement is CreateTable { IfNotExists: false })
+        {
+            if (now is null)
+                output.Dropped(name.ToString());
+            var isSetAside = ToolCopies.IsCopy(name) || renames.Exists(it => it.From == name
+                && ToolCopies.OriginalsOf(it.To).Contains(name));
+            if (old is { IsSequence: false } && !isSetAside)
+                Hint("rows_left_behind", $"{LeftBehind(name)}, because the table was dropped, replaced or renamed. Its "
+                    + "topic keeps their keys", "if the name is used again, empty the topic and request a snapshot");
+        }
+        else if (statement is AlterTable { Edit.UnloggedRows: not null }
+            || sources.Exists(from => !ToolCopies.IsSwap(from, name)))
+        {
+            await ResyncAsync(now, cancellation);
+        }
+        else
+        {
+            if (sources.Count > 0 && await MayDropRowsAsync(old, now, cancellation))
+                output.Resync(name.ToString());
+            ReportKey(old, now);
+        }
+    }
+
+    private async ValueTask TruncateAsync(TableName name, CancellationToken cancellation)
+    {
+        if (_context.Config.List("skipped.operations").Contains("t") && _truncated.Add(name))
+            _context.Log($"a TRUNCATE of {name.ToString().As("table")} is skipped, so its topic keeps "
+                + $"the old keys. To publish truncates, set skipped.operations without t, such as none");
+        await output.PublishAsync(await tables.SchemaOfAsync(name, cancellation),
+            new RowChange { Operation = Operation.Truncate }, cancellation);
+    }
+
+    /// <summary>RENAME TABLE also renames views, which the catalog does not know.</summary>
+    private async ValueTask ResyncAsync(TableDefinition table, CancellationToken cancellation)
+    {
+        if (table.Unknown is not null && !await tables.Reader.ExistsAsync(table.Name, cancellation))
+        {
+            tables.Catalog.Apply(new DropTables([table.Name]));
+            return;
+        }
+        _context.Findings.Replace(
+            it => it.Problem.StartsWith(LeftBehind(table.Name), StringComparison.Ordinal), [], _context.Log);
+        output.Resync(table.Name.ToString());
+    }
+
+    /// <summary>The tools copy rows with INSERT IGNORE, so a new unique key discards those that it does not allow.
+    /// </summary>
+    private async ValueTask<bool> MayDropRowsAsync(
+        TableDefinition? old, TableDefinition copy, CancellationToken cancellation)
+    {
+        var known = copy.Unknown is null ? copy : await tables.Reader.ReadAsync(copy.Name, cancellation);
+        return old is { Unknown: null } && known is not null
+            && known.Indexes.Any(index => index.IsUnique && !old.Indexes.Any(earlier => Implies(earlier, index)));
+
+        bool Implies(IndexDefinition earlier, IndexDefinition index) => earlier.IsUnique
+            && (earlier.IsPartial || !index.IsPartial)
+            && earlier.Columns.All(column => index.Columns.Contains(column, TableDefinition.Names));
+    }
+
+    private void ReportKey(TableDefinition? old, TableDefinition now)
+    {
+        if (old is not { Unknown: null } || now.Unknown is not null)
+            return;
+        var (before, after) = (schemas.KeyOf(old), schemas.KeyOf(now));
+        if (before.Select(it => (it.Name, it.Form)).SequenceEqual(after.Select(it => (it.Name, it.Form))))
+            return;
+        var hasSameNames = before.Select(it => it.Name).SequenceEqual(after.Select(it => it.Name));
+        Hint("key_changed", $"the key of {now.Name} changed between ({Join(before)}) and ({Join(after)}): records with "
+            + "one key do not replace or delete records with the other",
+            (hasSameNames ? "" : $"keep the old key with {RecordKeys.Property}, or ")
+            + "rebuild the topic: empty it, and request a snapshot");
+
+        string Join(List<KeyColumn> key) =>
+            string.Join(", ", key.Select(it => hasSameNames ? $"{it.Name} {it.Type}" : it.Name));
+    }
+
+    private void Hint(string name, string problem, string cure) =>
+        _context.Findings.Add(new Finding(name, problem, cure) { Severity = Severity.Hint }, _context.Log);
+}
