@@ -198,8 +198,19 @@ public static partial class Functions
 
     private static Expr Length(string name, Expr[] args) => Expr.Call(
         name, SqlType.Integer, [args[0], .. args.Skip(1).Select(arg => arg.Expect(SqlType.Integer, "the dimension"))],
-        all => Strict(all, a => a.Length > 1 && (a[1].Long != 1 || a[0].Items.Length == 0)
-            ? default : Datum.Of(a[0].Items.Length)));
+        all => Strict(all,
+            a => a.Length > 1 ? LengthOf(a[0], args[0].Type, a[1].Long) : Datum.Of(Cardinality(a[0], args[0].Type))));
+
+    private static Datum LengthOf(Datum array, SqlType type, long dimension)
+    {
+        if (dimension < 1 || type.Kind != TypeKind.Array || array.IsNull || array.Items.Length == 0)
+            return default;
+        return dimension == 1 ? Datum.Of(array.Items.Length) : LengthOf(array.Items[0], type.Element!, dimension - 1);
+    }
+
+    /// <summary>Counts the elements of all dimensions.</summary>
+    private static int Cardinality(Datum array, SqlType type) => type.Element!.Kind != TypeKind.Array
+        ? array.Items.Length : array.Items.Sum(inner => inner.IsNull ? 0 : Cardinality(inner, type.Element));
 
     /// <summary>Without a delimiter, each character is an element.</summary>
     private static Datum StringToArray(Datum text, Datum delimiter)

@@ -122,7 +122,7 @@ internal static class Terms
         "[]" when call.TypeOf(0).Kind == TypeKind.Map => $"({call[0]})[{call[1]}]",
         "[]" when call.Long(1) is not < 1 => $"({call[0]})[CAST({call[1]} AS INT)]",
         Combined => $"JSON_ARRAY({List(call.Args)} NULL ON NULL)",
-        "cardinality" => $"CARDINALITY({call[0]})",
+        "cardinality" when call.TypeOf(0).Element!.Kind != TypeKind.Array => $"CARDINALITY({call[0]})",
         "array_length" when call.Long(1) == 1 => $"NULLIF(CARDINALITY({call[0]}), 0)",
         "array_to_string" => $"ARRAY_JOIN({call[0]}, {call[1]})",
         "any" when IsComparable(call.TypeOf(0)) && Type(call.TypeOf(1).Element!, null) is var type =>

@@ -107,10 +107,23 @@ public sealed partial class Binder
                 index);
     }
 
+    /// <summary>In PostgreSQL, text[] takes a literal of any number of dimensions.</summary>
+    private static SqlType WithDimensionsOf(Expr value, SqlType type)
+    {
+        const int MaxDimensions = 6;
+        if (value is not { Kind: ExprKind.Literal, Type.Kind: TypeKind.Unknown, Value.IsNull: false }
+            || type is not { Kind: TypeKind.Array, Element.Kind: not TypeKind.Array })
+            return type;
+        var dimensions = value.Value.Text.TakeWhile(c => c is '{' or ' ').Count(c => c == '{');
+        for (var i = 1; i < Math.Min(dimensions, MaxDimensions); i++)
+            type = SqlType.ArrayOf(type);
+        return type;
+    }
+
     private static Expr BindCast(Term term, Expr value)
     {
         if (term.Text == "cast")
-            return value.Cast(term.Type!);
+            return value.Cast(WithDimensionsOf(value, term.Type!));
         value = value.Typed();
         var cast = Expr.Column(0, value.Type, "").Cast(term.Type!).Compile();
         return Expr.Call(term.Text, term.Type!, [value], Functions.Strict(it =>

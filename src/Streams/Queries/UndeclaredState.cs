@@ -49,6 +49,7 @@ internal static class UndeclaredState
         "finite_part" => "stddev and variance",
         "string_to_array" when call.Args[1].Kind != ExprKind.Literal || call.Args[1].Value.IsNull => call.Name,
         "cast" when call.Type.Kind == TypeKind.Json => "casts to jsonb",
+        "cardinality" or "array_length" when call.Args[0].Type.Element?.Kind == TypeKind.Array => call.Name,
         "to_jsonb" or "jsonb_build_object" => call.Name,
         _ => null,
     };

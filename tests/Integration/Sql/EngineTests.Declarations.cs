@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
 using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
 using Millrace.Streams.Values;
 
 namespace Millrace.Integration.Sql;
@@ -58,6 +60,34 @@ public sealed partial class EngineTests
             CREATE TABLE films (id int PRIMARY KEY) WITH (key_format = 'kafka');
             INSERT INTO films VALUES (258); SELECT _key FROM films
             """));
+    }
+
+    [Fact]
+    public async Task AViewIsNotRebuiltIfCompactionMayHaveRemovedUnchangedValues()
+    {
+        // INSERT creates a compacted topic.
+        await _sql.RunAsync("""
+            CREATE TABLE events (id int PRIMARY KEY, op text, after jsonb);
+            INSERT INTO events VALUES (1, 'c', '{"id": 1, "n": 1, "body": "long"}');
+            CREATE TABLE numbers (id int PRIMARY KEY, n int) WITH (topic = 'events', format = 'debezium-json');
+            CREATE TABLE texts (id int PRIMARY KEY, body text) WITH (topic = 'events', format = 'debezium-json');
+            CREATE MATERIALIZED VIEW of_numbers AS TABLE numbers;
+            CREATE MATERIALIZED VIEW of_texts AS TABLE texts
+            """);
+        Assert.NotNull((await UpgradeAsync("of_numbers")).Rebuilds);
+        var refusal = await Assert.ThrowsAsync<SqlException>(() => UpgradeAsync("of_texts"));
+        Assert.Contains("compaction may have removed", refusal.Message, StringComparison.Ordinal);
+
+        // The state stands for that of a release with other tables.
+        async Task<Positions> UpgradeAsync(string name)
+        {
+            var catalog = await _sql.Engine.CatalogAsync(Cancellation);
+            using var state = new ViewState(_sql.Engine.Host, catalog.Entries[name] with { Id = $"earlier_{name}" });
+            state.Positions = new Positions { IsLive = true };
+            state.Layout = new StateLayout([]);
+            var view = catalog.RelationOf(catalog.Entries[name]);
+            return await new StateUpgrade(view, state, _sql.Engine.Server, _ => { }).ApplyAsync(Cancellation);
+        }
     }
 
     [Fact]

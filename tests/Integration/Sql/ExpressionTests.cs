@@ -72,7 +72,8 @@ public sealed class ExpressionTests(Servers servers)
         interval 'PT01:02:03'; 'a'::char(3) = 'a'; 'a'::char(3) = 'a '; 'a'::char(3) = 'a '::text; 'a'::char(3) || 'b'
         'a'::char(3) = 'a'::char(2); 'a'::char(3) = 'a '::varchar(2); length('a'::char(3)); octet_length('a'::char(3))
         concat('a'::char(3), 'b'); 'a'::char(3) LIKE 'a'; 'a'::char(3) ~ 'a $'; to_jsonb('abc'::char)
-        'a'::char(2)::text
+        'a'::char(2)::text; ('{{a,b},{c,d}}'::text[])::text; cardinality('{{1,2,3},{4,5,6}}'::int[])
+        array_length('{{1,2,3},{4,5,6}}'::int[], 2); array_length('{{1},{2}}'::int[], 3); ('{{1},{2}}'::int[])[2][1]
         'a'::char(3) IN ('b', 'a'); 'a'::char(3) = ANY('{"a "}'); upper('a'::char(3)); to_jsonb('ä'::character(3))
         """;
 
