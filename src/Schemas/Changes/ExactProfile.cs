@@ -42,6 +42,12 @@ public static class ExactProfile
         new("column.mask.*", null, "values are masked"),
         new("column.truncate.*", null, "values are truncated"),
         new("snapshot.select.statement.overrides", null, "the snapshot can leave rows out"),
+        new("snapshot.collection.filter.overrides", null, "the snapshot can leave documents out"),
+        new("snapshot.include.collection.list", null, "the snapshot can leave tables out"),
+        new("cursor.pipeline", null, "changes can be left out"),
+        new("gtid.source.includes", null, "the changes of some servers can be left out"),
+        new("gtid.source.excludes", null, "the changes of some servers can be left out"),
+        new("message.key.columns", null, "rows with one key replace each other"),
     ];
 
     public static bool IsOn(IReadOnlyDictionary<string, string> properties) =>
@@ -64,16 +70,19 @@ public static class ExactProfile
         var source = new SourceSettings(properties);
         if (!IsAvailable(properties))
             return source.IsOf(Polling) ? [new("connector.class", null, "deletes and some updates are missing")] : [];
-        return [.. OfChanges(source), .. source.IsOf("mongodb") ? [] : OfValues(source), .. OfFilters(properties)];
+        return
+        [
+            .. OfChanges(source), .. source.IsOf("mongodb") ? [] : OfValues(source), .. OfFilters(properties),
+            .. source.Transforms.SelectMany(name => OfTransform(source, $"transforms.{name}")),
+        ];
     }
 
     private static IEnumerable<ExactSetting> OfChanges(SourceSettings source)
     {
-        var hasTruncates = !source.IsOf("mongodb") && !source.IsOf("sqlserver");
         var skipped = (source["skipped.operations"] ?? "t").Split(',', StringSplitOptions.TrimEntries);
         if (skipped.Any(operation => operation is "c" or "u" or "d"))
             yield return new("skipped.operations", "none", "some changes are not sent");
-        else if (hasTruncates && skipped.Contains("t"))
+        else if (source.HasTruncates && skipped.Contains("t"))
             yield return new("skipped.operations", "none", "truncates are not sent");
         if (source["provide.transaction.metadata"] != "true")
             yield return new("provide.transaction.metadata", "true", "a view can show part of a transaction");
@@ -85,6 +94,28 @@ public static class ExactProfile
             yield return new("event.processing.failure.handling.mode", "fail", "unconvertible changes are skipped");
         if (source["errors.tolerance"] == "all")
             yield return new("errors.tolerance", "none", "changes on which a transform fails are skipped");
+        if (source["cursor.oversize.handling.mode"] == "skip")
+            yield return new("cursor.oversize.handling.mode", "split", "large documents are skipped");
+    }
+
+    /// <param name="prefix">What the transform's properties begin with.</param>
+    private static IEnumerable<ExactSetting> OfTransform(SourceSettings source, string prefix)
+    {
+        var type = (source[$"{prefix}.type"] ?? "").Split('.')[^1].Split('$')[0];
+        if (type is "filter" or "cast" or "maskfield" or "replacefield" or "timezoneconverter")
+            yield return new(prefix, null, type == "filter" ? "changes are left out" : "values are changed");
+        if (type is not ("extractnewrecordstate" or "extractnewdocumentstate"))
+            yield break;
+        if (source.HasTruncates)
+            yield return new(prefix, null, "truncates are dropped");
+
+        // The two older properties drop both the event and its tombstone as soon as one of them is given.
+        var events = source[$"{prefix}.delete.handling.mode"];
+        var tombstones = source[$"{prefix}.drop.tombstones"];
+        var isDropped = (events ?? tombstones) is not null && events is null or "drop" && tombstones != "false";
+        var mode = $"{prefix}.delete.tombstone.handling.mode";
+        if (source[mode] is { } given ? given == "drop" : isDropped)
+            yield return new(mode, "tombstone", "deletes are dropped");
     }
 
     private static IEnumerable<ExactSetting> OfValues(SourceSettings source)
@@ -134,6 +165,8 @@ public static class ExactProfile
 
         public string[] Transforms =>
             properties.GetValueOrDefault("transforms", "").Split(',', StringSplitOptions.TrimEntries);
+
+        public bool HasTruncates => !IsOf("mongodb") && !IsOf("sqlserver");
 
         /// <summary>A connector without a class is PostgreSQL's.</summary>
         public bool IsOf(string product) =>

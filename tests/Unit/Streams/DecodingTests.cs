@@ -100,7 +100,11 @@ public sealed class DecodingTests
     [InlineData("event.profile=exact skipped.operations=d column.mask.with.3.chars=a.b.c",
         "skipped.operations column.mask.*")]
     [InlineData("event.profile=exact transforms=f transforms.f.type=ExtractNewRecordState "
-        + "transforms.f.replace.null.with.default=true", "transforms.f.replace.null.with.default")]
+        + "transforms.f.replace.null.with.default=true", "transforms.f.replace.null.with.default transforms.f")]
+    [InlineData("connector.class=MongoDbConnector event.profile=exact cursor.pipeline=[] transforms=f,m "
+        + "transforms.f.type=a.ExtractNewDocumentState transforms.f.drop.tombstones=true "
+        + "transforms.m.type=a.MaskField$Value",
+        "cursor.pipeline transforms.f.delete.tombstone.handling.mode transforms.m")]
     [InlineData("connector.class=MongoDbConnector", "provide.transaction.metadata")]
     [InlineData("connector.class=com.mongodb.kafka.connect.MongoSourceConnector", "")]
     [InlineData("connector.class=io.confluent.connect.jdbc.JdbcSourceConnector", "connector.class")]
