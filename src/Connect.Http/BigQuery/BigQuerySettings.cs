@@ -33,8 +33,10 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
         new("sanitizeTopics", ConfigType.Boolean, "false", "Replaces all but letters and digits in a table's name."),
         new("sanitizeFieldNames", ConfigType.Boolean, "false", "Does the same for the names of columns."),
         new("autoCreateTables", ConfigType.Boolean, "true", "Creates a missing table from its first record."),
-        new("allowNewBigQueryFields", ConfigType.Boolean, "false", "Adds a column for each new field.")
+        new("allowNewBigQueryFields", ConfigType.Boolean, "false", "Adds and widens columns for the records.")
         { Aliases = ["autoUpdateSchemas"] },
+        new("allowBigQueryRequiredFieldRelaxation", ConfigType.Boolean, "false",
+            "Makes a REQUIRED column nullable for a record without its value."),
         new("ignoreUnknownFields", ConfigType.Boolean, "false", "Leaves out fields that have no column."),
         new("kafkaKeyFieldName", ConfigType.String, "", "The column for the record's key.", PlainOrEmpty),
         new("kafkaDataFieldName", ConfigType.String, "", "The column for topic, partition and offset.", PlainOrEmpty),
@@ -75,8 +77,7 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
             or "useStorageWriteApi" or "enableBatchMode" or "commitInterval" or "intermediateTableSuffix"
             or "threadPoolSize" or "queueSize" => "rows are written by SQL transactions; see mergeIntervalMs",
         "bigQueryRetry" or "bigQueryRetryWait" or "max.retries" or "enableRetries" => "see errors.retry.timeout",
-        "allBQFieldsNullable" or "allowBigQueryRequiredFieldRelaxation" or "allowSchemaUnionization" =>
-            "new columns are always nullable, and existing ones are not changed",
+        "allBQFieldsNullable" or "allowSchemaUnionization" => "new columns are always nullable, and none is removed",
         "bigQueryPartitionDecorator" or "bigQueryMessageTimePartitioning" => "see timestampPartitionFieldName",
         "schemaRetriever" or "schemaRegistryLocation" or "avroDataCacheSize" => "the converter supplies the schemas",
         "convertDoubleSpecialValues" => "NaN and the infinities are stored as they are",

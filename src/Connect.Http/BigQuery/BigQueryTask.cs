@@ -2,12 +2,16 @@ using System.Diagnostics;
 using Millrace.Client;
 using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.BigQuery;
 
-/// <summary>Gathers rows, and commits them with their offsets in one multi-statement transaction.</summary>
+/// <summary>
+/// Gathers rows, and commits them with their offsets in one multi-statement transaction. A table's columns are read
+/// for its first row of a transaction, before a refusal and before the commit. If they have changed under gathered
+/// rows, those are dropped and their records are read again.
+/// </summary>
 internal sealed class BigQueryTask : ISinkTask
 {
     /// <summary>A request may have 10 MB, and escaping can double the rows.</summary>
@@ -28,7 +32,6 @@ internal sealed class BigQueryTask : ISinkTask
     private long _bytes;
     private long _count;
     private long? _since;
-    private bool _hasWarned;
 
     public BigQueryTask(SinkContext context)
     {
@@ -52,7 +55,7 @@ internal sealed class BigQueryTask : ISinkTask
         {
             try
             {
-                await AddAsync(record, cancellation);
+                await AddOrWidenAsync(record, cancellation);
             }
             catch (Exception e) when (Cells.IsRefusal(e))
             {
@@ -86,12 +89,36 @@ internal sealed class BigQueryTask : ISinkTask
         return ValueTask.CompletedTask;
     }
 
+    private async ValueTask AddOrWidenAsync(SinkRecord record, CancellationToken cancellation)
+    {
+        try
+        {
+            await AddAsync(record, cancellation);
+        }
+        catch (FieldException)
+        {
+            var name = _tables.NameOf(record.Topic);
+            if (_pending.ContainsKey(name))
+                await RequireColumnsAsync(name, cancellation);
+            var hasRow = !_settings.Upserts || record.Kind == ChangeKind.Upsert;
+            if (!hasRow || await _tables.FindAsync(name, cancellation) is not { } encoder
+                || _tables.Widenings(name, encoder.Table, RowEncoder.RowOf(_settings, record, isKeyOnly: false))
+                    is not { Count: > 0 } statements)
+                throw;
+            await CommitAsync(cancellation);
+            await _tables.WidenAsync(name, statements, cancellation);
+            await AddAsync(record, cancellation);
+        }
+    }
+
     private async ValueTask AddAsync(SinkRecord record, CancellationToken cancellation)
     {
         var kind = _settings.Upserts ? record.Kind : record.IsTombstone ? ChangeKind.Skip : ChangeKind.Upsert;
         if (kind == ChangeKind.Skip || (kind != ChangeKind.Upsert && !_settings.Deletes))
             return;
         var (name, isDelete) = (_tables.NameOf(record.Topic), kind == ChangeKind.Delete);
+        if (!_pending.ContainsKey(name))
+            await _tables.RefreshAsync(name, cancellation);
         var encoder = await _tables.FindAsync(name, cancellation);
         if (encoder is null && kind != ChangeKind.Upsert)
             return;
@@ -108,15 +135,16 @@ internal sealed class BigQueryTask : ISinkTask
         if (key is not null && _pending.GetValueOrDefault(name)?.Keyed.TryGetValue(key, out var last) == true)
             (record, keepsStored) =
                 (record.After(last.Record), last.KeepsStored && last.Record.Kind != ChangeKind.Delete);
-        WarnOfLostValues(record);
+        if (key is not null && !isDelete && (!keepsStored || record.Operation == "c" || IsTruncated(name)))
+            RequireWhole(record.Row);
         var row = encoder.Encode(record, isDelete ? "d" : "u", isDelete, keepsStored);
-        if (encoder.Unknown is not null && _context.Config.Bool("allowNewBigQueryFields"))
+        if (encoder.Unknown is not null && FieldsToAdd(record, isDelete, encoder.Unknown) is { } added)
         {
             await CommitAsync(cancellation);
-            encoder = await _tables.ExtendAsync(name, RowEncoder.RowOf(_settings, record, isDelete), cancellation);
+            encoder = await _tables.ExtendAsync(name, added, cancellation);
             row = encoder.Encode(record, isDelete ? "d" : "u", isDelete, keepsStored);
         }
-        if (encoder.Unknown is { } field && !_settings.IgnoresUnknown)
+        if (encoder.Unknown is { } field && (!_settings.IgnoresUnknown || field == SinkRecord.UnchangedColumn))
             throw new FieldException(field, $"table {name} has no column for it; set allowNewBigQueryFields=true");
         if (row.Length > MaxBytes)
             throw new FormatException($"the row has {row.Length} bytes as JSON, and the limit is {MaxBytes}");
@@ -134,21 +162,39 @@ internal sealed class BigQueryTask : ISinkTask
             pending.Keyed[key] = (record, row, keepsStored);
     }
 
-    /// <summary>A change of the primary key creates a row, so there is no stored TOAST value to keep.</summary>
-    private void WarnOfLostValues(SinkRecord record)
+    /// <summary>A new row, as after a change of the primary key, has no stored value to keep.</summary>
+    private static void RequireWhole(Struct? row)
     {
-        if (_hasWarned || !_settings.Upserts || record.Operation != "c"
-            || !record.Row!.Values.Any(record.IsUnavailable))
-            return;
-        _hasWarned = true;
-        _context.Log($"record {record.Id.As("record")} creates a row without its unchanged TOAST values, so their "
-            + $"columns get the placeholder or null. Set REPLICA IDENTITY FULL on the source's table");
+        if (row?.Values.AsSpan().IndexOf(Value.Unchanged) is >= 0 and { } at)
+            throw new FieldException(row.Schema.Fields![at].Name, "the record lacks this unchanged TOAST value, and "
+                + "the table has no row to keep it from. Set REPLICA IDENTITY FULL on the source table, and have the "
+                + "source send the row again with an incremental snapshot");
+    }
+
+    private bool IsTruncated(TableName name) => _pending.GetValueOrDefault(name)?.IsTruncated == true;
+
+    /// <summary>The fields that may get columns; null if none may. A sink that creates tables also adds its own.
+    /// </summary>
+    private Struct? FieldsToAdd(SinkRecord record, bool isDelete, string unknown)
+    {
+        if (_context.Config.Bool("allowNewBigQueryFields"))
+            return RowEncoder.RowOf(_settings, record, isDelete);
+        return unknown == SinkRecord.UnchangedColumn && _context.Config.Bool("autoCreateTables")
+            ? new Struct(Schema.Struct("added", null, new Field(unknown, Schema.String)), [default(Value)]) : null;
+    }
+
+    private async Task RequireColumnsAsync(TableName name, CancellationToken cancellation)
+    {
+        if (await _tables.RefreshAsync(name, cancellation))
+            throw new SinkUnavailableException($"the columns of table {name} have changed, so records are read again");
     }
 
     private async Task CommitAsync(CancellationToken cancellation)
     {
         if (_since is null || (_pending.Count == 0 && _context.Partitions.Count == 0))
             return;
+        foreach (var name in _pending.Keys)
+            await RequireColumnsAsync(name, cancellation);
         await _offsets.CommitAsync(
             [.. _context.Partitions.Select(id => (id, _next.TryGetValue(id, out var next) ? next : (long?)null))],
             Write, cancellation);

@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
+using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.BigQuery;
 
@@ -22,7 +24,7 @@ internal sealed class NewColumns(BigQuerySettings settings)
     /// <summary>Whether a value without a declared schema shows its type: a null or an empty array does not.</summary>
     public static bool ShowsType(Value value) => value.Kind switch
     {
-        DataKind.Null => false,
+        DataKind.Null or DataKind.Unchanged => false,
         DataKind.Array => value.Items.Any(ShowsType),
         DataKind.Struct => value.Struct!.Values.Any(ShowsType),
         _ => true,
@@ -69,21 +71,18 @@ internal sealed class NewColumns(BigQuerySettings settings)
         return hasAdded;
     }
 
-    private static string TypeOf(Schema schema) => Logical.TypeOf(schema) switch
+    private static string TypeOf(Schema schema) => TypedTargets.TypeOf(schema).Kind switch
     {
-        LogicalType.Decimal => "BIGNUMERIC",
-        LogicalType.Date => "DATE",
-        LogicalType.Time => "TIME",
-        LogicalType.Timestamp or LogicalType.ZonedTimestamp => "TIMESTAMP",
-        _ => schema.Type switch
-        {
-            "int8" or "int16" or "int32" or "int64" => "INTEGER",
-            "float" or "double" => "FLOAT",
-            "boolean" => "BOOLEAN",
-            "bytes" => "BYTES",
-            "struct" => "RECORD",
-            _ => "STRING", // also an array in an array, as JSON
-        },
+        LogicalKind.Decimal => "BIGNUMERIC",
+        LogicalKind.Date => "DATE",
+        LogicalKind.Time => "TIME",
+        LogicalKind.Timestamp or LogicalKind.ZonedTimestamp => "TIMESTAMP",
+        LogicalKind.Integer => "INTEGER",
+        LogicalKind.Float => "FLOAT",
+        LogicalKind.Boolean => "BOOLEAN",
+        LogicalKind.Bytes => "BYTES",
+        LogicalKind.Struct => "RECORD",
+        _ => "STRING", // also an array in an array, as JSON
     };
 
     private static string Checked(string name, int depth) =>

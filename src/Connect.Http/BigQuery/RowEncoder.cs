@@ -6,6 +6,7 @@ using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.BigQuery;
 
@@ -20,6 +21,8 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         new Field("partition", Schema.Int64), new Field("offset", Schema.Int64),
         new Field("insertTime", Schema.Int64.Named("org.apache.kafka.connect.data.Timestamp")));
 
+    private static readonly Schema JsonNumber = Schema.Double with { IsInferred = true };
+    private readonly Cells _cells = new(settings.Config.AllowedLosses);
     private readonly JsonOutput _output = new();
     private readonly Dictionary<Column, ConditionalWeakTable<Schema, int[]>> _places = [];
 
@@ -33,7 +36,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
     /// <summary>Returns the fields that a record gives its table: only the key, if it deletes a row.</summary>
     public static Struct RowOf(BigQuerySettings settings, SinkRecord record, bool isKeyOnly)
     {
-        var row = isKeyOnly ? null : (settings.Upserts ? record.Row : record.Value.Struct)
+        var row = isKeyOnly ? null : (settings.Upserts ? record.Row : AppendedValues.ForColumns(record).Struct)
             ?? throw new FormatException("the value is not a struct; wrap it with the transform HoistField");
         if (settings is { KeyColumn: "", DataColumn: "" })
             return row!;
@@ -61,9 +64,9 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
     {
         var row = RowOf(settings, record, isKeyOnly);
         var places = PlacesOf(table, row.Schema);
-        var kept = keepsStored && row.Values.Any(record.IsUnavailable)
+        var kept = keepsStored && row.Values.Contains(Value.Unchanged)
             ? string.Concat(places.Take(table.Fields.Count)
-                .Select(at => at >= 0 && record.IsUnavailable(row.Values[at]) ? '1' : '0')) : "";
+                .Select(at => at >= 0 && row.Values[at].IsUnchanged ? '1' : '0')) : "";
         Unknown = null;
         _output.Clear();
         _output.Raw($"[\"{op}\",\"{kept}\",");
@@ -114,7 +117,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         return cached;
     }
 
-    /// <summary>A kept cell is stored only if the row is missing. A STRING then shows the placeholder.</summary>
+    /// <summary>A kept cell is null, which is stored only if the row is missing.</summary>
     private void Record(Column record, Struct value, bool isPartial = false, string kept = "")
     {
         var (places, fields) = (PlacesOf(record, value.Schema), value.Schema.Fields!);
@@ -123,8 +126,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         {
             if (i > 0)
                 _output.Raw((byte)',');
-            if (kept.Length > 0 && kept[i] == '1'
-                && record.Fields[i] is not { Type: "STRING", MaxLength: long.MaxValue })
+            if (kept.Length > 0 && kept[i] == '1')
                 _output.Null();
             else if (places[i] >= 0)
                 Cell(record.Fields[i], fields[places[i]].Schema, value.Values[places[i]]);
@@ -135,7 +137,12 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         }
         _output.Raw((byte)']');
         foreach (var at in places.AsSpan(record.Fields.Count))
-            Unknown ??= NewColumns.ShowsType(value.Values[at]) ? fields[at].Name : null;
+        {
+            // The sink's own column comes first, since its field is never left out.
+            if (NewColumns.ShowsType(value.Values[at])
+                && (Unknown is null || fields[at].Name == SinkRecord.UnchangedColumn))
+                Unknown = fields[at].Name;
+        }
     }
 
     private void Cell(Column column, Schema? schema, Value value)
@@ -154,7 +161,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         catch (Exception e) when (Cells.IsRefusal(e))
         {
             throw new FieldException(e is FieldException { Field: { } inner } ? $"{column.Name}.{inner}" : column.Name,
-                e.Message);
+                TypedTargets.ReasonOf(e));
         }
     }
 
@@ -174,30 +181,25 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
     {
         if (column.Type == "RECORD")
             Record(column, value.Struct ?? throw new FormatException("the column is a RECORD, but the value is not"));
-        else if (column is { Type: "STRING", MaxLength: long.MaxValue } && value.Kind == DataKind.String)
+        else if (column.Logical is { Kind: LogicalKind.String, Length: null } && value.Kind == DataKind.String)
             _output.String(value.Utf8.Span);
         else
-            _output.String(column.Type switch
-            {
-                "INT64" => Cells.Decimal(schema, value, 19, 0) is var digits && long.TryParse(digits, out _) ? digits
-                    : throw new FormatException("the integer has more than 64 bits"),
-                "NUMERIC" or "BIGNUMERIC" => Cells.Decimal(schema, value, column.WholeDigits, column.Scale),
-                "FLOAT64" => Cells.Double(schema, value),
-                "BOOL" => Cells.Boolean(value),
-                "BYTES" => Convert.ToBase64String(Cells.Bytes(value, column.MaxLength)),
-                "DATE" => Cells.Date(schema, value),
-                "TIME" => Cells.Time(schema, value, 6),
-                "DATETIME" or "TIMESTAMP" => Cells.Timestamp(schema, value, 6, hasZone: column.Type == "TIMESTAMP"),
-                "JSON" => Json(schema, value),
-                _ => Cells.String(schema, value, column.MaxLength),
-            });
+            _output.String(column.Type == "JSON" ? Json(schema, value) : _cells.Text(schema, value, column.Logical));
     }
 
-    /// <summary>A string must hold a JSON document, as BigQuery's own loaders require.</summary>
-    private static string Json(Schema? schema, Value value)
+    /// <summary>
+    /// A string must hold a JSON document, as BigQuery's own loaders require. BigQuery stores its numbers as integers
+    /// of 64 bits or as doubles.
+    /// </summary>
+    private string Json(Schema? schema, Value value)
     {
         var text = Logical.Text(schema, value)!;
-        using var document = JsonDocument.Parse(text);
+        var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(text));
+        while (reader.Read())
+        {
+            if (reader.TokenType == JsonTokenType.Number && !reader.TryGetInt64(out _) && !reader.TryGetUInt64(out _))
+                _cells.RequireDouble(JsonNumber, Value.OfJson(reader.ValueSpan.ToArray()));
+        }
         return text;
     }
 }

@@ -1,14 +1,16 @@
 using System.Text.Json.Nodes;
 using Millrace.Protocol;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.BigQuery;
 
-/// <summary>Reads, creates and extends the tables of one task.</summary>
+/// <summary>Reads, creates, extends and widens the tables of one task.</summary>
 internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<Notice> log)
 {
     private readonly Dictionary<string, TableName> _names = [];
     private readonly Dictionary<TableName, RowEncoder?> _encoders = [];
+    private readonly Dictionary<TableName, JsonNode?> _schemas = [];
     private readonly NewColumns _columns = new(settings);
 
     public TableName NameOf(string topic) =>
@@ -43,11 +45,22 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
         return encoder;
     }
 
+    /// <summary>Reads a table again, and returns whether its columns have changed.</summary>
+    public async Task<bool> RefreshAsync(TableName name, CancellationToken cancellation)
+    {
+        if (!_schemas.TryGetValue(name, out var known))
+            return false;
+        var table = await ReadAsync(name, cancellation);
+        if (JsonNode.DeepEquals(known, table["schema"]))
+            return false;
+        Remember(name, table);
+        return true;
+    }
+
     /// <summary>Adds the row's missing columns. Rows that the earlier encoder wrote must be committed first.</summary>
     public async Task<RowEncoder> ExtendAsync(TableName name, Struct row, CancellationToken cancellation)
     {
-        var table = await api.TableAsync(name, cancellation)
-            ?? throw new ConnectorException($"table {name} was deleted", "restart the connector");
+        var table = await ReadAsync(name, cancellation);
         if (_columns.Add(table["schema"] ??= new JsonObject(), row.Schema, row.Values, isInferred: false))
         {
             table = await api.PatchAsync(name, table, cancellation);
@@ -56,6 +69,45 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
         return Remember(name, table);
     }
 
-    private RowEncoder Remember(TableName name, JsonObject table) =>
-        _encoders[name] = new RowEncoder(settings, new Column(table["schema"]));
+    /// <summary>
+    /// Returns the statements that let top-level columns take a row, as far as the properties allow: a number's column
+    /// becomes BIGNUMERIC, and a REQUIRED one nullable.
+    /// </summary>
+    public List<string> Widenings(TableName name, Column table, Struct row)
+    {
+        var places = row.Schema.Fields!.Select(field => table.IndexOf(settings.ColumnOf(field.Name))).ToList();
+        var statements = new List<string>();
+        foreach (var (i, column) in table.Fields.Index().Where(column => !column.Item.IsRepeated))
+        {
+            var at = places.IndexOf(i);
+            var value = at < 0 ? default : row.Values[at];
+            var from = DataType.Of(at < 0 ? null : row.Schema.Fields![at].Schema);
+            var alter = $"ALTER TABLE {Script.Quote(name)} ALTER COLUMN {Script.Quote(column.Name)}";
+            if (value.IsNull && column.IsRequired && settings.Config.Bool("allowBigQueryRequiredFieldRelaxation"))
+                statements.Add($"{alter} DROP NOT NULL");
+            var isTooNarrow = from.IsNumeric && column.Logical.Kind is LogicalKind.Integer or LogicalKind.Decimal
+                && Fit.Check(from, value, column.Logical) != Loss.None;
+            if (isTooNarrow && Fit.Check(from, value, Column.BigNumeric) == Loss.None
+                && settings.Config.Bool("allowNewBigQueryFields"))
+                statements.Add($"{alter} SET DATA TYPE BIGNUMERIC");
+        }
+        return statements;
+    }
+
+    /// <summary>Runs <see cref="Widenings"/>. Rows that the earlier encoder wrote must be committed first.</summary>
+    public async Task WidenAsync(TableName name, List<string> statements, CancellationToken cancellation)
+    {
+        await api.QueryAsync(statements.Aggregate(new Script(), (script, sql) => script.Add(sql)), cancellation);
+        log.Info($"widened columns of table {name.ToString().As("table")}");
+    }
+
+    private async Task<JsonObject> ReadAsync(TableName name, CancellationToken cancellation) =>
+        await api.TableAsync(name, cancellation)
+        ?? throw new ConnectorException($"table {name} was deleted", "restart the connector");
+
+    private RowEncoder Remember(TableName name, JsonObject table)
+    {
+        _schemas[name] = table["schema"];
+        return _encoders[name] = new RowEncoder(settings, new Column(table["schema"]));
+    }
 }

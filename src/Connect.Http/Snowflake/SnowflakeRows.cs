@@ -17,7 +17,7 @@ internal sealed class SnowflakeRows(SnowflakeSettings settings)
         _cells.Clear();
         if (settings.Config.Bool("snowflake.metadata.all"))
             _cells.Add(new Cell(Metadata, null, MetadataOf(record)));
-        if (settings.Schematizes && record.Value.Struct is { } row)
+        if (settings.Schematizes && AppendedValues.ForColumns(record).Struct is { } row)
         {
             for (var i = 0; i < row.Values.Count; i++)
                 _cells.Add(new Cell(

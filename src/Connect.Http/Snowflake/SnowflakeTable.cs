@@ -1,8 +1,11 @@
+using System.Diagnostics;
 using System.Globalization;
 using Millrace.Connect.Http.Warehouses;
+using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.Snowflake;
 
@@ -12,42 +15,40 @@ internal readonly record struct Cell(string Name, Schema? Schema, Value Value);
 /// <summary>A table's columns as DESCRIBE TABLE lists them, and the encoding of rows for them.</summary>
 internal sealed class SnowflakeTable
 {
+    private const int MaxDigits = 38;
     private readonly Dictionary<string, Column> _columns = new(StringComparer.OrdinalIgnoreCase);
     private readonly Column[] _required;
     private readonly HashSet<Column> _written = [];
+    private readonly Cells _cells;
 
     /// <param name="description">Rows of name, type, kind, null? and default.</param>
-    public SnowflakeTable(IEnumerable<string?[]> description)
+    public SnowflakeTable(IEnumerable<string?[]> description, Loss allowed)
     {
+        _cells = new Cells(allowed);
         foreach (var row in description)
-        {
-            var type = row[1]!.Split(['(', ',', ')', ' ']);
-            int? Size(int i) =>
-                int.TryParse(type.ElementAtOrDefault(i), CultureInfo.InvariantCulture, out var n) ? n : null;
-            _columns[row[0]!] = new Column(row[0]!, type[0], Size(1), Size(2) ?? 0, row is [_, _, _, "N", null, ..]);
-        }
+            _columns[row[0]!] = new Column(row[0]!, Parse(row[1]!), row is [_, _, _, "N", null, ..]);
         _required = [.. _columns.Values.Where(column => column.IsRequired)];
     }
 
-    public static string TypeOf(Schema? schema) => Logical.TypeOf(schema) switch
+    /// <summary>When the description was read, as a timestamp of <see cref="Stopwatch"/>.</summary>
+    public long DescribedAt { get; } = Stopwatch.GetTimestamp();
+
+    public static string TypeOf(Schema? schema) => schema is null ? "VARIANT" : TypedTargets.TypeOf(schema) switch
     {
-        LogicalType.Decimal => schema!.Parameters?.FirstOrDefault(p => p.Key == "scale").Value is { } text
-            && int.TryParse(text, CultureInfo.InvariantCulture, out var scale) && scale is >= 0 and <= 37
-                ? $"NUMBER(38,{scale})" : "VARCHAR",
-        LogicalType.Date => "DATE",
-        LogicalType.Time => "TIME",
-        LogicalType.Timestamp => "TIMESTAMP_NTZ",
-        LogicalType.ZonedTimestamp => "TIMESTAMP_TZ",
-        _ => schema?.Type switch
-        {
-            "int8" or "int16" or "int32" or "int64" => "NUMBER(38,0)",
-            "float" or "double" => "FLOAT",
-            "boolean" => "BOOLEAN",
-            "string" or "bytes" => "VARCHAR",
-            "array" => "ARRAY",
-            _ => "VARIANT",
-        },
+        { Kind: LogicalKind.Decimal, Scale: >= 0 and < MaxDigits and var scale } => $"NUMBER(38,{scale})",
+        { Kind: LogicalKind.Decimal or LogicalKind.String or LogicalKind.Bytes } => "VARCHAR",
+        { Kind: LogicalKind.Date } => "DATE",
+        { Kind: LogicalKind.Time } => "TIME",
+        { Kind: LogicalKind.Timestamp } => "TIMESTAMP_NTZ",
+        { Kind: LogicalKind.ZonedTimestamp } => "TIMESTAMP_TZ",
+        { Kind: LogicalKind.Integer } => "NUMBER(38,0)",
+        { Kind: LogicalKind.Float } => "FLOAT",
+        { Kind: LogicalKind.Boolean } => "BOOLEAN",
+        { Kind: LogicalKind.Array } => "ARRAY",
+        _ => "VARIANT",
     };
+
+    public bool HasColumnsOf(SnowflakeTable other) => _columns.Values.SequenceEqual(other._columns.Values);
 
     public bool Has(string column) => _columns.ContainsKey(column);
 
@@ -74,7 +75,7 @@ internal sealed class SnowflakeTable
             }
             catch (Exception e) when (Cells.IsRefusal(e))
             {
-                throw new FieldException(name, e.Message);
+                throw new FieldException(name, TypedTargets.ReasonOf(e));
             }
         }
         if (Array.Find(_required, column => !_written.Contains(column)) is { } missing)
@@ -82,44 +83,57 @@ internal sealed class SnowflakeTable
         output.Raw("}\n"u8);
     }
 
-    private static void Write(Column column, Schema? schema, Value value, JsonOutput output)
+    private static DataType Parse(string name)
     {
-        switch (column.Type)
+        var parts = name.Split(['(', ',', ')', ' ']);
+        var type = parts[0] switch
         {
-            case "ARRAY" when value.Kind != DataKind.Array:
-            case "OBJECT" or "MAP" when value.Kind is not (DataKind.Struct or DataKind.Map):
-                throw new FormatException($"the value is no {column.Type}");
-            case "VARIANT" or "ARRAY" or "OBJECT" or "MAP" or "VECTOR":
-                Variant(schema, value, output);
-                break;
-            case "NUMBER":
-                output.Raw(Cells.Decimal(schema, value, (column.Size ?? 38) - column.Scale, column.Scale));
-                break;
-            case "FLOAT":
-                var number = Cells.Double(schema, value);
-                output.Raw(char.IsAsciiDigit(number[^1]) ? number : $"\"{number}\"");
-                break;
-            case "BOOLEAN":
-                output.Raw(Cells.Boolean(value));
-                break;
-            default:
-                output.String(column.Type switch
-                {
-                    "BINARY" => Convert.ToHexString(Cells.Bytes(value, column.Size ?? int.MaxValue)),
-                    "DATE" => Cells.Date(schema, value),
-                    "TIME" => Cells.Time(schema, value, 9),
-                    "TIMESTAMP_NTZ" => Cells.Timestamp(schema, value, 9, hasZone: false),
-                    "TIMESTAMP_TZ" or "TIMESTAMP_LTZ" => Cells.Timestamp(schema, value, 9, hasZone: true),
-                    _ => Cells.String(schema, value, column.Size ?? int.MaxValue),
-                });
-                break;
-        }
+            "NUMBER" => new(LogicalKind.Decimal) { Precision = Size(1) ?? MaxDigits, Scale = Size(2) ?? 0 },
+            "FLOAT" => Cells.Double,
+            "BOOLEAN" => new(LogicalKind.Boolean),
+            "BINARY" => new(LogicalKind.Bytes) { Length = Size(1) },
+            "DATE" => Cells.TimeType(LogicalKind.Date, 0),
+            "TIME" => Cells.TimeType(LogicalKind.Time, Size(1) ?? 9),
+            "TIMESTAMP_NTZ" => Cells.TimeType(LogicalKind.Timestamp, Size(1) ?? 9),
+            "TIMESTAMP_TZ" or "TIMESTAMP_LTZ" => Cells.TimeType(LogicalKind.ZonedTimestamp, Size(1) ?? 9),
+            "ARRAY" => new(LogicalKind.Array),
+            "OBJECT" or "MAP" => new(LogicalKind.Map),
+            "VARIANT" or "VECTOR" => new(LogicalKind.Json),
+            _ => new DataType(LogicalKind.String) { Length = Size(1) },
+        };
+        return type with { Label = name };
+
+        int? Size(int i) =>
+            int.TryParse(parts.ElementAtOrDefault(i), CultureInfo.InvariantCulture, out var n) ? n : null;
     }
 
-    /// <summary>Writes a value as it is in the topic, except that a decimal is a number and not Base64.</summary>
-    private static void Variant(Schema? schema, Value value, JsonOutput output)
+    private void Write(Column column, Schema? schema, Value value, JsonOutput output)
     {
-        if (value.Struct is { } row)
+        switch (column.Type.Kind)
+        {
+            case LogicalKind.Array when value.Kind != DataKind.Array:
+            case LogicalKind.Map when value.Kind is not (DataKind.Struct or DataKind.Map):
+                throw new ConversionException(DataType.Of(schema), column.Type, Loss.Mismatch);
+            case LogicalKind.Json or LogicalKind.Array or LogicalKind.Map:
+                Variant(schema, value, output);
+                return;
+        }
+        var text = _cells.Text(schema, value, column.Type);
+        if (column.Type.Kind == LogicalKind.Bytes)
+            output.String(Convert.ToHexString(Convert.FromBase64String(text)));
+        else if (column.Type.Kind == LogicalKind.Boolean || (column.Type.IsNumeric && char.IsAsciiDigit(text[^1])))
+            output.Raw(text);
+        else
+            output.String(text);
+    }
+
+    /// <summary>Writes a value as it is in the topic, with decimals as numbers and without unchanged fields.</summary>
+    private void Variant(Schema? schema, Value value, JsonOutput output)
+    {
+        if (value.Kind == DataKind.Number || (schema?.Logical is { Kind: LogicalKind.Decimal } type
+            && type.IsEncoded(value)))
+            Number(schema, value, output);
+        else if (value.Struct is { } row)
             Members(row.Schema.Fields!.Select((field, i) => new Cell(field.Name, field.Schema, row.Values[i])), output);
         else if (value.Kind == DataKind.Map)
             Members(value.Entries.Select(entry => new Cell($"{entry.Key}", schema?.Values, entry.Value)), output);
@@ -134,16 +148,25 @@ internal sealed class SnowflakeTable
             }
             output.Raw((byte)']');
         }
-        else if (Logical.TypeOf(schema) == LogicalType.Decimal)
-            Logical.WriteJson(schema, value, output);
         else
             value.WriteJson(output);
     }
 
-    private static void Members(IEnumerable<Cell> members, JsonOutput output)
+    /// <summary>A VARIANT has a double for a number with an exponent or with more digits than a NUMBER.</summary>
+    private void Number(Schema? schema, Value value, JsonOutput output)
+    {
+        var start = output.Length;
+        Logical.WriteJson(schema, value, output);
+        var text = output.Written[start..];
+        var digits = text.Length - text.Count((byte)'.') - text.Count((byte)'-');
+        if (digits > MaxDigits || text.ContainsAny("eE"u8))
+            _cells.RequireDouble(schema, value);
+    }
+
+    private void Members(IEnumerable<Cell> members, JsonOutput output)
     {
         output.Raw((byte)'{');
-        foreach (var (i, member) in members.Index())
+        foreach (var (i, member) in members.Where(member => !member.Value.IsUnchanged).Index())
         {
             if (i > 0)
                 output.Raw((byte)',');
@@ -154,5 +177,5 @@ internal sealed class SnowflakeTable
         output.Raw((byte)'}');
     }
 
-    private sealed record Column(string Name, string Type, int? Size, int Scale, bool IsRequired);
+    private sealed record Column(string Name, DataType Type, bool IsRequired);
 }

@@ -13,6 +13,7 @@ namespace Millrace.Connect.Http.Snowflake;
 /// record, and reading starts from the consumer group's offsets.
 /// 1. An offset is durable once every channel has committed the rows before it.
 /// 2. A record whose version is not above its channel's committed token is already in the table, and is skipped.
+/// 3. A table's columns are read again at an interval, for a new field, and before a record is refused.
 /// </summary>
 internal sealed class SnowflakeTask : ISinkTask
 {
@@ -20,6 +21,7 @@ internal sealed class SnowflakeTask : ISinkTask
     private const int MaxBytes = 4_000_000;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CommitTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan DescribeInterval = TimeSpan.FromSeconds(10);
     private readonly SinkContext _context;
     private readonly SnowflakeSettings _settings;
     private readonly SnowflakeApi _api;
@@ -107,7 +109,7 @@ internal sealed class SnowflakeTask : ISinkTask
         if (!_names.TryGetValue(record.Topic, out var name))
             _names[record.Topic] = name = Checked(_settings.TableOf(record.Topic));
         var cells = _rows.CellsOf(record);
-        if (!_tables.TryGetValue(name, out var table)
+        if (!_tables.TryGetValue(name, out var table) || Stopwatch.GetElapsedTime(table.DescribedAt) > DescribeInterval
             || cells.Exists(cell => !cell.Value.IsNull && !table.Has(cell.Name)))
             _tables[name] = table = await PrepareAsync(name, cells, record, cancellation);
         if (!_channels.TryGetValue((name, record.Partition), out var channel))
@@ -118,8 +120,19 @@ internal sealed class SnowflakeTask : ISinkTask
         }
         if (record.Version <= channel.Last)
             return;
-        _line.Clear();
-        table.Write(cells, _line);
+        try
+        {
+            _line.Clear();
+            table.Write(cells, _line);
+        }
+        catch (FieldException)
+        {
+            _tables[name] = await PrepareAsync(name, cells, record, cancellation);
+            if (_tables[name].HasColumnsOf(table))
+                throw;
+            await AddAsync(record, cancellation);
+            return;
+        }
         if (_line.Length > MaxBytes)
             throw new FormatException($"the row has {_line.Length} bytes as JSON, and the limit is {MaxBytes}");
         if (channel.Unsent.Count + _line.Length > MaxBytes)
@@ -155,7 +168,7 @@ internal sealed class SnowflakeTask : ISinkTask
             await _api.SqlAsync($"ALTER TABLE {qualified} ADD COLUMN IF NOT EXISTS {column}", cancellation);
             _context.Log.Info($"added column {column.As("column")} to table {qualified.As("table")}");
         }
-        if (_tables.ContainsKey(name))
+        if (_tables.TryGetValue(name, out var known) && (missing.Count > 0 || !known.HasColumnsOf(table)))
         {
             // A channel may keep the columns that the table had at its opening.
             await DrainAsync(cancellation);
@@ -165,8 +178,8 @@ internal sealed class SnowflakeTask : ISinkTask
         return missing.Count == 0 ? table : await DescribeAsync() ?? table;
 
         async Task<SnowflakeTable?> DescribeAsync() =>
-            await _api.SqlAsync($"DESCRIBE TABLE {qualified}", cancellation) is { } rows ? new SnowflakeTable(rows)
-                : null;
+            await _api.SqlAsync($"DESCRIBE TABLE {qualified}", cancellation) is { } rows
+                ? new SnowflakeTable(rows, _context.Config.AllowedLosses) : null;
     }
 
     private async Task SendAsync(IEnumerable<Channel> channels, CancellationToken cancellation)

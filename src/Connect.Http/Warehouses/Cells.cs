@@ -1,20 +1,29 @@
 using System.Globalization;
-using System.Numerics;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Http.Warehouses;
 
 /// <summary>
 /// Turns a value that is not null into the text of a column's type. A warehouse reports a bad value late and without
-/// its row, so whatever it would refuse or round throws <see cref="FormatException"/> here.
+/// its row, so whatever it would refuse or round throws <see cref="FormatException"/> here. Immutable.
 /// </summary>
-internal static partial class Cells
+internal sealed class Cells(Loss allowed)
 {
-    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
+    /// <summary>The seconds of the years 1 to 9999.</summary>
+    private static readonly (long Min, long Max) Years = (-62_135_596_800, 253_402_300_799);
+
+    public static DataType Double { get; } = new(LogicalKind.Float) { Bits = 64 };
+
+    /// <param name="digits">The digits of a second's fraction that the column keeps.</param>
+    public static DataType TimeType(LogicalKind kind, int digits) => new(kind)
+    {
+        Scale = digits,
+        Range = kind == LogicalKind.Time ? (0, Temporal.SecondsPerDay - 1) : Years,
+    };
 
     /// <summary>Whether an exception of a conversion means that the record cannot be written.</summary>
     public static bool IsRefusal(Exception error) => error is FormatException or OverflowException or JsonException;
@@ -22,76 +31,74 @@ internal static partial class Cells
     public static Task RejectAsync(SinkBatch batch, SinkRecord record, Exception refusal) =>
         batch.RejectAsync(record, (refusal as FieldException)?.Field, refusal.Message);
 
-    public static string Decimal(Schema? schema, Value value, int wholeDigits, int scale)
+    /// <summary>A float is a JSON number, NaN, inf or -inf; bytes are Base64; times are in ISO 8601.</summary>
+    public string Text(Schema? schema, Value value, DataType to)
     {
-        if (value.Kind == DataKind.Integer && wholeDigits >= 19)
+        var from = DataType.Of(schema);
+        if (to.Kind == LogicalKind.String)
+        {
+            var text = Logical.Text(schema, value)!;
+            if (text.Length > to.Length)
+                Fit.Require(from, value.Kind < DataKind.Array ? value : Value.Of(text), to);
+            return text;
+        }
+        Fit.Require(from, value, to, allowed);
+        try
+        {
+            return to.Kind switch
+            {
+                LogicalKind.Integer or LogicalKind.Decimal => Number(from, value, to.Scale ?? 0),
+                LogicalKind.Float => Float(from, value),
+                LogicalKind.Boolean => bool.Parse(value.Text!) ? "true" : "false",
+                LogicalKind.Bytes => Base64(TypedTargets.ReadBytes(from, value), to),
+                _ => Time(TypedTargets.ReadTime(from, value, to, allowed), to),
+            };
+        }
+        catch (Exception e) when (e is OverflowException or FormatException and not ConversionException)
+        {
+            // The messages of .NET's parsers quote the value, which may be secret.
+            throw new ConversionException(from, to, e is OverflowException ? Loss.Overflow : Loss.Mismatch);
+        }
+    }
+
+    /// <summary>Checks a number that a warehouse stores as a double in a JSON document.</summary>
+    public void RequireDouble(Schema? schema, Value number) =>
+        Fit.Require(DataType.Of(schema), number, Double, allowed);
+
+    private static string Number(DataType from, Value value, int scale)
+    {
+        if (value.Kind == DataKind.Integer)
             return value.Text!;
-        if (value.Kind is not (DataKind.Integer or DataKind.Number or DataKind.String)
-            && Logical.TypeOf(schema) != LogicalType.Decimal)
-            throw new FormatException("the value is not a number");
-        var (unscaled, given) = Logical.Decimal(schema, value);
-        if (unscaled.IsZero)
-            return "0";
-        var all = BigInteger.Abs(unscaled).ToString(Invariant);
-        var digits = all.TrimEnd('0');
-        given -= all.Length - digits.Length;
-        if (given > scale || digits.Length - given > wholeDigits)
-            throw new FormatException($"the column has {wholeDigits} digits before the point and {scale} after it");
-        return (unscaled.Sign < 0 ? "-" : "") + (given <= 0 ? digits + new string('0', -given)
-            : digits.PadLeft(given + 1, '0').Insert(Math.Max(1, digits.Length - given), "."));
+        var number = from.ReadNumber(value);
+        scale = Math.Clamp(number.Scale, 0, scale);
+        var text = new ExactNumber(number.At(scale), scale).ToString();
+        return scale == 0 ? text : text.TrimEnd('0').TrimEnd('.');
     }
 
-    /// <summary>Returns a JSON number, NaN, inf or -inf.</summary>
-    public static string Double(Schema? schema, Value value)
+    private static string Float(DataType from, Value value)
     {
-        var text = Logical.TypeOf(schema) == LogicalType.Decimal ? Logical.Text(schema, value) : value.Text;
-        if (!double.TryParse(text, NumberStyles.Float, Invariant, out var number)
-            || (double.IsInfinity(number) && text.AsSpan().ContainsAnyInRange('0', '9')))
-            throw new FormatException("the value is not a floating-point number");
-        if (value.Kind == DataKind.Integer && new BigInteger(number) != value.AsInt64)
-            throw new FormatException("the integer would lose digits in a floating-point column");
-        return double.IsInfinity(number) ? (number > 0 ? "inf" : "-inf") : number.ToString("R", Invariant);
+        var number = from.Kind == LogicalKind.Decimal || value.Kind == DataKind.String
+            ? double.Parse(from.ReadNumber(value).ToString(), CultureInfo.InvariantCulture) : value.AsDouble;
+        return double.IsInfinity(number) ? (number > 0 ? "inf" : "-inf")
+            : number.ToString("R", CultureInfo.InvariantCulture);
     }
 
-    public static string Boolean(Value value) => value.Text is "true" or "false" ? value.Text
-        : throw new FormatException("the value is not a boolean");
+    private static string Base64(ReadOnlyMemory<byte> bytes, DataType to) =>
+        bytes.Length > to.Length ? throw new OverflowException() : Convert.ToBase64String(bytes.Span);
 
-    public static string String(Schema? schema, Value value, long maxCharacters) =>
-        Logical.Text(schema, value) is { } text
-        && (text.Length <= maxCharacters || text.EnumerateRunes().Count() <= maxCharacters) ? text
-            : throw new FormatException($"the column takes at most {maxCharacters} characters");
-
-    public static ReadOnlySpan<byte> Bytes(Value value, long max) => value.AsBytes is var bytes && bytes.Length <= max
-        ? bytes.Span : throw new FormatException($"the column takes at most {max} bytes");
-
-    public static string Date(Schema? schema, Value value) => Logical.Text(schema, value) is { } text
-        && DateOnly.TryParseExact(text, "yyyy-MM-dd", Invariant, DateTimeStyles.None, out _) ? text
-        : throw new FormatException("the value is not a date of the years 1 to 9999");
-
-    /// <param name="digits">The digits of a second's fraction that the column keeps.</param>
-    public static string Time(Schema? schema, Value value, int digits) =>
-        TimeText().Match(Logical.Text(schema, value)!) is { Success: true } time
-            ? time.Groups[1].Value + Fraction(time.Groups[2].Value, digits)
-            : throw new FormatException("the value is not a time of day");
-
-    /// <summary>Returns a timestamp in ISO 8601. One without a zone is in UTC.</summary>
-    public static string Timestamp(Schema? schema, Value value, int digits, bool hasZone)
+    /// <summary>An infinite time becomes the column's first or last. One without an offset is in UTC.</summary>
+    private static string Time(Temporal time, DataType to)
     {
-        var parts = TimestampText().Match(Logical.Text(schema, value)!).Groups;
-        var local = $"{parts[1].Value}T{(parts[2].Success ? parts[2].Value : "00:00:00")}";
-        var zone = parts[4].Value is "" or "Z" ? "+00:00" : parts[4].Value;
-        if (!DateTimeOffset.TryParseExact(
-            local + zone, "yyyy-MM-dd'T'HH:mm:sszzz", Invariant, DateTimeStyles.None, out var instant))
-            throw new FormatException("the value is not a timestamp of the years 1 to 9999");
-        var fraction = Fraction(parts[3].Value, digits);
-        return hasZone ? local + fraction + zone : instant.UtcDateTime.ToString("s", Invariant) + fraction;
+        if (time.Infinity != 0)
+        {
+            time = time.Infinity < 0 ? new Temporal(to.Kind, to.Range!.Value.Min, 0, null)
+                : new Temporal(to.Kind, to.Range!.Value.Max, (int)Temporal.NanosPerSecond - 1, null);
+        }
+        if (to.Kind == LogicalKind.ZonedTimestamp && time.OffsetSeconds % 60 != 0)
+            time = time.ToUtc();
+        var unit = (int)ExactNumber.PowerOfTen(9 - (to.Scale ?? 0));
+        var offset = to.Kind == LogicalKind.ZonedTimestamp ? time.OffsetSeconds ?? 0 : (int?)null;
+        return new Temporal(to.Kind, time.Seconds, time.Nanos - time.Nanos % unit, offset).ToString()
+            .Replace("Z", "+00:00", StringComparison.Ordinal);
     }
-
-    private static string Fraction(string text, int digits) => text[..Math.Min(text.Length, digits + 1)];
-
-    [GeneratedRegex(@"^((?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9])(\.[0-9]{1,9})?Z?\z")]
-    private static partial Regex TimeText();
-
-    [GeneratedRegex(@"^([0-9-]{10})(?:[T ]([0-9:]{8})(\.[0-9]{1,9})?(Z|[+-][0-9:]{5})?)?\z")]
-    private static partial Regex TimestampText();
 }

@@ -2,59 +2,21 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Numerics;
 using System.Text.Unicode;
+using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Objects.Columns;
 
 /// <summary>
 /// Converts values to cells, the form in which files store them, so that writing a file cannot fail on a record.
 /// Dates are days and times microseconds. Decimals are unscaled; wide ones and UUIDs are 16 big-endian bytes. A struct
-/// is an array in the order of its columns, which may end early, and a map is an array of such pairs.
+/// is an array in the order of its columns, which may end early, and a map is an array of such pairs. Immutable.
 /// </summary>
-internal static class Cells
+internal sealed class Cells(Loss allowed)
 {
-    public const long DayMicros = 86_400_000_000;
-
-    /// <summary>The cell of a struct's column.</summary>
-    public static Value At(this Value row, int index) => row.IsNull || index >= row.Items.Count ? default
-        : row.Items[index];
-
-    /// <summary>Converts a value. Fields that have no column are left out.</summary>
-    /// <exception cref="FieldException">The column cannot hold the value.</exception>
-    public static Value Of(Column column, Schema? schema, Value value)
-    {
-        if (value.IsNull)
-            return column.IsRequired ? throw new FieldException(column.Name, "the column is required") : default;
-        try
-        {
-            return column.Kind switch
-            {
-                ColumnKind.Boolean => Value.Of(value.AsBoolean),
-                ColumnKind.Int => Value.Of(checked((int)value.AsInt64)),
-                ColumnKind.Long => Value.Of(value.AsInt64),
-                ColumnKind.Float or ColumnKind.Double => Floating(column, schema, value),
-                ColumnKind.Decimal => Unscaled(column, Logical.Decimal(schema, value)),
-                ColumnKind.Date => Value.Of(checked((int)Floor(Micros(column, schema, value), DayMicros))),
-                ColumnKind.Time or ColumnKind.Timestamp or ColumnKind.TimestampTz =>
-                    Value.Of(Micros(column, schema, value)),
-                ColumnKind.Uuid => Value.OfBytes(Guid.Parse(value.Text!).ToByteArray(bigEndian: true)),
-                ColumnKind.Binary => Value.OfBytes(value.AsBytes),
-                ColumnKind.Struct => Row(column, value.Struct ?? throw new FormatException("the value is no struct")),
-                ColumnKind.List or ColumnKind.Map => Items(column, schema, value),
-                _ => value.Kind == DataKind.String && Utf8.IsValid(value.Utf8.Span) ? value
-                    : Value.Of(Logical.Text(schema, value)),
-            };
-        }
-        catch (Exception e) when (e is OverflowException or FormatException and not FieldException)
-        {
-            // The messages of .NET's parsers quote the value, which may be secret.
-            throw new FieldException(column.Name,
-                $"the value does not fit a column of type {column.Kind.ToString().ToLowerInvariant()}");
-        }
-    }
-
-    public static long Floor(long number, long unit) => number / unit - (number % unit < 0 ? 1 : 0);
+    public static Cells Exact { get; } = new(Loss.None);
 
     /// <summary>The cell of a decimal's unscaled value.</summary>
     public static Value OfUnscaled(Column column, BigInteger unscaled)
@@ -66,75 +28,128 @@ internal static class Cells
         return Value.OfBytes(bytes);
     }
 
-    /// <summary>
-    /// The microseconds of a logical date or time, of ISO 8601 text, or of a plain number, which counts days for a date
-    /// and milliseconds otherwise, as in Kafka Connect.
-    /// </summary>
-    public static long Micros(Column column, Schema? schema, Value value)
+    /// <summary>Converts a field's value. Fields that have no column are left out.</summary>
+    /// <exception cref="FieldException">The column cannot hold the value.</exception>
+    public Value Of(Column column, Schema? schema, Value value)
     {
-        var type = Logical.TypeOf(schema);
-        if (type is LogicalType.Date or LogicalType.Time or LogicalType.Timestamp)
-            return Logical.Micros(schema!, value);
-        if (value.Kind == DataKind.Integer)
-            return checked(value.AsInt64 * (column.Kind == ColumnKind.Date ? DayMicros : 1000));
-        if (column.Kind == ColumnKind.Time)
-            return TimeOnly.Parse(value.Text!, CultureInfo.InvariantCulture).Ticks / 10;
-
-        // These are the numbers that Debezium gives PostgreSQL's infinities in a timestamp without a zone.
-        if (type == LogicalType.ZonedTimestamp && value.Text is "infinity" or "-infinity")
-            return value.Text == "infinity" ? 9223372036825200000 : -9223372036832400000;
-
-        // The parser would complete a partial date from the clock.
-        if (value.Text is not [_, _, _, _, '-', _, _, '-', _, _, ..] text)
-            throw new FormatException("the value is not a time in ISO 8601");
-        var time = DateTimeOffset.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
-        return Floor((time - DateTimeOffset.UnixEpoch).Ticks, 10);
+        try
+        {
+            return OfUnnamed(column, schema, value);
+        }
+        catch (FormatException e)
+        {
+            throw (e as FieldException)?.In(column.Name)
+                ?? new FieldException(column.Name, TypedTargets.ReasonOf(e));
+        }
     }
 
-    private static Value Row(Column column, Struct row)
+    /// <summary>Converts a whole value, or an item of a container.</summary>
+    /// <exception cref="FormatException">The column cannot hold the value.</exception>
+    public Value OfUnnamed(Column column, Schema? schema, Value value)
     {
-        var (cells, fields) = (new Value[column.Children.Length], row.Schema.Fields!);
+        if (value.IsNull)
+            return column.IsRequired ? throw new FormatException("the column is required") : default;
+        var from = DataType.Of(schema);
+        switch (column.Kind)
+        {
+            case LogicalKind.String:
+                return value.Kind == DataKind.String && !from.IsEncoded(value) && Utf8.IsValid(value.Utf8.Span) ? value
+                    : Value.Of(Logical.Text(schema, value));
+            case LogicalKind.Struct when value.Struct is { } row:
+                return Value.OfItems(Row(column, row));
+            case LogicalKind.Array when value.Kind == DataKind.Array:
+                return Value.OfItems(Items(column.Children[0], schema?.Items, value.Items));
+            case LogicalKind.Map when value.Kind is DataKind.Map or DataKind.Struct:
+                return Value.OfItems(Pairs(column, schema, value));
+        }
+        Fit.Require(from, value, column.Type, allowed);
+        try
+        {
+            return Scalar(column, from, value);
+        }
+        catch (Exception e) when (e is OverflowException or FormatException and not ConversionException)
+        {
+            // The messages of .NET's parsers quote the value, which may be secret.
+            throw new ConversionException(from, column.Type, e is OverflowException ? Loss.Overflow : Loss.Mismatch);
+        }
+    }
+
+    /// <param name="keepsUnchanged">Whether an unchanged field stays that, for the caller to fill in.</param>
+    /// <exception cref="FieldException">A column cannot hold its field.</exception>
+    public Value[] Row(Column column, Struct row, bool keepsUnchanged = false)
+    {
+        var cells = new Value[column.Children.Length];
+        var fields = row.Schema.Fields!;
         for (var i = 0; i < fields.Count; i++)
         {
-            if (column.IndexOf(fields[i].Name, i) is var at and >= 0)
-                cells[at] = Of(column.Children[at], fields[i].Schema, row.Values[i]);
+            var value = row.Values[i];
+            if (column.IndexOf(fields[i].Name, i) is var at && (at < 0 || value.IsNull))
+                continue;
+            if (!cells[at].IsNull)
+                throw new FieldException(fields[i].Name, "two fields have this column");
+            cells[at] = keepsUnchanged && value.IsUnchanged ? value : Of(column.Children[at], fields[i].Schema, value);
         }
         for (var i = 0; i < cells.Length; i++)
         {
-            if (cells[i].IsNull)
-                cells[i] = Of(column.Children[i], null, default);
+            if (cells[i].IsNull && column.Children[i].IsRequired)
+                throw new FieldException(column.Children[i].Name, "the column is required");
         }
-        return Value.OfItems(cells);
+        return cells;
     }
 
-    private static Value Items(Column column, Schema? schema, Value value)
+    private Value[] Items(Column element, Schema? schema, IReadOnlyList<Value> items)
     {
-        if (column.Kind == ColumnKind.List)
-            return Value.OfItems([.. value.Items.Select(item => Of(column.Children[0], schema?.Items, item))]);
+        var cells = new Value[items.Count];
+        for (var i = 0; i < cells.Length; i++)
+            cells[i] = OfUnnamed(element, schema, items[i]);
+        return cells;
+    }
+
+    private Value[] Pairs(Column map, Schema? schema, Value value)
+    {
         var entries = value.Struct is { } members
-            ? members.Schema.Fields!.Zip(members.Values, (field, member) => (Key: Value.Of(field.Name), Value: member))
-            : value.Entries.Select(entry => (entry.Key, entry.Value));
-        return Value.OfItems([.. entries.Select(entry => Value.OfItems(
-            [Of(column.Children[0], schema?.Keys, entry.Key), Of(column.Children[1], schema?.Values, entry.Value)]))]);
+            ? members.Schema.Fields!.Zip(members.Values,
+                (field, member) => (Key: Value.Of(field.Name), Schema: (Schema?)field.Schema, Value: member))
+            : value.Entries.Select(entry => (entry.Key, Schema: schema?.Values, entry.Value));
+        return [.. entries.Select(entry => Value.OfItems([
+            OfUnnamed(map.Children[0], schema?.Keys, entry.Key), OfUnnamed(map.Children[1], entry.Schema, entry.Value),
+        ]))];
     }
 
-    /// <summary>Refuses a whole number that the column would round.</summary>
-    private static Value Floating(Column column, Schema? schema, Value value)
+    /// <summary>Text is no number here, even if it has only digits, unless its type or its column is a decimal.
+    /// </summary>
+    private Value Scalar(Column column, DataType from, Value value) => column.Kind switch
     {
-        var number = column.Kind == ColumnKind.Float ? (float)value.AsDouble : value.AsDouble;
-        var isRounded = double.IsInfinity(number) ? value.Kind != DataKind.String
-            : schema is not { IsInferred: false, Type: "float" or "double" } && (value.Kind == DataKind.Integer
-                ? (Int128)number != value.AsInt64
-                : value.Kind == DataKind.Number && number != 0 && !value.Utf8.Span.ContainsAny(".eE"u8));
-        return isRounded ? throw new OverflowException() : value;
-    }
+        LogicalKind.Boolean => Value.Of(value.AsBoolean),
+        LogicalKind.Integer when value.Kind == DataKind.Number || from.Kind == LogicalKind.Decimal =>
+            Value.Of((long)from.ReadNumber(value).At(0)),
+        LogicalKind.Integer => Value.Of(value.AsInt64),
+        LogicalKind.Float when from.Kind == LogicalKind.Decimal =>
+            Value.OfDouble(double.Parse(from.ReadNumber(value).ToString(), CultureInfo.InvariantCulture)),
+        LogicalKind.Float => value.Kind is DataKind.Integer or DataKind.Number ? value : Value.OfDouble(value.AsDouble),
+        LogicalKind.Decimal => OfUnscaled(column, from.ReadNumber(value).At(column.Type.Scale!.Value)),
+        LogicalKind.Uuid => Value.OfBytes(Guid.Parse(value.Text!).ToByteArray(bigEndian: true)),
+        LogicalKind.Bytes => Value.OfBytes(TypedTargets.ReadBytes(from, value)),
+        _ when column.Type.IsTemporal =>
+            Value.Of(Units(column.Kind, TypedTargets.ReadTime(from, value, column.Type, allowed))),
+        _ => throw new FormatException("the value is no such container"),
+    };
 
-    private static Value Unscaled(Column column, (BigInteger Unscaled, int Scale) number)
+    /// <summary>An infinite time becomes the number that Debezium has for it.</summary>
+    private static long Units(LogicalKind kind, Temporal time) => (kind, time.Infinity) switch
     {
-        var (unscaled, rest) = number.Scale <= column.Scale
-            ? (number.Unscaled * BigInteger.Pow(10, column.Scale - number.Scale), BigInteger.Zero)
-            : BigInteger.DivRem(number.Unscaled, BigInteger.Pow(10, number.Scale - column.Scale));
-        return rest.IsZero && BigInteger.Abs(unscaled) < BigInteger.Pow(10, column.Precision)
-            ? OfUnscaled(column, unscaled) : throw new OverflowException();
-    }
+        (LogicalKind.Date, 0) => time.Days,
+        (LogicalKind.ZonedTimestamp, 0) => time.ToUtc().Micros,
+        (_, 0) => time.Micros,
+        (LogicalKind.Time, _) => throw new OverflowException(),
+        (LogicalKind.Date, var sign) => sign > 0 ? 2_146_033_979 : -2_147_472_691,
+        (_, var sign) => sign > 0 ? 9_223_372_036_825_200_000 : -9_223_372_036_832_400_000,
+    };
+}
+
+internal static class Rows
+{
+    /// <summary>The cell of a struct's column. A struct without fields, which is text, has only nulls.</summary>
+    public static Value At(this Value row, int index) =>
+        row.Kind == DataKind.Array && row.Items is var cells && index < cells.Count ? cells[index] : default;
 }

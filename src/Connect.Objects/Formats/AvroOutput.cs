@@ -4,6 +4,7 @@ using Avro.File;
 using Avro.Generic;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using Encoder = Avro.IO.Encoder;
 
 namespace Millrace.Connect.Objects.Formats;
@@ -51,14 +52,14 @@ internal sealed class AvroOutput : DatumWriter<Value>
     {
         switch (column.Kind)
         {
-            case ColumnKind.Boolean: encoder.WriteBoolean(cell.AsBoolean); break;
-            case ColumnKind.Float: encoder.WriteFloat((float)cell.AsDouble); break;
-            case ColumnKind.Double: encoder.WriteDouble(cell.AsDouble); break;
-            case ColumnKind.Decimal when !column.IsWideDecimal:
+            case LogicalKind.Boolean: encoder.WriteBoolean(cell.AsBoolean); break;
+            case LogicalKind.Float when column.Type.Bits == 32: encoder.WriteFloat((float)cell.AsDouble); break;
+            case LogicalKind.Float: encoder.WriteDouble(cell.AsDouble); break;
+            case LogicalKind.Decimal when !column.IsWideDecimal:
                 encoder.WriteBytes(new BigInteger(cell.AsInt64).ToByteArray(isBigEndian: true));
                 break;
-            case ColumnKind.Struct: WriteChildren(column, cell, encoder); break;
-            case ColumnKind.List or ColumnKind.Map: WriteItems(column, cell.Items, encoder); break;
+            case LogicalKind.Struct: WriteChildren(column, cell, encoder); break;
+            case LogicalKind.Array or LogicalKind.Map: WriteItems(column, cell.Items, encoder); break;
             case var _ when cell.Kind == DataKind.Integer: encoder.WriteLong(cell.AsInt64); break;
             default: encoder.WriteBytes((cell.Kind == DataKind.String ? cell.Utf8 : cell.AsBytes).ToArray()); break;
         }
@@ -78,7 +79,7 @@ internal sealed class AvroOutput : DatumWriter<Value>
         foreach (var item in items)
         {
             encoder.StartItem();
-            if (column.Kind == ColumnKind.List)
+            if (column.Kind == LogicalKind.Array)
                 WriteCell(column.Children[0], item, encoder);
             else
                 WriteChildren(column, item, encoder);
@@ -103,22 +104,21 @@ internal sealed class AvroOutput : DatumWriter<Value>
 
     private JsonNode TypeOf(Column column) => column.Kind switch
     {
-        ColumnKind.Boolean or ColumnKind.Int or ColumnKind.Long or ColumnKind.Float or ColumnKind.Double =>
-            (JsonNode)column.Kind.ToString().ToLowerInvariant(),
-        ColumnKind.Decimal =>
-            With(With(Annotated("bytes", "decimal"), "precision", column.Precision), "scale", column.Scale),
-        ColumnKind.Date => Annotated("int", "date"),
-        ColumnKind.Time => Annotated("long", "time-micros"),
-        ColumnKind.Timestamp when !column.HasId => Annotated("long", "local-timestamp-micros"),
-        ColumnKind.Timestamp or ColumnKind.TimestampTz =>
-            With(Annotated("long", "timestamp-micros"), "adjust-to-utc", column.Kind == ColumnKind.TimestampTz),
-        ColumnKind.Binary or ColumnKind.Uuid => (JsonNode)"bytes",
-        ColumnKind.Struct => RecordOf(column),
-        ColumnKind.List => With(new JsonObject { ["type"] = "array", ["items"] = UnionOf(column.Children[0]) },
+        LogicalKind.Boolean or LogicalKind.Integer or LogicalKind.Float => (JsonNode)column.Type.Label!,
+        LogicalKind.Decimal =>
+            With(With(Annotated("bytes", "decimal"), "precision", column.Type.Precision), "scale", column.Type.Scale),
+        LogicalKind.Date => Annotated("int", "date"),
+        LogicalKind.Time => Annotated("long", "time-micros"),
+        LogicalKind.Timestamp when !column.HasId => Annotated("long", "local-timestamp-micros"),
+        LogicalKind.Timestamp or LogicalKind.ZonedTimestamp =>
+            With(Annotated("long", "timestamp-micros"), "adjust-to-utc", column.Kind == LogicalKind.ZonedTimestamp),
+        LogicalKind.Bytes or LogicalKind.Uuid => (JsonNode)"bytes",
+        LogicalKind.Struct => RecordOf(column),
+        LogicalKind.Array => With(new JsonObject { ["type"] = "array", ["items"] = UnionOf(column.Children[0]) },
             "element-id", IdOf(column.Children[0])),
-        ColumnKind.Map when column.Children[0].Kind == ColumnKind.String =>
+        LogicalKind.Map when column.Children[0].Kind == LogicalKind.String =>
             new JsonObject { ["type"] = "map", ["values"] = UnionOf(column.Children[1]) },
-        ColumnKind.Map => new JsonObject { ["type"] = "array", ["items"] = RecordOf(column) },
+        LogicalKind.Map => new JsonObject { ["type"] = "array", ["items"] = RecordOf(column) },
         _ => (JsonNode)"string",
     };
 

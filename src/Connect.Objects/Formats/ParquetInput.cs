@@ -1,5 +1,6 @@
 using System.Numerics;
 using Millrace.Connect.Objects.Columns;
+using Millrace.Schemas.Types;
 using Parquet;
 using Parquet.Schema;
 using DataKind = Millrace.Schemas.Data.DataKind;
@@ -104,12 +105,14 @@ internal sealed class ParquetInput
         if (field is DataField)
         {
             var cell = leaves[0].Next();
+            if (column?.Type.Bits == 64 && field.SchemaElement!.Type == Parquet.Meta.Type.FLOAT && !cell.IsNull)
+                return Value.OfDouble((float)cell.AsDouble); // the column was widened after the file was written
             if (cell.Kind == DataKind.Integer && column is { IsWideDecimal: true })
                 return Cells.OfUnscaled(column, cell.AsInt64); // the precision was raised after the file was written
             return cell.Kind != DataKind.Bytes ? cell : column?.Kind switch
             {
-                ColumnKind.String => Value.OfUtf8(cell.AsBytes),
-                ColumnKind.Decimal => Cells.OfUnscaled(column, new BigInteger(cell.AsBytes.Span, isBigEndian: true)),
+                LogicalKind.String => Value.OfUtf8(cell.AsBytes),
+                LogicalKind.Decimal => Cells.OfUnscaled(column, new BigInteger(cell.AsBytes.Span, isBigEndian: true)),
                 _ => cell,
             };
         }

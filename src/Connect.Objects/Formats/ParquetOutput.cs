@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Reflection;
 using Millrace.Connect.Objects.Columns;
+using Millrace.Schemas.Types;
 using Parquet;
 using Parquet.Meta;
 using Parquet.Schema;
@@ -50,19 +51,19 @@ internal static class ParquetOutput
 
     private static Field FieldOf(Column column) => column.Kind switch
     {
-        ColumnKind.Struct => new StructField(column.Name, [.. column.Children.Select(FieldOf)]),
-        ColumnKind.List => new ListField(column.Name, FieldOf(column.Children[0])),
-        ColumnKind.Map => new MapField(column.Name, FieldOf(column.Children[0]), FieldOf(column.Children[1])),
+        LogicalKind.Struct => new StructField(column.Name, [.. column.Children.Select(FieldOf)]),
+        LogicalKind.Array => new ListField(column.Name, FieldOf(column.Children[0])),
+        LogicalKind.Map => new MapField(column.Name, FieldOf(column.Children[0]), FieldOf(column.Children[1])),
         _ => new DataField(column.Name, column.Kind switch
         {
-            ColumnKind.Boolean => typeof(bool),
-            ColumnKind.Float => typeof(float),
-            ColumnKind.Double => typeof(double),
-            ColumnKind.Uuid => typeof(Guid),
-            ColumnKind.Decimal => column.IsWideDecimal ? typeof(Guid)
-                : column.Precision > 9 ? typeof(long) : typeof(int),
-            ColumnKind.Int or ColumnKind.Date => typeof(int),
-            ColumnKind.Long or ColumnKind.Time or ColumnKind.Timestamp or ColumnKind.TimestampTz => typeof(long),
+            LogicalKind.Boolean => typeof(bool),
+            LogicalKind.Float => column.Type.Bits == 32 ? typeof(float) : typeof(double),
+            LogicalKind.Uuid => typeof(Guid),
+            LogicalKind.Decimal => column.IsWideDecimal ? typeof(Guid)
+                : column.Type.Precision > 9 ? typeof(long) : typeof(int),
+            LogicalKind.Integer => column.Type.Bits == 32 ? typeof(int) : typeof(long),
+            LogicalKind.Date => typeof(int),
+            LogicalKind.Time or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp => typeof(long),
             _ => typeof(byte[]),
         }, isNullable: !column.IsRequired, isArray: false),
     };
@@ -76,26 +77,28 @@ internal static class ParquetOutput
     {
         var element = elements.Dequeue();
         element.FieldId = column.HasId ? column.Id : null;
-        if (column.Kind is ColumnKind.List or ColumnKind.Map)
+        if (column.Kind is LogicalKind.Array or LogicalKind.Map)
             elements.Dequeue(); // the repeated group
         foreach (var child in column.Children)
             Annotate(child, elements);
+        var precision = column.Type.Precision ?? 0;
+        var scale = column.Type.Scale ?? 0;
         var micros = new TimeUnit { MICROS = new() };
         (element.LogicalType, element.ConvertedType) = column.Kind switch
         {
-            ColumnKind.String or ColumnKind.Unknown => (new LogicalType { STRING = new() }, ConvertedType.UTF8),
-            ColumnKind.Date => (new LogicalType { DATE = new() }, ConvertedType.DATE),
-            ColumnKind.Time => (new LogicalType { TIME = new() { Unit = micros } }, null),
-            ColumnKind.Timestamp => (new LogicalType { TIMESTAMP = new() { Unit = micros } }, null),
-            ColumnKind.TimestampTz => (new LogicalType { TIMESTAMP = new() { Unit = micros, IsAdjustedToUTC = true } },
+            LogicalKind.String => (new LogicalType { STRING = new() }, ConvertedType.UTF8),
+            LogicalKind.Date => (new LogicalType { DATE = new() }, ConvertedType.DATE),
+            LogicalKind.Time => (new LogicalType { TIME = new() { Unit = micros } }, null),
+            LogicalKind.Timestamp => (new LogicalType { TIMESTAMP = new() { Unit = micros } }, null),
+            LogicalKind.ZonedTimestamp => (new LogicalType { TIMESTAMP = new() { Unit = micros, IsAdjustedToUTC = true } },
                 ConvertedType.TIMESTAMP_MICROS),
-            ColumnKind.Decimal => (
-                new LogicalType { DECIMAL = new() { Precision = column.Precision, Scale = column.Scale } },
+            LogicalKind.Decimal => (
+                new LogicalType { DECIMAL = new() { Precision = precision, Scale = scale } },
                 ConvertedType.DECIMAL),
             _ => (element.LogicalType, element.ConvertedType),
         };
-        if (column.Kind == ColumnKind.Decimal)
-            (element.Precision, element.Scale) = (column.Precision, column.Scale);
+        if (column.Kind == LogicalKind.Decimal)
+            (element.Precision, element.Scale) = (precision, scale);
     }
 
     /// <summary>The values and levels of one leaf column. The library makes every group optional.</summary>
@@ -116,7 +119,7 @@ internal static class ParquetOutput
                 : type == typeof(float) ? Write(cell => (float)cell.AsDouble)
                 : type == typeof(double) ? Write(cell => cell.AsDouble)
                 : type == typeof(Guid) ? Write(cell => new Guid(cell.AsBytes.Span, bigEndian: true))
-                : path[^1].Column.Kind == ColumnKind.Binary ? Write(cell => cell.AsBytes) : Write(cell => cell.Utf8);
+                : path[^1].Column.Kind == LogicalKind.Bytes ? Write(cell => cell.AsBytes) : Write(cell => cell.Utf8);
 
             Task Write<T>(Func<Value, T> convert) where T : struct => group.WriteAllPartsAsync<T>(
                 field, _values.Select(convert).ToArray(), Levels(_definitions, field.MaxDefinitionLevel),
@@ -139,7 +142,7 @@ internal static class ParquetOutput
                 _values.Add(cell);
                 End(field.MaxDefinitionLevel, repetition);
             }
-            else if (column.Kind == ColumnKind.Struct)
+            else if (column.Kind == LogicalKind.Struct)
             {
                 Add(depth + 1, cell.At(path[depth + 1].Index), definition + 1, repetition, lists);
             }
@@ -149,7 +152,7 @@ internal static class ParquetOutput
                     End(definition + 1, repetition);
                 for (var i = 0; i < cell.Items.Count; i++)
                 {
-                    var item = column.Kind == ColumnKind.Map ? cell.Items[i].At(path[depth + 1].Index) : cell.Items[i];
+                    var item = column.Kind == LogicalKind.Map ? cell.Items[i].At(path[depth + 1].Index) : cell.Items[i];
                     Add(depth + 1, item, definition + 2, i == 0 ? repetition : lists + 1, lists + 1);
                 }
             }

@@ -24,7 +24,8 @@ public sealed class IcebergSink : ISink
         new(Tables + ".default-partition-by", ConfigType.String, "", "Partitions of a new table, such as day(at)."),
         new(Tables + ".default-commit-branch", ConfigType.String, "", "The branch to commit to; main if empty."),
         new(Tables + ".auto-create-enabled", ConfigType.Boolean, "false", "Creates missing tables."),
-        new(Tables + ".evolve-schema-enabled", ConfigType.Boolean, "false", "Adds a column for each new field."),
+        new(Tables + ".evolve-schema-enabled", ConfigType.Boolean, "false", "Adds and widens columns for the records."),
+        new(Tables + ".schema-case-insensitive", ConfigType.Boolean, "false", "Matches fields to columns in any case."),
         new("iceberg.control.commit.interval-ms", ConfigType.Int, "300000", "The time between commits.", AtLeast(0)),
         new("max.buffer.bytes", ConfigType.Int, "67108864", "Bytes of records after which a task commits early.",
             Between(1024, 512 << 20)),
@@ -91,6 +92,8 @@ public sealed class IcebergSink : ISink
 
     public IEnumerable<string> Hosts(ConnectorConfig config) =>
         Urls.Select(config.String).Where(url => url.Length > 0).Select(url => new Uri(url).IdnHost);
+
+    public bool TakesUnchanged => true;
 
     public bool IsKeyed(ConnectorConfig config) => config.Bool(Tables + ".upsert-mode-enabled");
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Objects.Columns;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -8,30 +9,29 @@ namespace Millrace.Connect.Objects.Iceberg;
 internal static class IcebergTypes
 {
     /// <exception cref="ConnectorException">A column has a type that the sink does not write.</exception>
-    public static Column Parse(string name, JsonNode type)
+    public static Column Parse(string name, JsonNode type, bool ignoresCase)
     {
         if (type is JsonObject)
             return (string?)type["type"] switch
             {
-                "list" => new(name, ColumnKind.List, Part("element")),
-                "map" => new(name, ColumnKind.Map, Part("key") with { IsRequired = true }, Part("value")),
-                _ => new(name, ColumnKind.Struct, [.. type["fields"]!.AsArray().Select(field =>
-                    Parse((string)field!["name"]!, field["type"]!) with
+                "list" => new(name, ColumnTypes.List, Part("element")),
+                "map" => new(name, ColumnTypes.Map, Part("key") with { IsRequired = true }, Part("value")),
+                _ => new(name, ColumnTypes.Struct, [.. type["fields"]!.AsArray().Select(field =>
+                    Parse((string)field!["name"]!, field["type"]!, ignoresCase) with
                     {
                         Id = (int)field["id"]!, IsRequired = (bool)field["required"]!, Doc = (string?)field["doc"],
-                    })]),
+                    })])
+                {
+                    IgnoresCase = ignoresCase,
+                },
             };
         if (((string)type!).Split('(', ',', ')') is ["decimal", var precision, var scale, _])
-            return new(name, ColumnKind.Decimal)
-            {
-                Precision = int.Parse(precision, CultureInfo.InvariantCulture),
-                Scale = int.Parse(scale, CultureInfo.InvariantCulture),
-            };
-        return Enum.TryParse<ColumnKind>((string)type!, ignoreCase: true, out var kind) ? new(name, kind)
-            : throw new ConnectorException($"column {name} has the type {type}, which the sink does not write",
-                "use a table without that column");
+            return new(name, ColumnTypes.Decimal(
+                int.Parse(precision, CultureInfo.InvariantCulture), int.Parse(scale, CultureInfo.InvariantCulture)));
+        return new(name, ColumnTypes.Named((string)type!) ?? throw new ConnectorException(
+            $"column {name} has the type {type}, which the sink does not write", "use a table without that column"));
 
-        Column Part(string part) => Parse(part, type[part]!) with
+        Column Part(string part) => Parse(part, type[part]!, ignoresCase) with
         {
             Id = (int)type[$"{part}-id"]!,
             IsRequired = (bool?)type[$"{part}-required"] ?? false,
@@ -50,7 +50,7 @@ internal static class IcebergTypes
     public static Column? Known(Column column)
     {
         Column[] children = [.. column.Children.Select(Known).OfType<Column>()];
-        return column.Kind == ColumnKind.Unknown || (column.Kind == ColumnKind.Struct ? children.Length == 0
+        return column.Type.IsInferred || (column.Kind == LogicalKind.Struct ? children.Length == 0
             : children.Length < column.Children.Length) ? null : column with { Children = children };
     }
 
@@ -68,10 +68,9 @@ internal static class IcebergTypes
     private static JsonNode TypeOf(Column column)
     {
         if (column.Children.Length == 0)
-            return column.Kind == ColumnKind.Decimal ? $"decimal({column.Precision}, {column.Scale})"
-                : column.Kind.ToString().ToLowerInvariant();
-        var type = new JsonObject { ["type"] = column.Kind.ToString().ToLowerInvariant() };
-        if (column.Kind == ColumnKind.Struct)
+            return column.Type.Label!;
+        var type = new JsonObject { ["type"] = column.Type.Label };
+        if (column.Kind == LogicalKind.Struct)
         {
             type["fields"] = new JsonArray([.. column.Children.Select(FieldOf)]);
             return type;

@@ -1,7 +1,8 @@
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Objects.Formats;
 using Millrace.Schemas.Data;
-using static Millrace.Connect.Objects.Columns.ColumnKind;
+using Millrace.Schemas.Types;
+using static Millrace.Connect.Objects.Columns.ColumnTypes;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -17,18 +18,18 @@ internal static class Manifests
 {
     /// <summary>The columns of a position delete file.</summary>
     public static readonly Column Positions =
-        new("", ColumnKind.Struct, Required(2147483546, "file_path", ColumnKind.String),
+        new("", ColumnTypes.Struct, Required(2147483546, "file_path", ColumnTypes.String),
             Required(2147483545, "pos", Long));
 
-    private static readonly Column Listed = new("", ColumnKind.Struct,
-        Required(500, "manifest_path", ColumnKind.String), Required(501, "manifest_length", Long),
+    private static readonly Column Listed = new("", ColumnTypes.Struct,
+        Required(500, "manifest_path", ColumnTypes.String), Required(501, "manifest_length", Long),
         Required(502, "partition_spec_id", Int), Required(517, "content", Int), Required(515, "sequence_number", Long),
         Required(516, "min_sequence_number", Long), Required(503, "added_snapshot_id", Long),
         Required(504, "added_files_count", Int), Required(505, "existing_files_count", Int),
         Required(506, "deleted_files_count", Int), Required(512, "added_rows_count", Long),
         Required(513, "existing_rows_count", Long), Required(514, "deleted_rows_count", Long),
-        Optional(507, "partitions", ColumnKind.List, Required(508, "element", ColumnKind.Struct,
-            Required(509, "contains_null", ColumnKind.Boolean), Optional(518, "contains_nan", ColumnKind.Boolean),
+        Optional(507, "partitions", ColumnTypes.List, Required(508, "element", ColumnTypes.Struct,
+            Required(509, "contains_null", ColumnTypes.Boolean), Optional(518, "contains_nan", ColumnTypes.Boolean),
             Optional(510, "lower_bound", Binary), Optional(511, "upper_bound", Binary))),
         Optional(519, "key_metadata", Binary));
 
@@ -42,7 +43,7 @@ internal static class Manifests
 
     /// <summary>The files of a manifest that have not been removed from the table.</summary>
     public static IEnumerable<ContentFile> Read(Value manifest, byte[] content) =>
-        from entry in AvroInput.Read(Entry(new Column("partition", ColumnKind.Struct)), content)
+        from entry in AvroInput.Read(Entry(new Column("partition", ColumnTypes.Struct)), content)
         where entry.At(0).AsInt64 != 2
         let file = entry.At(4)
         select new ContentFile(file.At(0).IsNull ? 0 : (int)file.At(0).AsInt64, file.At(1).Text!,
@@ -84,19 +85,19 @@ internal static class Manifests
         !manifest.At(i).IsNull || !column.IsRequired ? manifest.At(i) : column.Id is 515 or 516 or 517 ? Value.Of(0)
             : throw new ConnectorException($"a manifest list lacks {column.Name}", "rewrite the table's manifests"))]);
 
-    private static Column Entry(Column partition) => new("", ColumnKind.Struct,
+    private static Column Entry(Column partition) => new("", ColumnTypes.Struct,
         Required(0, "status", Int), Optional(1, "snapshot_id", Long), Optional(3, "sequence_number", Long),
         Optional(4, "file_sequence_number", Long),
-        Required(2, "data_file", ColumnKind.Struct,
-            Required(134, "content", Int), Required(100, "file_path", ColumnKind.String),
-            Required(101, "file_format", ColumnKind.String), partition with { Id = 102, IsRequired = true },
+        Required(2, "data_file", ColumnTypes.Struct,
+            Required(134, "content", Int), Required(100, "file_path", ColumnTypes.String),
+            Required(101, "file_format", ColumnTypes.String), partition with { Id = 102, IsRequired = true },
             Required(103, "record_count", Long), Required(104, "file_size_in_bytes", Long)));
 
     private static Value Row(params Value[] cells) => Value.OfItems(cells);
 
-    private static Column Optional(int id, string name, ColumnKind kind, params Column[] children) =>
-        new(name, kind, children) { Id = id };
+    private static Column Optional(int id, string name, DataType type, params Column[] children) =>
+        new(name, type, children) { Id = id };
 
-    private static Column Required(int id, string name, ColumnKind kind, params Column[] children) =>
-        new(name, kind, children) { Id = id, IsRequired = true };
+    private static Column Required(int id, string name, DataType type, params Column[] children) =>
+        new(name, type, children) { Id = id, IsRequired = true };
 }

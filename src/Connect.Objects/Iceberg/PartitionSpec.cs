@@ -5,28 +5,29 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
 /// <summary>Iceberg's partition transforms, from a row to its partition tuple.</summary>
 internal sealed partial class PartitionSpec
 {
-    private const long DaysIn400Years = 146_097;
+    private const long HourMicros = 3_600_000_000;
     private readonly List<(int[] Path, Func<Value, Value> Transform)> _fields = [];
 
     /// <exception cref="ConnectorException">The sink does not know a transform, or not for its column.</exception>
     public PartitionSpec(int id, JsonArray fields, Column root)
     {
-        (Id, Json, Tuple) = (id, fields.ToJsonString(), new Column("partition", ColumnKind.Struct));
+        (Id, Json, Tuple) = (id, fields.ToJsonString(), new Column("partition", ColumnTypes.Struct));
         foreach (var field in fields)
         {
             var (name, transform) = ((string)field!["name"]!, (string)field["transform"]!);
             var (path, source) = Leaves(root).FirstOrDefault(leaf => leaf.Column.Id == (int)field["source-id"]!);
-            var (kind, apply) = TransformOf(transform, source?.Kind ?? ColumnKind.Int) ?? throw new ConnectorException(
-                $"the sink cannot partition by {transform} of column {source?.Name}, whose type is {source?.Kind}",
+            var (type, apply) = TransformOf(transform, source?.Type ?? ColumnTypes.Int) ?? throw new ConnectorException(
+                $"the sink cannot partition by {transform} of column {source?.Name}, whose type is {source?.Type}",
                 "partition by a column that is a boolean, an integer, a string, a date or a timestamp");
             _fields.Add((path ?? [int.MaxValue], apply));
-            Tuple = Tuple with { Children = [.. Tuple.Children, new(name, kind) { Id = (int)field["field-id"]! }] };
+            Tuple = Tuple with { Children = [.. Tuple.Children, new(name, type) { Id = (int)field["field-id"]! }] };
         }
     }
 
@@ -61,7 +62,7 @@ internal sealed partial class PartitionSpec
         })];
 
     public Value TupleOf(Value row) => Value.OfItems([.. _fields.Select(field =>
-        field.Path.Aggregate(row, Cells.At) is { IsNull: false } cell ? field.Transform(cell) : default)]);
+        field.Path.Aggregate(row, Rows.At) is { IsNull: false } cell ? field.Transform(cell) : default)]);
 
     /// <summary>MurmurHash3 for x86 with 32 bits and seed 0, as Iceberg's specification demands.</summary>
     internal static int Hash(Value cell)
@@ -84,42 +85,42 @@ internal sealed partial class PartitionSpec
         static uint Mix(uint block) => BitOperations.RotateLeft(block * 0xCC9E2D51, 15) * 0x1B873593;
     }
 
-    private static IEnumerable<(int[] Path, Column Column)> Leaves(Column column) => column.Kind != ColumnKind.Struct
+    private static IEnumerable<(int[] Path, Column Column)> Leaves(Column column) => column.Kind != LogicalKind.Struct
         ? [([], column)] : column.Children.SelectMany(
             (child, index) => Leaves(child).Select(leaf => (leaf.Path.Prepend(index).ToArray(), leaf.Column)));
 
-    private static (ColumnKind Kind, Func<Value, Value> Apply)? TransformOf(string transform, ColumnKind source)
+    private static (DataType Type, Func<Value, Value> Apply)? TransformOf(string transform, DataType source)
     {
         var parts = transform.Split('[', ']');
         var width = parts.Length > 1 ? int.Parse(parts[1], CultureInfo.InvariantCulture) : 0;
-        var isTime = source is ColumnKind.Date or ColumnKind.Timestamp or ColumnKind.TimestampTz;
-        var isInteger = source is ColumnKind.Int or ColumnKind.Long;
-        var isPlain = isTime || isInteger || source is ColumnKind.String;
+        var kind = source.Kind;
+        var isTime = kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp;
+        var isPlain = isTime || kind is LogicalKind.Integer or LogicalKind.String;
         return parts[0] switch
         {
-            "identity" when isPlain || source == ColumnKind.Boolean => (source, cell => cell),
+            "identity" when isPlain || kind == LogicalKind.Boolean => (source, cell => cell),
             "void" => (source, _ => default),
-            "bucket" when isPlain || source is ColumnKind.Uuid or ColumnKind.Binary =>
-                (ColumnKind.Int, cell => Value.Of((Hash(cell) & int.MaxValue) % width)),
-            "truncate" when isInteger => (source, cell => Value.Of(Cells.Floor(cell.AsInt64, width) * width)),
-            "truncate" when source == ColumnKind.String =>
+            "bucket" when isPlain || kind is LogicalKind.Uuid or LogicalKind.Bytes =>
+                (ColumnTypes.Int, cell => Value.Of((Hash(cell) & int.MaxValue) % width)),
+            "truncate" when kind == LogicalKind.Integer =>
+                (source, cell => Value.Of(Gregorian.Floor(cell.AsInt64, width) * width)),
+            "truncate" when kind == LogicalKind.String =>
                 (source, cell => Value.Of(string.Concat(cell.Text!.EnumerateRunes().Take(width)))),
-            "year" when isTime => (ColumnKind.Int, cell => Value.Of(Cells.Floor(Month(cell), 12))),
-            "month" when isTime => (ColumnKind.Int, cell => Value.Of(Month(cell))),
-            "day" when isTime => (ColumnKind.Date, cell => Value.Of(Day(cell))),
-            "hour" when isTime && source != ColumnKind.Date =>
-                (ColumnKind.Int, cell => Value.Of((int)Cells.Floor(cell.AsInt64, Cells.DayMicros / 24))),
+            "year" when isTime => (ColumnTypes.Int, cell => Value.Of(Gregorian.Floor(Month(cell), 12))),
+            "month" when isTime => (ColumnTypes.Int, cell => Value.Of(Month(cell))),
+            "day" when isTime => (ColumnTypes.Date, cell => Value.Of(Day(cell))),
+            "hour" when isTime && kind != LogicalKind.Date =>
+                (ColumnTypes.Int, cell => Value.Of((int)Gregorian.Floor(cell.AsInt64, HourMicros))),
             _ => null,
         };
 
-        long Day(Value cell) => source == ColumnKind.Date ? cell.AsInt64 : Cells.Floor(cell.AsInt64, Cells.DayMicros);
+        long Day(Value cell) =>
+            kind == LogicalKind.Date ? cell.AsInt64 : Gregorian.Floor(cell.AsInt64, 24 * HourMicros);
 
-        // The calendar repeats every 400 years, which extends .NET's beyond its range.
         long Month(Value cell)
         {
-            var cycles = Cells.Floor(Day(cell), DaysIn400Years);
-            var date = DateTime.UnixEpoch.AddDays(Day(cell) - cycles * DaysIn400Years);
-            return (cycles * 400 + date.Year - 1970) * 12 + date.Month - 1;
+            var date = Gregorian.DateOf(Day(cell));
+            return (date.Year - 1970) * 12 + date.Month - 1;
         }
     }
 

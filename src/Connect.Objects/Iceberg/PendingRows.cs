@@ -1,3 +1,4 @@
+using Millrace.Client;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
@@ -5,13 +6,21 @@ using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
-/// <summary>The changes to a table since its last commit: appended rows, or the last change of each key.</summary>
+/// <summary>
+/// The changes to a table since its last commit: appended rows, or the last change of each key. An unchanged value
+/// comes from the key's earlier row. A change of the primary key is a delete and a create, so that row is then the
+/// deleted one, if both records are in one partition.
+/// </summary>
 internal sealed class PendingRows
 {
     private readonly List<Value> _appended = [];
 
-    /// <summary>The cells are null for a delete. Unchanged lists the columns to take from the stored row.</summary>
-    private readonly Dictionary<UInt128, (Value[]? Cells, int[] Unchanged, string? Record)> _keyed = [];
+    /// <summary>Null for a delete.</summary>
+    private readonly Dictionary<UInt128, Row?> _keyed = [];
+
+    /// <summary>The old key, as JSON, and its row, for each partition that is between the delete and the create.
+    /// </summary>
+    private readonly Dictionary<TopicPartition, (string? Key, Row? Row)> _moving = [];
 
     /// <summary>Whether the table's rows are removed before these changes.</summary>
     public bool Truncates { get; init; }
@@ -21,58 +30,86 @@ internal sealed class PendingRows
     /// <summary>The keys whose stored rows are replaced or deleted.</summary>
     public IEnumerable<UInt128> Keys => _keyed.Keys;
 
-    /// <summary>The unchanged TOAST values that become null, because no earlier row has them.</summary>
-    public List<(string Record, string Field)> Lost { get; } = [];
+    /// <summary>Whether adding a record needs an index that knows the stored rows.</summary>
+    public static bool LooksUp(SinkRecord record) => record.Kind == ChangeKind.Delete ? BeginsKeyChange(record)
+        : record.Row!.Values.AsSpan().Contains(Value.Unchanged);
 
-    public void Append(Column root, Struct row) => _appended.Add(Cells.Of(root, row.Schema, Value.Of(row)));
+    public void Append(Value[] cells) => _appended.Add(Value.OfItems(cells));
 
-    public void Delete(UInt128 key) => _keyed[key] = (null, [], null);
-
-    public void Upsert(UInt128 key, Column root, SinkRecord record)
+    public void Delete(UInt128 key, Column root, SinkRecord record, RowIndex index)
     {
-        var (row, cells, unchanged) = (record.Row!, new Value[root.Children.Length], new List<int>());
-        var isPending = _keyed.TryGetValue(key, out var earlier);
-        for (var i = 0; i < cells.Length; i++)
-        {
-            var column = root.Children[i];
-            var at = i < row.Values.Count && row.Schema.Fields![i].Name == column.Name ? i
-                : row.Schema.IndexOf(column.Name);
-            var (schema, value) = at < 0 ? default : (row.Schema.Fields![at].Schema, row.Values[at]);
-            if (!record.IsUnavailable(value))
-                cells[i] = Cells.Of(column, schema, value);
-            else if (!isPending || earlier.Unchanged.Contains(i))
-                unchanged.Add(i);
-            else
-                cells[i] = earlier.Cells?[i] ?? default;
-            if (cells[i].IsNull && column.IsRequired && !unchanged.Contains(i))
-                throw new FieldException(column.Name, "the column is required");
-        }
-        if (isPending && earlier.Cells is null)
-            Lost.AddRange(row.Schema.Fields!.Where((_, i) => record.IsUnavailable(row.Values[i]))
-                .Select(field => (record.Id, field.Name)));
-        _keyed[key] = (cells, [.. unchanged], unchanged.Count > 0 ? record.Id : null);
+        // The tombstone after the delete has the header too.
+        if (BeginsKeyChange(record) && _moving.GetValueOrDefault(record.Partition).Key != record.Key.Text)
+            _moving[record.Partition] = (record.Key.Text, Current(key, root, index));
+        _keyed[key] = null;
     }
 
-    /// <summary>Returns the rows to write, with unchanged TOAST values read from the table.</summary>
+    /// <exception cref="FieldException">A cell is unchanged, and there is no earlier row.</exception>
+    public void Upsert(UInt128 key, Column root, Value[] cells, SinkRecord record, RowIndex index)
+    {
+        var isMoved = _moving.TryGetValue(record.Partition, out var old)
+            && old.Key == Header(record, "__debezium.oldkey");
+        var row = new Row(cells, key);
+        if (Array.IndexOf(cells, Value.Unchanged) is var first and >= 0)
+        {
+            var earlier = (isMoved ? old.Row : Current(key, root, index)) ?? throw new FieldException(
+                root.Children[first].Name, "the record lacks this unchanged TOAST value, and the table has no row to "
+                + "keep it from. Set REPLICA IDENTITY FULL on the source table, and have the source send the row "
+                + "again with an incremental snapshot");
+            for (var i = first; i < cells.Length; i++)
+                cells[i] = cells[i].IsUnchanged ? earlier.Cells.ElementAtOrDefault(i) : cells[i];
+            row = new Row(cells, earlier.StoredKey);
+        }
+        _moving.Remove(record.Partition);
+        _keyed[key] = row;
+    }
+
+    /// <summary>Returns the rows to write, with unchanged values read from the table.</summary>
+    /// <exception cref="SinkUnavailableException">Another writer has deleted a row that has such a value.</exception>
     public async Task<IEnumerable<Value>> CompleteAsync(
         Table table, RowIndex? index, TableFiles files, CancellationToken cancellation)
     {
-        var partial = _keyed.Where(change => change.Value.Unchanged.Length > 0).ToList();
-        var wanted = partial.SelectMany(change => change.Value.Unchanged).Distinct().ToList();
-        var stored = index is null ? [] : await index.ReadAsync(partial.Select(change => change.Key),
+        var rows = _keyed.Values.OfType<Row>().ToList();
+        var partial = rows.Concat(_moving.Values.Select(old => old.Row).OfType<Row>())
+            .Where(row => row.Unchanged.Any()).ToList();
+        var wanted = partial.SelectMany(row => row.Unchanged).Distinct().ToList();
+        var stored = index is null ? [] : await index.ReadAsync(partial.Select(row => row.StoredKey),
             table.Root with { Children = [.. wanted.Select(i => table.Root.Children[i])] }, files, cancellation);
-        foreach (var (key, (cells, unchanged, record)) in partial)
+        foreach (var row in partial)
         {
-            foreach (var i in unchanged)
-            {
-                if (!stored.ContainsKey(key))
-                    Lost.Add((record!, table.Root.Children[i].Name));
-                cells![i] = stored.GetValueOrDefault(key).At(wanted.IndexOf(i));
-                if (cells[i].IsNull && table.Root.Children[i] is { IsRequired: true } column)
-                    throw new ConnectorException($"an update lacks the unchanged value of {column.Name}, and table "
-                        + $"{table.Name} has no row to take it from", "make the column optional");
-            }
+            if (!stored.TryGetValue(row.StoredKey, out var cells))
+                throw new SinkUnavailableException($"another writer has deleted a row of table {table.Name}");
+            foreach (var i in row.Unchanged.ToList())
+                row.Cells[i] = cells.At(wanted.IndexOf(i));
         }
-        return _appended.Concat(_keyed.Values.Select(change => change.Cells).OfType<Value[]>().Select(Value.OfItems));
+        return _appended.Concat(rows.Select(row => Value.OfItems(row.Cells)));
+    }
+
+    /// <summary>Forgets the changes once they are committed. A change of a key may continue after that.</summary>
+    public PendingRows Next()
+    {
+        var next = new PendingRows();
+        foreach (var (partition, old) in _moving)
+            next._moving[partition] = old;
+        return next;
+    }
+
+    private static bool BeginsKeyChange(SinkRecord record) => Header(record, "__debezium.newkey") is not null;
+
+    private static string? Header(SinkRecord record, string name) =>
+        record.Headers.LastOrDefault(header => header.Name == name)?.Value.Text;
+
+    private Row? Current(UInt128 key, Column root, RowIndex index)
+    {
+        if (_keyed.TryGetValue(key, out var pending) || Truncates || !index.Find(key).Any())
+            return pending;
+        return new Row([.. root.Children.Select(_ => Value.Unchanged)], key);
+    }
+
+    /// <param name="StoredKey">The key of the stored row that has the cells which are unchanged.</param>
+    private sealed record Row(Value[] Cells, UInt128 StoredKey)
+    {
+        public IEnumerable<int> Unchanged => !Cells.AsSpan().Contains(Value.Unchanged) ? []
+            : Enumerable.Range(0, Cells.Length).Where(i => Cells[i].IsUnchanged);
     }
 }

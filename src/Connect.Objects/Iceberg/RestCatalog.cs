@@ -30,7 +30,7 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     /// <summary>Returns null if there is no such table.</summary>
     public async Task<Table?> LoadAsync(string name, string branch, CancellationToken cancellation) =>
         await CallAsync(PathOf(name), null, HttpStatusCode.NotFound, cancellation) is { } result
-            ? new Table(name, branch, result) : null;
+            ? new Table(name, branch, result, config.Bool(TableSettings.Tables + ".schema-case-insensitive")) : null;
 
     /// <summary>Creates a table and its namespace, unless they exist.</summary>
     public async Task CreateAsync(string name, JsonObject request, CancellationToken cancellation)

@@ -15,7 +15,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// understand. It learns only from committed snapshots, whoever wrote them. A key is 128 bits of a SHA-256.
 /// </summary>
 /// <param name="key">A struct of the id columns.</param>
-internal sealed class RowIndex(Column key)
+internal sealed class RowIndex(Column key, Cells converter)
 {
     private readonly HashSet<string> _manifests = [];
     private readonly Dictionary<string, IndexedFile> _files = [];
@@ -30,15 +30,17 @@ internal sealed class RowIndex(Column key)
     /// <summary>
     /// Chooses the id columns: the configured ones, else the table's, else the fields of a record's key.
     /// </summary>
-    public static RowIndex Of(Table table, IReadOnlyList<string> configured, SinkRecord record)
+    public static RowIndex Of(Table table, IReadOnlyList<string> configured, SinkRecord record, Cells? cells = null)
     {
         var names = configured.Count > 0 ? configured
             : table.IdentifierIds.Any() ? table.IdentifierIds.Select(id => table.Root.All.First(c => c.Id == id).Name)
             : record.Key.Struct?.Schema.Fields!.Select(field => field.Name) ?? [];
         var ids = configured.Count > 0 ? [] : table.IdentifierIds.ToList();
-        Column[] columns = [.. table.Root.Children.Where(c => names.Contains(c.Name) && c.Children.Length == 0
+        var places = names.Select(name => table.Root.IndexOf(name)).ToList();
+        Column[] columns = [.. table.Root.Children.Where((c, i) => places.Contains(i) && c.Children.Length == 0
             && (ids.Count == 0 || ids.Contains(c.Id))).Select(c => c with { IsRequired = true })];
-        return columns.Length > 0 && columns.Length == names.Count() ? new(new Column("", ColumnKind.Struct, columns))
+        return columns.Length > 0 && columns.Length == places.Count
+            ? new(table.Root with { Children = columns }, cells ?? Cells.Exact)
             : throw new ConnectorException($"an upsert needs id columns at the top level of table {table.Name}",
                 "set iceberg.tables.default-id-columns to columns of the table");
     }
@@ -46,13 +48,17 @@ internal sealed class RowIndex(Column key)
     /// <exception cref="FieldException">The record lacks an id column.</exception>
     public UInt128 KeyOf(SinkRecord record) => Hash(Value.OfItems([.. key.Children.Select(column =>
     {
-        // An update has the placeholder for a large key in its row, but not in its key.
+        // An update lacks an unchanged large key in its row, but not in its key.
         var (schema, value) = new[] { record.Row, record.Key.Struct, record.Before }
-            .Select(owner => owner.Find(column.Name) ?? default)
-            .FirstOrDefault(found => !found.Value.IsNull && !record.IsUnavailable(found.Value));
+            .Select(owner => owner.Find(column.Name) ?? InAnyCase(owner, column) ?? default)
+            .FirstOrDefault(found => !found.Value.IsNull && !found.Value.IsUnchanged);
         return value.IsNull && key.Children.Length == 1 && record is { Row: null, Key.Struct: null }
-            ? Cells.Of(column, record.KeySchema, record.Key) : Cells.Of(column, schema, value);
+            ? converter.Of(column, record.KeySchema, record.Key) : converter.Of(column, schema, value);
     })]));
+
+    /// <summary>Whether the id columns have the same names and cells in another schema of the table.</summary>
+    public bool IsFor(Table table) => key.Children.All(id => table.Root.Children
+        .Any(column => column.Id == id.Id && column.Name == id.Name && column.Type == id.Type));
 
     /// <summary>The live rows of a key, the newest first.</summary>
     public IEnumerable<(IndexedFile File, int Position)> Find(UInt128 hash) =>
@@ -104,6 +110,10 @@ internal sealed class RowIndex(Column key)
         }
         return rows;
     }
+
+    private (Schema Schema, Value Value)? InAnyCase(Struct? owner, Column column) => !key.IgnoresCase ? null
+        : owner?.Schema.Fields!.FirstOrDefault(f => f.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
+            is { } field ? owner.Find(field.Name) : null;
 
     private void Add(IndexedFile file, int position, Value row)
     {

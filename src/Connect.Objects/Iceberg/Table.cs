@@ -10,14 +10,14 @@ internal sealed class Table
 
     /// <param name="result">The REST catalog's LoadTableResult.</param>
     /// <exception cref="ConnectorException">The sink cannot write such a table.</exception>
-    public Table(string name, string branch, JsonNode result)
+    public Table(string name, string branch, JsonNode result, bool ignoresCase)
     {
         (Name, Branch, _metadata) = (name, branch, result["metadata"]!);
         if ((int)_metadata["format-version"]! is var version and not 2)
             throw new ConnectorException(
                 $"table {name} has format version {version}", "use a table with format-version=2");
         Schema = Find("schemas", "schema-id", (int)_metadata["current-schema-id"]!);
-        Root = IcebergTypes.Parse("", Schema);
+        Root = IcebergTypes.Parse("", Schema, ignoresCase);
         Properties = RestCatalog.Texts(_metadata["properties"]);
         var vended = result["storage-credentials"]?.AsArray()
             .Where(given => Location.StartsWith((string)given!["prefix"]!, StringComparison.Ordinal))

@@ -23,9 +23,11 @@ internal sealed class TableSettings(ConnectorConfig config)
 
     public bool Upserts { get; } = config.Bool(Tables + ".upsert-mode-enabled");
 
-    public bool Creates => config.Bool(Tables + ".auto-create-enabled");
+    public Cells Cells { get; } = new(config.AllowedLosses);
 
-    public bool Evolves => config.Bool(Tables + ".evolve-schema-enabled");
+    public bool Creates { get; } = config.Bool(Tables + ".auto-create-enabled");
+
+    public bool Evolves { get; } = config.Bool(Tables + ".evolve-schema-enabled");
 
     public bool IsRouted => _routeField.Length > 0;
 

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
@@ -11,45 +10,44 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// Buffers one table's changes, and commits them exactly once.
 /// 1. Rows and offsets change in one commit, which requires that the branch has not moved since it was loaded.
 /// 2. A commit is made only if the loaded offsets are the ones that this writer started from or wrote.
-/// 3. All pending rows have the columns of one schema; a new column commits them first.
+/// 3. All pending rows have the columns of one schema; a change of it by this writer commits them first.
+/// 4. The schema is loaded at the first record after a commit, before a refusal and before a commit. If another writer
+/// has changed it under pending rows, they are dropped and their records are read again.
 /// </summary>
 /// <param name="table">Null until the table exists.</param>
 internal sealed class TableWriter(
     string name, Table? table, RestCatalog catalog, TableSettings settings, Action<Notice> log)
 {
     private const int MaxAttempts = 10;
+
+    /// <summary>More schemas and names than this are data, and are forgotten.</summary>
+    private const int MaxRemembered = 1000;
     private readonly TableOffsets _offsets = new(settings.Connector, table);
+
+    /// <summary>The records' schemas that need no change of the table's.</summary>
+    private readonly HashSet<Schema> _fitting = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<string> _leftOut = [];
     private Table? _shape = table;
     private PendingRows _pending = new();
     private RowIndex? _index;
-    private Schema? _fitting;
-    private bool _hasWarned;
+    private bool _isShapeStale;
+    private bool _isIndexStale = true;
 
     /// <summary>Adds a record, or throws what the runtime takes for poison and adds nothing.</summary>
     public async ValueTask AddAsync(SinkRecord record, bool isReplay, CancellationToken cancellation)
     {
         if (!isReplay && _offsets.Has(record))
             return;
-        var row = settings.Upserts ? record.Row : record.Value.Struct;
-        var hasRow = !settings.Upserts || record.Kind == ChangeKind.Upsert;
-        if (hasRow && row is not null && !ReferenceEquals(row.Schema, _fitting))
-            await FitAsync(row, record, cancellation);
+        if (_isShapeStale && _shape is not null)
+            Adopt(await ReloadAsync(0, cancellation));
 
         // Another task may have created the table, with rows that this record removes.
         _shape ??= await catalog.LoadAsync(name, settings.Branch(name), cancellation);
-        if (hasRow && (row is null || _shape is null))
-            throw new FieldException(null, "the value is not a struct with a field that has a value");
-        if (_shape is null)
-            return;
-        if (!settings.Upserts)
-            _pending.Append(_shape.Root, row!);
-        else if (record.Kind == ChangeKind.Truncate)
-            _pending = new PendingRows { Truncates = true };
-        else if ((_index ??= RowIndex.Of(_shape, settings.IdColumns(name), record)).KeyOf(record) is var key && hasRow)
-            _pending.Upsert(key, _shape.Root, record);
+        if (settings.Upserts && record.Kind != ChangeKind.Upsert)
+            await RemoveAsync(record, cancellation);
         else
-            _pending.Delete(key);
-        if (!isReplay)
+            await WriteAsync(record, cancellation);
+        if (!isReplay && _shape is not null)
             _offsets.Add(record);
     }
 
@@ -59,6 +57,7 @@ internal sealed class TableWriter(
         for (var attempt = 0; !_pending.IsEmpty; attempt++)
         {
             var current = await ReloadAsync(attempt, cancellation);
+            RequireColumns(current);
             var offsets = _offsets.Changes(current);
             using var files = new TableFiles(catalog, current);
             var snapshot = new Snapshot(current, files, cancellation);
@@ -71,69 +70,170 @@ internal sealed class TableWriter(
             if (!await snapshot.CommitAsync(catalog, kept, [.. data, .. deletes], offsets))
                 continue;
             _offsets.Committed();
-            foreach (var (record, field) in _pending.Lost)
-                log.Error($"{record.As("record")} lacks the unchanged value of {field.As("field")}, and table "
-                    + $"{name.As("table")} has no row to take it from, so it is null. Use REPLICA IDENTITY FULL");
-            _pending = new PendingRows();
+            _pending = _pending.Next();
         }
+        _isShapeStale = true;
     }
 
-    /// <summary>Creates the table or adds columns to it, as far as the settings allow.</summary>
-    private async Task FitAsync(Struct row, SinkRecord record, CancellationToken cancellation)
+    private async ValueTask RemoveAsync(SinkRecord record, CancellationToken cancellation)
     {
         if (_shape is null)
+            return;
+        if (record.Kind == ChangeKind.Truncate)
         {
-            if (!settings.Creates)
-                throw new ConnectorException($"table {name} does not exist",
-                    $"create it, or set {TableSettings.Tables}.auto-create-enabled=true");
-            if (IcebergTypes.Known(Column.Of("", row.Schema, Value.Of(row))) is not { } columns)
-                return;
-            await catalog.CreateAsync(name, settings.Creation(name, columns, record), cancellation);
-            _shape = await ReloadAsync(0, cancellation);
+            _pending = new PendingRows { Truncates = true };
+            return;
         }
-        for (var attempt = 0; !_hasWarned && Wider(row) is not null; attempt++)
-        {
-            await CommitAsync(cancellation);
-            _shape = await ReloadAsync(attempt, cancellation);
-            if (Wider(row) is not { } wider)
-                break;
-            if (settings.Evolves)
-            {
-                await AddColumnsAsync(_shape, wider, cancellation);
-                continue;
-            }
-            var fields =
-                string.Join(", ", wider.All.Skip(1).Where(column => !column.HasId).Select(column => column.Name));
-            log($"table {name.As("table")} has no columns for {fields.As("fields")}, so such fields are left out; "
-                + $"set iceberg.tables.evolve-schema-enabled=true to add them");
-            _hasWarned = true;
-        }
-        _fitting = row.Schema.IsInferred ? null : row.Schema;
+        var index = await IndexAsync(record, cancellation);
+        _pending.Delete(index.KeyOf(record), _shape.Root, record, index);
     }
 
-    /// <summary>The table's columns with those that a row adds; null if it adds none.</summary>
-    private Column? Wider(Struct row) => _shape!.Root.Widen(row.Schema, Value.Of(row)) is var wider
-        && !ReferenceEquals(wider, _shape.Root) && IcebergTypes.Known(wider) is { } known
-        && known.All.Skip(1).Any(column => !column.HasId) ? known : null;
-
-    private Task<bool> AddColumnsAsync(Table current, Column wider, CancellationToken cancellation)
+    private async ValueTask WriteAsync(SinkRecord record, CancellationToken cancellation)
     {
-        var lastId = current.LastColumnId;
-        var root = IcebergTypes.Numbered(wider, ref lastId);
-        var schema = IcebergTypes.SchemaOf(root, current.LastSchemaId + 1, current.IdentifierIds);
-        return catalog.CommitAsync(current,
-        [
-            new JsonObject { ["type"] = "assert-current-schema-id", ["current-schema-id"] = current.SchemaId },
-            new JsonObject
+        var row = settings.Upserts ? record.Row : AppendedValues.ForColumns(record).Struct;
+        if (row is not null && _shape is null)
+            await CreateAsync(row, record, cancellation);
+        if (row is null || _shape is null)
+            throw new FieldException(null, "the value is not a struct with a field that has a value");
+        if (!_fitting.Contains(row.Schema))
+            await EvolveAsync(row, promotes: !row.Schema.IsInferred, cancellation);
+        try
+        {
+            await BufferAsync(row, record, cancellation);
+        }
+        catch (FieldException refusal)
+        {
+            var refusing = _shape.SchemaId;
+            if ((await ReloadAsync(0, cancellation)).SchemaId != refusing)
             {
-                ["type"] = "assert-last-assigned-field-id",
-                ["last-assigned-field-id"] = current.LastColumnId,
-            },
-        ],
-        [
-            new JsonObject { ["action"] = "add-schema", ["schema"] = schema, ["last-column-id"] = lastId },
-            new JsonObject { ["action"] = "set-current-schema", ["schema-id"] = -1 },
-        ], cancellation);
+                await CommitAsync(cancellation);
+                Adopt(await ReloadAsync(0, cancellation));
+            }
+            await EvolveAsync(row, promotes: true, cancellation);
+            if (_shape.SchemaId == refusing)
+                throw ReferenceEquals(Promoted(row), _shape.Root) ? refusal : new FieldException(refusal.Field,
+                    $"{refusal.Message}. Widen the column, or set {TableSettings.Tables}.evolve-schema-enabled=true");
+            await BufferAsync(row, record, cancellation);
+        }
+    }
+
+    private async ValueTask BufferAsync(Struct row, SinkRecord record, CancellationToken cancellation)
+    {
+        var root = _shape!.Root;
+        var cells = settings.Cells.Row(root, row, keepsUnchanged: settings.Upserts);
+        if (settings.Upserts)
+        {
+            var index = await IndexAsync(record, cancellation);
+            _pending.Upsert(index.KeyOf(record), root, cells, record, index);
+        }
+        else if (LacksUnchangedColumn(row, record))
+            throw new FieldException(SinkRecord.UnchangedColumn, "the record lacks an unchanged TOAST value, and the "
+                + "table has no column to name it in. Add this column as a string, or set REPLICA IDENTITY FULL on "
+                + "the source table");
+        else
+            _pending.Append(cells);
+    }
+
+    private bool LacksUnchangedColumn(Struct row, SinkRecord record) => row != record.Value.Struct
+        && row.Schema.IndexOf(SinkRecord.UnchangedColumn) >= 0 && _shape!.Root.IndexOf(SinkRecord.UnchangedColumn) < 0;
+
+    private async ValueTask<RowIndex> IndexAsync(SinkRecord record, CancellationToken cancellation)
+    {
+        _index ??= RowIndex.Of(_shape!, settings.IdColumns(name), record, settings.Cells);
+        if (_isIndexStale && PendingRows.LooksUp(record))
+        {
+            var current = await ReloadAsync(0, cancellation);
+            using var files = new TableFiles(catalog, current);
+            await _index.RefreshAsync(await Manifests.ReadListAsync(current, files, cancellation), files, cancellation);
+            _isIndexStale = false;
+        }
+        return _index;
+    }
+
+    private async Task CreateAsync(Struct row, SinkRecord record, CancellationToken cancellation)
+    {
+        if (!settings.Creates)
+            throw new ConnectorException($"table {name} does not exist",
+                $"create it, or set {TableSettings.Tables}.auto-create-enabled=true");
+        if (IcebergTypes.Known(NewColumns.Default.Of("", row.Schema, Value.Of(row))) is not { } columns)
+            return;
+        await catalog.CreateAsync(name, settings.Creation(name, columns, record), cancellation);
+        _shape = await ReloadAsync(0, cancellation);
+    }
+
+    /// <summary>Adds and widens columns for a row, as far as the settings allow.</summary>
+    private async ValueTask EvolveAsync(Struct row, bool promotes, CancellationToken cancellation)
+    {
+        for (var attempt = 0; Evolved(row, promotes) is not null; attempt++)
+        {
+            await CommitAsync(cancellation);
+            Adopt(await ReloadAsync(attempt, cancellation));
+            if (Evolved(row, promotes) is { } columns)
+                await Evolution.CommitAsync(catalog, _shape!, columns, cancellation);
+        }
+        if (!settings.Evolves)
+            WarnOfLeftOut(row);
+        if (_fitting.Count >= MaxRemembered)
+            _fitting.Clear();
+
+        // A guessed schema is the same for a null as for a value that needs a column.
+        if (!settings.Evolves || !row.Schema.IsInferred)
+            _fitting.Add(row.Schema);
+    }
+
+    /// <summary>The columns that the table is to get for a row; null if it keeps its own.</summary>
+    private Column? Evolved(Struct row, bool promotes)
+    {
+        var root = _shape!.Root;
+        if (settings.Evolves)
+        {
+            var promoted = promotes ? Promoted(row) : root;
+            return Evolution.Added(promoted, row) ?? (ReferenceEquals(promoted, root) ? null : promoted);
+        }
+        const string Own = SinkRecord.UnchangedColumn;
+        return settings.Creates && !settings.Upserts && row.Schema.IndexOf(Own) >= 0 && root.IndexOf(Own) < 0
+            ? root with { Children = [.. root.Children, new Column(Own, ColumnTypes.String)] } : null;
+    }
+
+    private Column Promoted(Struct row) => Evolution.Promoted(_shape!.Root, row.Schema, Value.Of(row),
+        column => _shape.IdentifierIds.Contains(column.Id) || settings.IdColumns(name).Contains(column.Name));
+
+    private void WarnOfLeftOut(Struct row)
+    {
+        var wider = NewColumns.Default.Add(_shape!.Root, row.Schema, Value.Of(row));
+        var missing = wider.All.Where(parent => parent.HasId || ReferenceEquals(parent, wider))
+            .SelectMany(parent => parent.Children).Where(column => !column.HasId).Select(column => column.Name)
+            .Where(field => _leftOut.Count < MaxRemembered && _leftOut.Add(field)).ToList();
+        if (missing.Count == 0)
+            return;
+        var differsInCase = _shape.Root.All.Any(c => missing.Contains(c.Name, StringComparer.OrdinalIgnoreCase));
+        var property = TableSettings.Tables + (differsInCase ? ".schema-case-insensitive" : ".evolve-schema-enabled");
+        log($"table {name.As("table")} has no columns for {string.Join(", ", missing).As("fields")}, so such fields "
+            + $"are left out; add the columns, or set {property.As("property")}=true");
+    }
+
+    /// <summary>Takes a table's columns for the next rows. No rows may be pending.</summary>
+    private void Adopt(Table current)
+    {
+        if (current.SchemaId != _shape!.SchemaId)
+        {
+            _fitting.Clear();
+            _leftOut.Clear();
+            if (!Evolution.HasSameCells(_shape.Root, current.Root))
+                _pending = new PendingRows();
+            if (_index?.IsFor(current) == false)
+                _index = null;
+        }
+        _shape = current;
+        _isShapeStale = false;
+        _isIndexStale = true;
+    }
+
+    /// <summary>Without evolution, a new column may be for a field that the pending rows have left out.</summary>
+    private void RequireColumns(Table current)
+    {
+        if (current.SchemaId != _shape!.SchemaId && !(settings.Evolves && Evolution.Keeps(_shape.Root, current.Root)))
+            throw new SinkUnavailableException($"the columns of table {name} have changed, so records are read again");
     }
 
     private async Task<Table> ReloadAsync(int attempt, CancellationToken cancellation)

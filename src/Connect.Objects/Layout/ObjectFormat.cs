@@ -1,4 +1,6 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Objects.Columns;
+using Millrace.Connect.Sinks;
 using Parquet;
 
 namespace Millrace.Connect.Objects.Layout;
@@ -10,6 +12,8 @@ internal sealed class ObjectFormat(ConnectorConfig config, bool isGzip)
 
     /// <summary>Whether all records of an object must fit the same columns.</summary>
     public bool HasColumns => Class is "AvroFormat" or "ParquetFormat";
+
+    public Cells Cells { get; } = new(config.AllowedLosses);
 
     public bool IsGzip => isGzip && !HasColumns;
 

@@ -22,7 +22,7 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
         {
             // Writing the state back gives it a new version, which fences the partition's earlier task.
             var key = _partitioner.StateKeyOf(id);
-            var state = await PartitionState.ReadAsync(store, key, cancellation);
+            var state = await StateOfAsync(id, cancellation);
             _writers[id] = WriterOf(key, await state.WriteAsync(store, key, cancellation));
         }
         return Durable();
@@ -36,7 +36,11 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
         foreach (var record in batch.Records)
         {
             if (!_writers.TryGetValue(record.Partition, out var writer))
-                _writers[record.Partition] = writer = WriterOf(null, new PartitionState());
+            {
+                var stored = await StateOfAsync(record.Partition, cancellation);
+                writer = WriterOf(null, new PartitionState { TypesAllTimes = stored.TypesAllTimes });
+                _writers[record.Partition] = writer;
+            }
             try
             {
                 if (!record.IsTombstone || WritesTombstone(record))
@@ -79,9 +83,9 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
         foreach (var (id, offset) in offsets)
         {
             var key = _partitioner.StateKeyOf(id);
-            var old = await PartitionState.ReadAsync(store, key, cancellation);
+            var old = await StateOfAsync(id, cancellation);
             var resets = old.Resets + (old.Next is null ? 0 : 1);
-            await new PartitionState { Next = offset, Resets = resets, Version = old.Version }
+            await (old with { Next = offset, Resets = resets, Cuts = [], Objects = [] })
                 .WriteAsync(store, key, cancellation);
         }
     }
@@ -90,6 +94,19 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
     {
         store.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    /// <summary>A new partition gets the column types of its topic's first.</summary>
+    private async Task<PartitionState> StateOfAsync(TopicPartition id, CancellationToken cancellation)
+    {
+        var state = await PartitionState.ReadAsync(store, _partitioner.StateKeyOf(id), cancellation);
+        if (state.Version is not null)
+            return state;
+        return state with
+        {
+            TypesAllTimes = id.Partition == 0
+                || (await StateOfAsync(new TopicPartition(id.Topic, 0), cancellation)).TypesAllTimes,
+        };
     }
 
     private PartitionWriter WriterOf(string? key, PartitionState state) => new(store, format, _partitioner,

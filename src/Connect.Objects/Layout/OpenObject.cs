@@ -6,19 +6,20 @@ using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Objects.Layout;
 
 /// <summary>The records of one object, and of those beside it for keys and headers, until they are uploaded.</summary>
 /// <param name="key">The object's key without a suffix.</param>
 /// <param name="hasValues">False for tombstones, of which only keys and headers are stored.</param>
-internal sealed class OpenObject(ObjectFormat format, string key, bool hasValues)
+internal sealed class OpenObject(ObjectFormat format, NewColumns columns, string key, bool hasValues)
 {
     private readonly List<Value> _rows = [];
     private readonly JsonOutput _lines = new();
     private readonly JsonOutput? _keys = format.HasKeys || !hasValues ? new() : null;
     private readonly JsonOutput? _headers = format.HasHeaders ? new() : null;
-    private Column _value = new("value", ColumnKind.Unknown);
+    private Column _value = new("value", ColumnTypes.Unknown);
 
     public IEnumerable<string> Keys =>
         new[] { hasValues ? ValuesKey : null, _keys is null ? null : KeysKey, _headers is null ? null : HeadersKey }
@@ -69,23 +70,32 @@ internal sealed class OpenObject(ObjectFormat format, string key, bool hasValues
         var value = record.Value;
         if (format.HasColumns)
         {
-            // The records of an object have one declared schema, or guessed ones.
-            var wider = _rows.Count > 0 && record.ValueSchema is { IsInferred: false } ? _value
-                : _value.Widen(record.ValueSchema, value);
-            if (_rows.Count > 0 && _value.Kind == ColumnKind.Unknown && wider.Kind != ColumnKind.Unknown)
-                throw new FieldException(null, "the value is not empty, unlike those before it");
-            _rows.Add(Cells.Of(wider, record.ValueSchema, value));
-            _value = wider;
+            AddRow(record);
         }
         else if (format.Class == "JsonFormat")
         {
-            WriteLine(record.ValueSchema, value, _lines);
+            WriteLine(record.ValueSchema, AppendedValues.ForJson(record), _lines);
         }
         else
         {
             _lines.Raw((value.Kind == DataKind.Bytes ? value.AsBytes : value.Utf8).Span);
             _lines.Raw((byte)'\n');
         }
+    }
+
+    /// <summary>The records of an object have one declared schema, or guessed ones.</summary>
+    private void AddRow(SinkRecord record)
+    {
+        var value = AppendedValues.ForColumns(record);
+        var isGuessed = record.ValueSchema?.IsInferred != false;
+        var hasColumns = _rows.Count > 0 && !isGuessed && value.Struct == record.Value.Struct;
+        var wider = hasColumns ? _value : columns.Add(_value, record.ValueSchema, value);
+
+        // A value that guessed columns do not hold exactly begins a new object, whatever losses are allowed.
+        var cells = isGuessed && _rows.Count > 0 ? Cells.Exact : format.Cells;
+        _rows.Add(cells.OfUnnamed(wider, record.ValueSchema, value));
+        if (!ReferenceEquals(wider, _value))
+            _value = wider.Settled();
     }
 
     private void WriteLine(Schema? schema, Value value, JsonOutput output)
@@ -101,8 +111,8 @@ internal sealed class OpenObject(ObjectFormat format, string key, bool hasValues
     {
         if (format.HasColumns)
         {
-            var (root, rows) = _value.Kind == ColumnKind.Struct ? (_value, _rows)
-                : (new Column("", ColumnKind.Struct, _value), _rows.ConvertAll(cell => Value.OfItems([cell])));
+            var (root, rows) = _value.Kind == LogicalKind.Struct ? (_value, _rows)
+                : (new Column("", ColumnTypes.Struct, _value), _rows.ConvertAll(cell => Value.OfItems([cell])));
             return format.Class == "AvroFormat" ? AvroOutput.Write(root, rows, format.Deflates)
                 : await ParquetOutput.WriteAsync(root, rows, format.Codec, cancellation);
         }

@@ -29,6 +29,12 @@ internal sealed record PartitionState
     /// </summary>
     public int Resets { get; init; }
 
+    /// <summary>
+    /// Whether times that are text or structs get columns of time types. The objects of a topic that 0.2.0 began keep
+    /// the columns that it gave them.
+    /// </summary>
+    public bool TypesAllTimes { get; init; }
+
     /// <summary>Makes each content unique, because S3's versions are hashes of it.</summary>
     public Guid Nonce { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Data;
@@ -27,6 +28,7 @@ internal sealed class PartitionWriter(IObjectStore store, ObjectFormat format, P
     private readonly List<OpenObject> _objects = [];
     private readonly Dictionary<(string Topic, string? Directory, bool IsTombstone, string? Schema), OpenObject> _open =
         [];
+    private readonly NewColumns _columns = new(state.TypesAllTimes);
     private PartitionState _state = state;
     private int _closed;
     private int _records;
@@ -73,7 +75,8 @@ internal sealed class PartitionWriter(IObjectStore store, ObjectFormat format, P
         if (!_open.TryGetValue(place, out var open) || !Takes(open, record))
         {
             var mark = stateKey is null ? "replay" : _state.Resets > 0 ? $"r{_state.Resets}" : null;
-            open = new OpenObject(format, partitioner.KeyOf(record, place.Directory, mark), !record.IsTombstone);
+            open = new OpenObject(
+                format, _columns, partitioner.KeyOf(record, place.Directory, mark), !record.IsTombstone);
             open.Add(record);
             _objects.Add(_open[place] = open);
             bytes += BytesPerObject;

@@ -4,6 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Objects.Layout;
 
@@ -13,7 +14,9 @@ internal sealed class Partitioner
     private const string Daily = "'year'=YYYY/'month'=MM/'day'=dd";
     private const int MaxPartLength = 255;
     private const int MaxKeyLength = 980; // the stores allow 1,024 bytes, with the suffix
-    private static readonly Column Instant = new("timestamp", ColumnKind.TimestampTz);
+
+    /// <summary>A directory needs no fraction of a second, and timestamp.field may count milliseconds.</summary>
+    private static readonly Cells Times = new(Loss.Rounding | Loss.Guess);
     private readonly ConnectorConfig _config;
     private readonly IReadOnlyList<string> _fields = [];
     private readonly JavaDateFormat? _format;
@@ -63,7 +66,7 @@ internal sealed class Partitioner
             return _extractor == "Record" ? record.Timestamp : clock;
         var name = _config.String("timestamp.field");
         return record.Find(name) is { Value.IsNull: false } field
-            ? Cells.Floor(Cells.Of(Instant with { Name = name }, field.Schema, field.Value).AsInt64, 1000)
+            ? Gregorian.Floor(Times.Of(new(name, ColumnTypes.TimestampTz), field.Schema, field.Value).AsInt64, 1000)
             : record.Kind != ChangeKind.Upsert ? record.Timestamp
             : throw new FieldException(name, "timestamp.field is missing or null");
     }
@@ -119,6 +122,9 @@ internal sealed class Partitioner
     {
         var (schema, value) = record.Find(name) ?? (record.Kind != ChangeKind.Upsert ? default
             : throw new FieldException(name, "the record lacks this field of partition.field.name"));
+        if (value.IsUnchanged)
+            throw new FieldException(name, "the record lacks this unchanged TOAST value, which names its directory. "
+                + "Set REPLICA IDENTITY FULL on the source table");
         var part = $"{Escape(name)}={Escape(Logical.Text(schema, value) ?? "__HIVE_DEFAULT_PARTITION__")}";
         return part.Length <= MaxPartLength ? part
             : throw new FieldException(name, $"the directory's name would have more than {MaxPartLength} characters");
@@ -130,6 +136,6 @@ internal sealed class Partitioner
         if (time is < -62_135_596_800_000 or > 253_402_300_799_999)
             throw new FieldException(null, "the record's time is not between the years 1 and 9999");
         var offset = _zone.GetUtcOffset(DateTimeOffset.FromUnixTimeMilliseconds(time));
-        return Cells.Floor(time + (long)offset.TotalMilliseconds, _duration) * _duration;
+        return Gregorian.Floor(time + (long)offset.TotalMilliseconds, _duration) * _duration;
     }
 }

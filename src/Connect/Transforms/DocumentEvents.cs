@@ -18,9 +18,11 @@ internal sealed class DocumentEvents(TransformOptions options)
             && value.Schema.IndexOf("op") >= 0 ? value : null;
 
     /// <summary>Equal schemas become one instance, because later steps cache their work by instance.</summary>
-    public Struct StructOf(string? name, IReadOnlyList<(Field Field, Value Value)> members)
+    /// <param name="isDocument">Whether the members are those of one document, so that its nulls have no type.</param>
+    public Struct StructOf(string? name, IReadOnlyList<(Field Field, Value Value)> members, bool isDocument = false)
     {
-        var schema = new Schema("struct") { Name = name, Fields = [.. members.Select(member => member.Field)] };
+        List<Field> fields = [.. members.Select(member => member.Field)];
+        var schema = new Schema("struct") { Name = name, Fields = fields, IsInferred = isDocument };
         if (_schemas.Count >= MaxSchemas)
             _schemas.Clear();
         var text = schema.ToString();

@@ -104,7 +104,7 @@ internal sealed class ExtractNewDocumentState : ITransform
             members = [.. members.SelectMany(member => Flattened(member.Field, member.Value))];
         if (members.CountBy(member => member.Field.Name).FirstOrDefault(group => group.Value > 1).Key is { } twice)
             throw new FormatException($"two fields have the name {twice}");
-        return _events.StructOf(name, members);
+        return _events.StructOf(name, members, isDocument: true);
 
         void AddId()
         {

@@ -39,11 +39,45 @@ internal static class AllTypes
         With("""{"id":2,"items":[]}"""),
     ];
 
+    public static string[] Documents { get; } =
+    [
+        "transforms=flat", "transforms.flat.type=io.debezium.connector.mongodb.transforms.ExtractNewDocumentState",
+    ];
+
     /// <summary>A record of the schema.</summary>
     public static string With(string payload) => $$"""
         {"schema":{{Schema.Replace("\"type\"", "\"optional\":true,\"type\"", StringComparison.Ordinal)}},
         "payload":{{payload}}}
         """;
+
+    /// <summary>A record whose fields are given as name:type=value, where a type may be one of Debezium's times.
+    /// </summary>
+    public static string Typed(params string[] fields)
+    {
+        var (schemas, payload) = (new JsonArray(), new JsonObject());
+        foreach (var parts in fields.Select(field => field.Split([':', '='], 3)))
+        {
+            payload[parts[0]] = JsonNode.Parse(parts[2]);
+            var schema = new JsonObject { ["field"] = parts[0], ["optional"] = true, ["type"] = parts[1] };
+            if (char.IsUpper(parts[1][0]))
+            {
+                schema["name"] = $"io.debezium.time.{parts[1]}";
+                schema["type"] = parts[2][0] == '"' ? "string" : parts[1] == "Date" ? "int32" : "int64";
+            }
+            schemas.Add(schema);
+        }
+        var root = new JsonObject { ["type"] = "struct", ["fields"] = schemas };
+        return new JsonObject { ["schema"] = root, ["payload"] = payload }.ToJsonString();
+    }
+
+    /// <summary>An event of MongoDB without its schema, for the transform of <see cref="Documents"/>.</summary>
+    public static string Document(string json) => new JsonObject
+    {
+        ["after"] = json,
+        ["updateDescription"] = null,
+        ["source"] = new JsonObject { ["collection"] = "c" },
+        ["op"] = "c",
+    }.ToJsonString();
 
     /// <param name="map">How the reader shows the map.</param>
     public static void AreIn(IEnumerable<JsonNode> rows, string map) => Assert.Equal(

@@ -35,6 +35,8 @@ internal sealed class DirectSink
     /// <summary>The offset and field of each record that the sink has rejected.</summary>
     public List<(long Offset, string? Field)> Rejected { get; } = [];
 
+    public List<string> Reasons { get; } = [];
+
     public List<Notice> Notices { get; } = [];
 
     /// <summary>The timestamp of the records.</summary>
@@ -52,20 +54,25 @@ internal sealed class DirectSink
         return (task, (await task.StoredOffsetsAsync(Cancellation)).GetValueOrDefault(Partition));
     }
 
-    /// <param name="records">Each is a JSON value, or a key, a tab and a value, which is empty in a tombstone.</param>
+    /// <param name="records">Each is a JSON value, or a key, a tab and a value, which is empty in a tombstone.
+    /// Headers may follow after further tabs, as name=value.</param>
     public Task WriteAsync(ISinkTask task, long from, params string[] records)
     {
-        var pipeline = new SinkPipeline(Config, _ => { });
+        var pipeline = new SinkPipeline(Config, _ => { }, _sink);
         var converted = records.Select((text, i) =>
         {
             var parts = text.Split('\t').Select(part => part == "" ? null : Encoding.UTF8.GetBytes(part)).ToArray();
-            var item = pipeline.Convert(
-                Partition, new ReadRecord(0, from + i, Time, parts.Length > 1 ? parts[0] : null, parts[^1], []));
+            var headers = text.Split('\t').Skip(2).Select(header => header.Split('=', 2))
+                .Select(pair => KeyValuePair.Create(pair[0], (byte[]?)Encoding.UTF8.GetBytes(pair[1]))).ToList();
+            var item = pipeline.Convert(Partition, parts.Length == 1
+                ? new ReadRecord(0, from + i, Time, null, parts[0], [])
+                : new ReadRecord(0, from + i, Time, parts[0], parts[1], headers));
             return item.Record ?? throw new InvalidOperationException($"{item.Failure}");
         });
         return task.WriteAsync(new SinkBatch([.. converted], [new(Partition, from, from + records.Length)], refusal =>
         {
             Rejected.Add((refusal.Record!.Offset, refusal.Field));
+            Reasons.Add(refusal.Message);
             return Task.CompletedTask;
         }), Cancellation);
     }

@@ -6,7 +6,7 @@ using Millrace.Connect.Sinks;
 
 namespace Millrace.Integration.Sinks.Objects;
 
-public sealed class IcebergTests
+public sealed partial class IcebergTests
 {
     private const string Toast = ContractRow.Unavailable;
     private const string Upserts = "iceberg.tables.upsert-mode-enabled=true";
@@ -21,13 +21,15 @@ public sealed class IcebergTests
         await AppendAsync(server);
         await UpsertAsync(server);
         await RouteAsync(server);
+        var expected = await ChangeSchemasAsync(server);
         var tables = await server.PythonAsync("""
             def rows(name, filter='true'):
                 return sorted(catalog.load_table(name).scan(filter).to_arrow().to_pylist(), key=lambda row: row['id'])
             show([rows('db.types'), rows('db.keyed'), rows('db.keyed', "id = 'b'"),
                 rows('db.types', "local >= '2023-11-14T22:00:00' and day = '1969-12-31' and big = 9007199254740993"),
                 rows('db.nested'), rows('db.a'), rows('db.b')])
-            """);
+            show(rows('db.' + name) for name in sys.argv[1:])
+            """, [.. expected.Keys]);
 
         AllTypes.AreIn(tables[0].AsArray()!, """[["k",7]]""");
         Assert.Equal("""[{"id":"b","body":"long","n":4},{"id":"c","body":"new","n":5}]""", tables[1].ToJsonString());
@@ -36,6 +38,8 @@ public sealed class IcebergTests
         Assert.Equal("""[{"id":1,"tags":["x",null],"n":2}]""", tables[4].ToJsonString());
         Assert.Equal([1, 4], Ids(tables[5]));
         Assert.Equal([2], Ids(tables[6]));
+        Assert.Equal(expected.Values.Select(rows => JsonNode.Parse(rows)!.ToJsonString()),
+            tables.Skip(7).Select(rows => rows.ToJsonString()));
 
         static IEnumerable<int> Ids(JsonNode rows) => rows.AsArray().Select(row => (int)row!["id"]!);
     }
@@ -83,8 +87,7 @@ public sealed class IcebergTests
         Assert.Equal([(10, "n"), (11, "id")], sink.Rejected);
         Assert.Empty(sink.Notices);
         await sink.RunAsync(12, $$"""{"id":"d","body":"{{Toast}}"}""");
-        Assert.Contains("t-0-12 lacks the unchanged value of body", Assert.Single(sink.Notices).Text);
-        await sink.RunAsync(13, "\"d\"\t");
+        Assert.Equal((12, "body"), sink.Rejected[^1]);
 
         var nested = Sink(server, "iceberg.tables=db.nested", Upserts);
         await nested.RunAsync(0, """{"id":1}""" + "\t" + """{"id":1,"tags":["x",null],"n":1}""");

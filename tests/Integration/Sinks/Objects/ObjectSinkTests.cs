@@ -146,7 +146,74 @@ public sealed class ObjectSinkTests : IAsyncDisposable
         foreach (var file in await _files.DownloadAsync("topics/t"))
             rows.Add(string.Concat((await LakeReaders.ReadAsync([file])).Select(row => row.ToJsonString())));
         Assert.Equal(["""{"a":null,"b":null}{"a":1,"b":[1]}""", records[2], records[3]], rows);
-        Assert.Equal([(4, "element")], sink.Rejected);
+        Assert.Equal([(4, "a")], sink.Rejected);
+    }
+
+    [Fact]
+    public async Task GuessedColumnsFitAllValuesOfARecordAndWaitForTheFirstValue()
+    {
+        await Sink("format.class=ParquetFormat", "topics.dir=json").RunAsync(0,
+            """{"at":[13,52.5],"in":[{"x":1},{"x":1.5}],"e":{}}""", """{"at":[1],"e":{"n":1}}""");
+        await Sink(["format.class=ParquetFormat", "topics.dir=bson", .. AllTypes.Documents]).RunAsync(0,
+            AllTypes.Document("""{"paid":null,"total":null}"""), AllTypes.Document("""{"total":12}"""),
+            AllTypes.Document("""{"total":9,"paid":{"$date":0}}"""));
+
+        Assert.Equal(
+            [
+                """{"at":[13.0,52.5],"in":[{"x":1.0},{"x":1.5}],"e":{"n":null}}""",
+                """{"at":[1.0],"in":null,"e":{"n":1}}""",
+            ],
+            await RowsAsync("json/t", "t"));
+        Assert.Equal(["""[12,"1970"]"""], await RowsAsync("bson/t", "json_array(max(total), year(max(paid))::text)"));
+    }
+
+    [Fact]
+    public async Task ATimeThatItsColumnDoesNotHoldIsRefusedUnlessThatLossIsAllowed()
+    {
+        string[] records =
+        [
+            .. ((string[])["t:MicroTime=90000000000", "t:MicroTime=-3600000000", "t:NanoTimestamp=1001",
+                "t:MicroTimestamp=9223372036825200000"]).Select(field => AllTypes.Typed(field)),
+        ];
+        var strict = Sink("format.class=ParquetFormat", "value.converter.schemas.enable=true");
+        await strict.RunAsync(0, records);
+        Assert.Equal([(0, "t"), (1, "t"), (2, "t"), (3, "t")], strict.Rejected);
+
+        var lossy = Sink("format.class=ParquetFormat", "value.converter.schemas.enable=true",
+            "conversion.losses.allowed=rounding,infinity");
+        await lossy.RunAsync(4, records);
+        Assert.Equal([(4, "t"), (5, "t")], lossy.Rejected);
+        Assert.Equal(["1", "9223372036825200000"], await RowsAsync("topics/t", "epoch_us(t.t)", files: 2));
+    }
+
+    [Fact]
+    public async Task IsoTimesGetTimeColumnsExceptInATopicThatTheReleaseBegan()
+    {
+        Directory.CreateDirectory($"{_files.Root}/old/_millrace/lake");
+        await File.WriteAllTextAsync($"{_files.Root}/old/_millrace/lake/t+0", """{"next":0}""", Cancellation);
+        foreach (var (directory, type) in ((string, string)[])[("old", "VARCHAR"), ("new", "TIMESTAMP")])
+        {
+            await Sink("format.class=ParquetFormat", "value.converter.schemas.enable=true", $"topics.dir={directory}")
+                .RunAsync(0, AllTypes.Typed("v:IsoTimestamp=\"2024-03-01T01:00:00Z\""));
+            Assert.Equal([$"\"{type}\""], await RowsAsync($"{directory}/t", "typeof(v)"));
+        }
+    }
+
+    [Fact]
+    public async Task NoFormatHasThePlaceholderOfAnUnchangedValue()
+    {
+        string[] events = [Update("null"), Update($"\"{ContractRow.Unavailable}\"")];
+        await Sink().RunAsync(0, events);
+        await Sink("format.class=ParquetFormat", "topics.dir=columns").RunAsync(0, events);
+
+        Assert.Equal(["""{"id":1,"body":null}""", """{"id":1}"""],
+            (await LakeReaders.ReadAsync(await _files.DownloadAsync("topics/t")))
+                .Select(e => e["after"]!.ToJsonString()));
+        Assert.Equal(["[null,null]", """[null,["body"]]"""],
+            await RowsAsync("columns/t", "json_array(after.body, __unchanged::json)"));
+
+        static string Update(string body) =>
+            $$"""{"after":{"id":1,"body":{{body}} },"source":{"db":"d"},"op":"u"}""";
     }
 
     [Fact(Explicit = true)]
@@ -197,6 +264,16 @@ public sealed class ObjectSinkTests : IAsyncDisposable
     private static ValueTask<List<string>> ListAsync(ObjectServer server) => server.ReadAsync("topics/t/")
         .Select(o => $"{o.Key["topics/t/".Length..]} {Encoding.UTF8.GetString(o.Content).TrimEnd().Replace('\n', ' ')}")
         .ToListAsync(Cancellation);
+
+    /// <summary>An expression for each row of the Parquet files, as JSON from DuckDB.</summary>
+    private async Task<IEnumerable<string>> RowsAsync(string prefix, string expression, int files = 1)
+    {
+        var paths = await _files.DownloadAsync(prefix);
+        Assert.Equal(files, paths.Count);
+        var rows = await LakeReaders.DuckDbAsync(
+            $"SELECT to_json({expression}) FROM read_parquet(['{string.Join("','", paths)}']) t");
+        return rows.Select(row => row.ToJsonString());
+    }
 
     private DirectSink Sink(params string[] properties) => new(new FileSink(), _files.Properties, properties);
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Millrace.Shared;
 
@@ -80,6 +81,18 @@ internal sealed class PrivateSeaweed : IAsyncDisposable
             's3.resolve-region': 'false', 's3.access-key-id': 'test', 's3.secret-access-key': 'testtest'})
         {{script}}
         """, arguments);
+
+    /// <summary>Sends a request to the catalog as another client would; a GET if there is no body.</summary>
+    public async Task<JsonNode> CallAsync(string path, string? body = null)
+    {
+        using var http = new HttpClient();
+        using var content = new StringContent(body ?? "", Encoding.UTF8, "application/json");
+        var url = $"{Catalog}/v1/namespaces/{path}";
+        using var response = await (body is null ? http.GetAsync(url) : http.PostAsync(url, content));
+        var text = await response.Content.ReadAsStringAsync();
+        Assert.True(response.IsSuccessStatusCode, text);
+        return JsonNode.Parse(text)!;
+    }
 
     /// <summary>kill -9.</summary>
     public async Task KillAsync()

@@ -25,6 +25,9 @@ public sealed class BigQueryTests : IAsyncLifetime
         _scene.Properties["value.converter.schemas.enable"] = "true";
         _scene.Properties["timestampPartitionFieldName"] = "at";
         await _scene.WriteAsync(await _scene.OpenAsync(), 0, TaskScene.Typed);
+        Assert.Equal(["0 at"], _scene.Rejected);
+        _scene.Properties["conversion.losses.allowed"] = "rounding";
+        await _scene.WriteAsync(await _scene.OpenAsync(), 1, TaskScene.Typed);
 
         var (table, rows) = _fake.Sql.Tables["t1"];
         Assert.Equal(["BIGNUMERIC", "DATE", "TIMESTAMP", "STRING", "RECORD", "FLOAT"],
@@ -46,6 +49,59 @@ public sealed class BigQueryTests : IAsyncLifetime
         Assert.Equal(10, durable);
         Assert.Equal(["1 n", "2 n", "3 f", "4 a", "5 later", "6", "7 N"], _scene.Rejected);
         Assert.Equal(["""{"n":"1","f":"0.5","a":["1"]}""", """{"n":"2000","f":null,"a":[]}"""], Rows);
+    }
+
+    [Fact]
+    public async Task ATimeOrADocumentLosesOnlyWhatIsAllowed()
+    {
+        Create("""{"name":"at","type":"DATETIME"},{"name":"day","type":"DATE"},{"name":"doc","type":"JSON"}""");
+        string[] records =
+        [
+            """{"at":"2024-03-01T01:00:00+09:00"}""", """{"day":"2024-03-02 17:45:10"}""", """{"at":"infinity"}""",
+            """{"doc":[123456789012345678901234567890]}""",
+        ];
+        await _scene.WriteAsync(await _scene.OpenAsync(), 0, records);
+        Assert.Equal(["0 at", "1 day", "2 at", "3 doc"], _scene.Rejected);
+
+        _scene.Properties["conversion.losses.allowed"] = "time-zone,truncation,infinity";
+        await _scene.WriteAsync(await _scene.OpenAsync(), 4, records);
+        Assert.Equal(["2024-03-01T01:00:00", "2024-03-02", "9999-12-31T23:59:59.999999"],
+            _fake.Sql.Tables["t1"].Rows.Select(row => $"{row["at"]}{row["day"]}{row["doc"]}"));
+    }
+
+    [Fact]
+    public async Task NoticesChangedColumnsAndWidensOthers()
+    {
+        var fields = Create("""{"name":"n","type":"INTEGER","mode":"REQUIRED"}""");
+        _scene.Properties["ignoreUnknownFields"] = "true";
+        var task = await _scene.OpenAsync();
+        await _scene.WriteAsync(task, 0, """{"n":1,"s":"a"}""");
+        fields.Add(JsonNode.Parse("""{"name":"s","type":"STRING"}"""));
+        await _scene.WriteAsync(task, 1, """{"n":2,"s":"b"}""");
+        await _scene.AddAsync(task, 2, """{"n":3,"t":"c"}""");
+        fields.Add(JsonNode.Parse("""{"name":"t","type":"STRING"}"""));
+        await Assert.ThrowsAsync<SinkUnavailableException>(() => task.FlushAsync(true, TaskScene.Cancellation));
+
+        _scene.Properties["allowNewBigQueryFields"] = "true";
+        _scene.Properties["allowBigQueryRequiredFieldRelaxation"] = "true";
+        await _scene.WriteAsync(await _scene.OpenAsync(), 2, """{"n":3.5}""", """{"t":"c"}""");
+        Assert.Equal(["1", "2b", "3.5", "c"], _fake.Sql.Tables["t1"].Rows.Select(r => $"{r["n"]}{r["s"]}{r["t"]}"));
+        Assert.Equal("BIGNUMERIC NULLABLE", $"{fields[0]!["type"]} {fields[0]!["mode"]}");
+    }
+
+    [Fact]
+    public async Task AnUnchangedValueIsNamedInALogAndRefusedInANewRow()
+    {
+        var update = $$"""{"s":"{{ContractRow.Unavailable}}"}""";
+        await _scene.WriteAsync(await _scene.OpenAsync(), 0, """{"s":"a"}""", update);
+        Assert.Equal(["a ", """ ["s"]"""], _fake.Sql.Tables["t1"].Rows.Select(r => $"{r["s"]} {r["__unchanged"]}"));
+
+        _fake.Sql.Tables.Remove("t1");
+        _scene.Properties["upsertEnabled"] = _scene.Properties["deleteEnabled"] = "true";
+        _scene.Properties["kafkaKeyFieldName"] = "k";
+        await _scene.WriteAsync(await _scene.OpenAsync(), 2, """{"s":"a"}""", null, update);
+        Assert.Equal(["4 s"], _scene.Rejected);
+        Assert.Empty(Rows);
     }
 
     [Fact]
@@ -127,5 +183,12 @@ public sealed class BigQueryTests : IAsyncLifetime
             `a\`\\` = IF(SUBSTR(_s.kept, 2, 1) = '1', _t.`a\`\\`, _s.c1)
             WHEN NOT MATCHED AND _s.op != 'd' THEN INSERT (`k`, `a\`\\`) VALUES (_s.c0, _s.c1);
             """.ReplaceLineEndings(" "), script.Text.TrimEnd());
+    }
+
+    private JsonArray Create(string fields)
+    {
+        var table = JsonNode.Parse($$"""{"etag":"1","schema":{"fields":[{{fields}}]} }""")!;
+        _fake.Sql.Tables["t1"] = new FakeGoogleSql.Table(table, []);
+        return table["schema"]!["fields"]!.AsArray();
     }
 }

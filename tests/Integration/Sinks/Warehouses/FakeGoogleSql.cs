@@ -92,6 +92,14 @@ internal sealed class FakeGoogleSql
             case ["DELETE", "FROM", _, "WHERE", var condition, ..]:
                 table.Rows.RemoveAll(row => condition == "TRUE" || $"'{row["id"]}'" == sql.Split(' ')[^1]);
                 return [];
+            case ["ALTER", "TABLE", _, "ALTER", "COLUMN", var column, .. var change]:
+                var field = table.Resource["schema"]!["fields"]!.AsArray().Single(it => $"`{it!["name"]}`" == column)!;
+                if (change is ["SET", "DATA", "TYPE", var type])
+                    field["type"] = type;
+                else
+                    field["mode"] = change is ["DROP", "NOT", "NULL"] ? "NULLABLE"
+                        : throw new KeyNotFoundException(sql);
+                return [];
             case ["DROP", "TABLE", ..]:
                 Tables.Remove(name);
                 return [];

@@ -62,6 +62,36 @@ public sealed class SnowflakeTests : IAsyncLifetime
         Assert.Equal(["""{"N":1.5}""", """{"N":2,"X\u0022 INT); --":true}"""], Rows);
     }
 
+    [Fact]
+    public async Task RefusesRoundingAndNoticesAWidenedColumn()
+    {
+        Schematize();
+        var table = _fake.Tables["T1"] = new FakeSnowflake.Table();
+        table.Columns["AT"] = ("TIMESTAMP_NTZ(3)", false);
+        table.Columns["V"] = ("VARIANT", false);
+        const string Fine = """{"at":"2024-03-01T01:00:00.0001"}""";
+        var task = await _scene.OpenAsync();
+        await _scene.WriteAsync(task, 0, Fine, $$"""{"v":[0.{{new string('3', 40)}}]}""");
+        table.Columns["AT"] = ("TIMESTAMP_NTZ(6)", false);
+        await _scene.WriteAsync(task, 2, Fine);
+
+        Assert.Equal(["0 AT", "1 V"], _scene.Rejected);
+        Assert.Equal(["""{"AT":"2024-03-01T01:00:00.0001"}"""], Rows);
+    }
+
+    [Fact]
+    public async Task AnUnchangedValueIsLeftOutOfTheContentAndNamedBesideColumns()
+    {
+        var update = $$"""{"n":1,"s":"{{ContractRow.Unavailable}}"}""";
+        await _scene.WriteAsync(await _scene.OpenAsync(), 0, update);
+        Schematize();
+        await _scene.WriteAsync(await _scene.OpenAsync(), 1, update);
+
+        var rows = _fake.Tables["T1"].Rows;
+        Assert.Equal("""{"n":1}""", rows[0]["RECORD_CONTENT"]!.ToJsonString());
+        Assert.Equal(["N=1", """__UNCHANGED=["s"]"""], rows[1].Select(cell => $"{cell.Key}={cell.Value}"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -62,13 +62,19 @@ internal sealed class TaskScene(ISink sink, FakeCloud fake) : IAsyncDisposable
     /// <param name="from">The first offset; null for a replay of offsets from 0.</param>
     public async Task<long> WriteAsync(ISinkTask task, long? from, params string?[] values)
     {
-        var pipeline = new SinkPipeline(Config, _ => { });
+        await AddAsync(task, from, values);
+        return (await task.FlushAsync(isFinal: true, Cancellation))!.GetValueOrDefault(Partition);
+    }
+
+    /// <summary>The same without a flush.</summary>
+    public async Task AddAsync(ISinkTask task, long? from, params string?[] values)
+    {
+        var pipeline = new SinkPipeline(Config, _ => { }, sink);
         var records = values.Select((value, i) => pipeline.Convert(Partition, new ReadRecord(0, (from ?? 0) + i,
             DateTimeOffset.UnixEpoch, "k"u8.ToArray(), value is null ? null : Encoding.UTF8.GetBytes(value), []))
                 .Record!);
         SinkRange[] ranges = from is { } first ? [new SinkRange(Partition, first, first + values.Length)] : [];
         await task.WriteAsync(new SinkBatch([.. records], ranges, Reject) { IsReplay = from is null }, Cancellation);
-        return (await task.FlushAsync(isFinal: true, Cancellation))!.GetValueOrDefault(Partition);
     }
 
     public async Task ResetAsync() => await (await OpenAsync(isAssigned: false))

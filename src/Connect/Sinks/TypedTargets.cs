@@ -1,0 +1,44 @@
+using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
+
+namespace Millrace.Connect.Sinks;
+
+/// <summary>What lakes and warehouses share: they have types for decimals, dates and times, but few others.</summary>
+public static class TypedTargets
+{
+    private const long NanosPerDay = Temporal.SecondsPerDay * Temporal.NanosPerSecond;
+    private const long NanosPerMillisecond = 1_000_000;
+
+    /// <summary>A field's logical type if such targets have it, and else the type of its representation.</summary>
+    public static DataType TypeOf(Schema schema) => schema.Logical.Kind switch
+    {
+        LogicalKind.Date or LogicalKind.Time or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp => schema.Logical,
+        LogicalKind.Decimal when schema.Type != "string" => schema.Logical,
+        _ => new Schema(schema.Type).Logical,
+    };
+
+    /// <summary>
+    /// Reads a value that <see cref="Fit"/> has accepted for a date or time. If guesses are allowed, a plain number
+    /// counts days for a date and milliseconds otherwise, as in Kafka Connect.
+    /// </summary>
+    /// <exception cref="FormatException">The value is no such time.</exception>
+    public static Temporal ReadTime(DataType from, Value value, DataType to, Loss allowed)
+    {
+        if (value.Kind != DataKind.Integer || from.IsTemporal)
+            return from.ReadTemporal(value);
+        var guessed = new DataType(to.Kind)
+        {
+            NanosPerUnit = to.Kind == LogicalKind.Date ? NanosPerDay : NanosPerMillisecond,
+        };
+        Fit.Require(guessed, value, to, allowed);
+        return guessed.ReadTemporal(value);
+    }
+
+    /// <summary>The message of a refusal, with the loss to allow if one would let the value pass.</summary>
+    public static string ReasonOf(Exception refusal) => refusal is ConversionException { Loss: < Loss.Overflow } unfit
+        ? $"{unfit.Message}; {Losses.RemedyFor(unfit.Loss).TrimEnd(',')}" : refusal.Message;
+
+    /// <summary>Reads a value that <see cref="Fit"/> has accepted for bytes. Other text is taken for Base64.</summary>
+    public static ReadOnlyMemory<byte> ReadBytes(DataType from, Value value) =>
+        from.Kind is LogicalKind.Json or LogicalKind.Xml ? value.Utf8 : value.AsBytes;
+}
