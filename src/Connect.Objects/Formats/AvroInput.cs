@@ -2,8 +2,9 @@ using Avro;
 using Avro.File;
 using Avro.Generic;
 using Millrace.Connect.Objects.Columns;
-using Value = Millrace.Schemas.Data.Value;
+using Millrace.Schemas.Types;
 using Decoder = Avro.IO.Decoder;
+using Value = Millrace.Schemas.Data.Value;
 
 namespace Millrace.Connect.Objects.Formats;
 
@@ -41,11 +42,12 @@ internal sealed class AvroInput(Column root, Schema schema) : DatumReader<Value>
                 decoder.ReadFixed(bytes);
                 return Value.OfBytes(bytes);
             case ArraySchema array:
+                var element = column?.Kind == LogicalKind.Map ? column : column?.Children[0];
                 var items = new List<Value>();
                 for (var count = decoder.ReadArrayStart(); count > 0; count = decoder.ReadArrayNext())
                 {
                     while (count-- > 0)
-                        items.Add(Read(column?.Children[0], array.ItemSchema, decoder));
+                        items.Add(Read(element, array.ItemSchema, decoder));
                 }
                 return Value.OfItems([.. items]);
         }

@@ -118,7 +118,8 @@ internal sealed class AvroOutput : DatumWriter<Value>
             "element-id", IdOf(column.Children[0])),
         LogicalKind.Map when column.Children[0].Kind == LogicalKind.String =>
             new JsonObject { ["type"] = "map", ["values"] = UnionOf(column.Children[1]) },
-        LogicalKind.Map => new JsonObject { ["type"] = "array", ["items"] = RecordOf(column) },
+        LogicalKind.Map => With(new JsonObject { ["type"] = "array", ["items"] = RecordOf(column) },
+            "logicalType", column.HasId ? "map" : null),
         _ => (JsonNode)"string",
     };
 

@@ -15,13 +15,18 @@ internal static class Evolution
 
     /// <summary>
     /// Widens int to long, float to double and a decimal's precision, and makes a column optional for a null. Returns
-    /// the same object if the value needs none of that.
+    /// the same object if the value needs none of that. A result that has a double for an integer needs
+    /// <see cref="Retyping"/>.
     /// </summary>
-    /// <param name="isKey">Whether a column must stay required.</param>
-    public static Column Promoted(Column column, Schema? schema, Value value, Func<Column, bool> isKey)
+    /// <param name="isKey">Whether a column must stay required, and keep its kind.</param>
+    /// <param name="isInferred">Whether the row's types were guessed from its values.</param>
+    public static Column Promoted(
+        Column column, Schema? schema, Value value, Func<Column, bool> isKey, bool isInferred)
     {
         if (value.IsNull && column.IsRequired && !isKey(column))
             column = column with { IsRequired = false };
+        if (IsFirstFraction(column, schema, value, isInferred) && !isKey(column))
+            return column with { Type = ColumnTypes.Double };
         if (Wider(column.Type, DataType.Of(schema), value) is { } type)
             return column with { Type = type };
         if (column.Kind == LogicalKind.Struct && value.Struct is { } row)
@@ -30,14 +35,14 @@ internal static class Evolution
             for (var i = 0; i < column.Children.Length; i++)
             {
                 column = column.With(i, places.IndexOf(i) is var at and >= 0
-                    ? Promoted(column.Children[i], row.Schema.Fields![at].Schema, row.Values[at], isKey)
-                    : Promoted(column.Children[i], null, default, isKey));
+                    ? Promoted(column.Children[i], row.Schema.Fields![at].Schema, row.Values[at], isKey, isInferred)
+                    : Promoted(column.Children[i], null, default, isKey, isInferred));
             }
         }
         foreach (var item in column.Kind == LogicalKind.Array && value.Kind == DataKind.Array ? value.Items : [])
-            column = column.With(0, Promoted(column.Children[0], schema?.Items, item, isKey));
+            column = column.With(0, Promoted(column.Children[0], schema?.Items, item, isKey, isInferred));
         foreach (var entry in column.Kind == LogicalKind.Map && value.Kind == DataKind.Map ? value.Entries : [])
-            column = column.With(1, Promoted(column.Children[1], schema?.Values, entry.Value, isKey));
+            column = column.With(1, Promoted(column.Children[1], schema?.Values, entry.Value, isKey, isInferred));
         return column;
     }
 
@@ -77,6 +82,11 @@ internal static class Evolution
         },
         new JsonObject { ["action"] = "set-current-schema", ["schema-id"] = -1 },
     ];
+
+    private static bool IsFirstFraction(Column column, Schema? schema, Value value, bool isInferred) =>
+        isInferred && column.Kind == LogicalKind.Integer && value.Kind == DataKind.Number
+        && Fit.Check(DataType.Of(schema), value, ColumnTypes.Long) != Loss.None
+        && Fit.Check(DataType.Of(schema), value, ColumnTypes.Double) == Loss.None;
 
     /// <summary>A declared type widens its column at once, and a guessed one only for a value that needs it.</summary>
     private static DataType? Wider(DataType column, DataType from, Value value)

@@ -26,6 +26,7 @@ public sealed class IcebergSink : ISink
         new(Tables + ".auto-create-enabled", ConfigType.Boolean, "false", "Creates missing tables."),
         new(Tables + ".evolve-schema-enabled", ConfigType.Boolean, "false", "Adds and widens columns for the records."),
         new(Tables + ".schema-case-insensitive", ConfigType.Boolean, "false", "Matches fields to columns in any case."),
+        new(Tables + ".maintenance-enabled", ConfigType.Boolean, "true", "Compacts files and expires snapshots."),
         new("iceberg.control.commit.interval-ms", ConfigType.Int, "300000", "The time between commits.", AtLeast(0)),
         new("max.buffer.bytes", ConfigType.Int, "67108864", "Bytes of records after which a task commits early.",
             Between(1024, 512 << 20)),
@@ -39,6 +40,14 @@ public sealed class IcebergSink : ISink
         new(Catalog + "credential", ConfigType.Password, "", "ID:SECRET for OAuth 2's client credentials."),
         new(Catalog + "oauth2-server-uri", ConfigType.String, "", "The token endpoint; the catalog's if empty.", Url),
         new(Catalog + "scope", ConfigType.String, "catalog", "The scope of the token."),
+        new(Catalog + "rest.sigv4-enabled", ConfigType.Boolean, "false", "Signs requests for AWS Glue or S3 Tables."),
+        new(Catalog + "rest.auth.type", ConfigType.String, "", "With sigv4, the same.",
+            Among("", "none", "oauth2", "sigv4")),
+        new(Catalog + "rest.signing-name", ConfigType.String, "execute-api", "The service: glue or s3tables."),
+        new(Catalog + "rest.signing-region", ConfigType.String, "", "The catalog's region; client.region if empty."),
+        new(Catalog + "rest.access-key-id", ConfigType.String, "", "The key that signs; the SDK's default if empty."),
+        new(Catalog + "rest.secret-access-key", ConfigType.Password, "", "The secret of that key."),
+        new(Catalog + "rest.session-token", ConfigType.Password, "", "The token of that key, if it is temporary."),
         new(Catalog + "s3.endpoint", ConfigType.String, "", "The URL of an S3-compatible store.", Url),
         new(Catalog + "client.region", ConfigType.String, "", "The bucket's region."),
         new(Catalog + "s3.access-key-id", ConfigType.String, "", "The access key, unless the catalog hands one out."),
@@ -84,10 +93,16 @@ public sealed class IcebergSink : ISink
                 && (key + value).Any(c => c is < ' ' or > '~'))
                 report.Add(key, null, "must be printable ASCII");
         }
-        if (config.String(Catalog + "s3.access-key-id").Length > 0
-            != config.String(Catalog + "s3.secret-access-key").Length > 0)
-            report.Add(Catalog + "s3.access-key-id", null,
-                $"must be given together with {Catalog}s3.secret-access-key");
+        foreach (var prefix in (string[])[Catalog + "s3.", Catalog + "rest."])
+        {
+            if (config.String(prefix + "access-key-id").Length > 0
+                != config.String(prefix + "secret-access-key").Length > 0)
+                report.Add(prefix + "access-key-id", null, $"must be given together with {prefix}secret-access-key");
+        }
+        if (RestCatalog.Signs(config) && RestCatalog.SigningRegion(config).Length == 0)
+            report.Add(Catalog + "rest.signing-region", null, "is required for SigV4");
+        if (RestCatalog.Signs(config) && config.String(Catalog + "token") + config.String(Catalog + "credential") != "")
+            report.Add(Catalog + "rest.sigv4-enabled", null, "cannot be combined with a token or a credential");
     }
 
     public IEnumerable<string> Hosts(ConnectorConfig config) =>

@@ -48,7 +48,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             < TimeSpan.FromMilliseconds(context.Config.Int("iceberg.control.commit.interval-ms")))
             return _durable;
         foreach (var writer in _writers.Values)
-            await writer.CommitAsync(cancellation);
+            await writer.CommitAsync(_settings.Maintains && !isFinal, cancellation);
         (_committedAt, _bytes) = (Stopwatch.GetTimestamp(), 0);
         return _durable = new(_written);
     }

@@ -11,14 +11,33 @@ namespace Millrace.Connect.Objects.Iceberg;
 internal sealed record ContentFile(int Content, string Path, int SpecId, Value Partition, long Rows, long Bytes)
 {
     public string Format { get; init; } = "PARQUET";
+
+    /// <summary>Of a new delete file: the first and the last data file that it has rows of.</summary>
+    public (string First, string Last)? Paths { get; init; }
+
+    /// <summary>The manifest's row of a file that was read from one, with its inherited numbers filled in.</summary>
+    public Value Entry { get; init; }
+}
+
+/// <summary>What a manifest's snapshot has done with a file. The numbers are Iceberg's.</summary>
+internal enum FileStatus
+{
+    Existing = 0,
+    Added = 1,
+    Deleted = 2,
 }
 
 /// <summary>Manifests and manifest lists of format version 2. A manifest is its row in the list.</summary>
 internal static class Manifests
 {
+    /// <summary>The most files in a new manifest. One with fewer than half as many is small.</summary>
+    public const int MaxFiles = 20_000;
+
+    private const int PathId = 2147483546;
+
     /// <summary>The columns of a position delete file.</summary>
     public static readonly Column Positions =
-        new("", ColumnTypes.Struct, Required(2147483546, "file_path", ColumnTypes.String),
+        new("", ColumnTypes.Struct, Required(PathId, "file_path", ColumnTypes.String),
             Required(2147483545, "pos", Long));
 
     private static readonly Column Listed = new("", ColumnTypes.Struct,
@@ -35,43 +54,63 @@ internal static class Manifests
 
     public static string PathOf(Value manifest) => manifest.At(0).Text!;
 
+    /// <summary>Whether a manifest has the current partitions and format, so that its rows can be copied.</summary>
+    public static bool IsRewritable(Table table, Value manifest) =>
+        manifest.At(2).AsInt64 == table.DefaultSpecId && manifest.At(4).AsInt64 > 0;
+
+    public static bool IsSmall(Table table, Value manifest) =>
+        IsRewritable(table, manifest) && manifest.At(7).AsInt64 + manifest.At(8).AsInt64 < MaxFiles / 2;
+
     public static async Task<List<Value>> ReadListAsync(
         Table table, TableFiles files, CancellationToken cancellation) =>
-        table.Head is not { } head ? []
-            : [.. AvroInput.Read(Listed, await files.GetAsync((string)head["manifest-list"]!, cancellation))
-                .Select(WithDefaults)];
+        table.Head is not { } head ? [] : await ReadListAsync((string)head["manifest-list"]!, files, cancellation);
+
+    public static async Task<List<Value>> ReadListAsync(
+        string path, TableFiles files, CancellationToken cancellation) =>
+        [.. AvroInput.Read(Listed, await files.GetAsync(path, cancellation)).Select(WithDefaults)];
 
     /// <summary>The files of a manifest that have not been removed from the table.</summary>
-    public static IEnumerable<ContentFile> Read(Value manifest, byte[] content) =>
-        from entry in AvroInput.Read(Entry(new Column("partition", ColumnTypes.Struct)), content)
-        where entry.At(0).AsInt64 != 2
-        let file = entry.At(4)
-        select new ContentFile(file.At(0).IsNull ? 0 : (int)file.At(0).AsInt64, file.At(1).Text!,
-            (int)manifest.At(2).AsInt64, file.At(3), file.At(4).AsInt64, file.At(5).AsInt64)
-        {
-            Format = file.At(2).Text!.ToUpperInvariant(),
-        };
+    public static List<ContentFile> Read(Value manifest, byte[] content) =>
+    [
+        .. from entry in AvroInput.Read(Entry(new Column("partition", ColumnTypes.Struct)), content)
+           where entry.At(0).AsInt64 != (int)FileStatus.Deleted
+           let file = entry.At(4)
+           select new ContentFile(file.At(0).IsNull ? 0 : (int)file.At(0).AsInt64, file.At(1).Text!,
+               (int)manifest.At(2).AsInt64, file.At(3), file.At(4).AsInt64, file.At(5).AsInt64)
+           {
+               Format = file.At(2).Text!.ToUpperInvariant(),
+               Entry = Row(entry.At(0), Or(entry.At(1), manifest.At(6)), Or(entry.At(2), manifest.At(4)),
+                   Or(entry.At(3), Or(entry.At(2), manifest.At(4))), file),
+           },
+    ];
 
-    /// <summary>Writes the manifest of new files of one content and spec, and returns its row in the list.</summary>
-    public static async Task<Value> WriteAsync(
-        Table table, TableFiles files, long snapshot, IReadOnlyList<ContentFile> added, CancellationToken cancellation)
+    /// <summary>Passes the data file and the position of each row of a delete file to the callback.</summary>
+    public static async Task ReadPositionsAsync(
+        string path, TableFiles files, Action<string, int> take, CancellationToken cancellation) =>
+        await ParquetInput.ReadAsync(Positions, await files.GetAsync(path, cancellation),
+            (_, row) => take(row.At(0).Text!, (int)row.At(1).AsInt64), cancellation);
+
+    /// <summary>Writes the manifest of files of one content and spec, and returns its row in the list.</summary>
+    public static async Task<Value> WriteAsync(Table table, TableFiles files, long snapshot,
+        IReadOnlyList<(FileStatus Status, ContentFile File)> entries, CancellationToken cancellation)
     {
-        var (spec, kind, path) =
-            (table.Spec(added[0].SpecId), added[0].Content, files.NewMetadataFile($"{Guid.NewGuid()}-m0.avro"));
-
-        // Entries without sequence numbers inherit the manifest's.
-        var content = AvroOutput.Write(Entry(spec.Tuple),
-            added.Select(file => Row(Value.Of(1), Value.Of(snapshot), default, default, Row(Value.Of(kind),
-                Value.Of(file.Path), Value.Of(file.Format), file.Partition, Value.Of(file.Rows),
-                    Value.Of(file.Bytes)))),
+        var (spec, kind) = (table.Spec(entries[0].File.SpecId), entries[0].File.Content);
+        var path = files.NewMetadataFile($"{Guid.NewGuid()}-m0.avro");
+        var content = AvroOutput.Write(Entry(spec.Tuple), entries.Select(it => EntryOf(it.Status, it.File, snapshot)),
             deflates: true, ("schema", table.Schema.ToJsonString()), ("schema-id", $"{table.SchemaId}"),
             ("partition-spec", spec.Json), ("partition-spec-id", $"{spec.Id}"), ("format-version", "2"),
             ("content", kind == 0 ? "data" : "deletes"));
         await files.PutAsync(path, content, cancellation);
         var sequence = table.LastSequenceNumber + 1;
+        var byStatus = entries.ToLookup(it => it.Status, it => it.File);
+        FileStatus[] counted = [FileStatus.Added, FileStatus.Existing, FileStatus.Deleted];
         long[] numbers =
-            [content.Length, spec.Id, kind, sequence, sequence, snapshot, added.Count, 0, 0, added.Sum(f => f.Rows), 0,
-                0];
+        [
+            content.Length, spec.Id, kind, sequence,
+            byStatus[FileStatus.Existing].Select(file => file.Entry.At(2).AsInt64).Append(sequence).Min(), snapshot,
+            .. counted.Select(status => byStatus[status].LongCount()),
+            .. counted.Select(status => byStatus[status].Sum(file => file.Rows)),
+        ];
         return Row([Value.Of(path), .. numbers.Select(Value.Of)]);
     }
 
@@ -91,7 +130,32 @@ internal static class Manifests
         Required(2, "data_file", ColumnTypes.Struct,
             Required(134, "content", Int), Required(100, "file_path", ColumnTypes.String),
             Required(101, "file_format", ColumnTypes.String), partition with { Id = 102, IsRequired = true },
-            Required(103, "record_count", Long), Required(104, "file_size_in_bytes", Long)));
+            Required(103, "record_count", Long), Required(104, "file_size_in_bytes", Long),
+            ByColumn(125, "lower_bounds", 126, Binary), ByColumn(128, "upper_bounds", 129, Binary),
+            ByColumn(108, "column_sizes", 117, Long), ByColumn(109, "value_counts", 119, Long),
+            ByColumn(110, "null_value_counts", 121, Long), ByColumn(137, "nan_value_counts", 138, Long),
+            Optional(131, "key_metadata", Binary),
+            Optional(132, "split_offsets", ColumnTypes.List, Required(133, "element", Long)),
+            Optional(140, "sort_order_id", Int), Optional(143, "referenced_data_file", ColumnTypes.String)));
+
+    private static Column ByColumn(int id, string name, int keyId, DataType type) =>
+        Optional(id, name, Map, Required(keyId, "key", Int), Required(keyId + 1, "value", type));
+
+    /// <summary>A new file has no sequence numbers, and inherits the manifest's.</summary>
+    private static Value EntryOf(FileStatus status, ContentFile file, long snapshot)
+    {
+        if (status != FileStatus.Added)
+            return Row(Value.Of((int)status), status == FileStatus.Deleted ? Value.Of(snapshot) : file.Entry.At(1),
+                file.Entry.At(2), file.Entry.At(3), file.Entry.At(4));
+        return Row(Value.Of((int)status), Value.Of(snapshot), default, default,
+            Row(Value.Of(file.Content), Value.Of(file.Path), Value.Of(file.Format), file.Partition, Value.Of(file.Rows),
+                Value.Of(file.Bytes), Bound(file.Paths?.First), Bound(file.Paths?.Last)));
+
+        static Value Bound(string? path) => path is null ? default
+            : Value.OfItems([Row(Value.Of(PathId), Value.OfBytes(Value.Of(path).Utf8))]);
+    }
+
+    private static Value Or(Value own, Value inherited) => own.IsNull ? inherited : own;
 
     private static Value Row(params Value[] cells) => Value.OfItems(cells);
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
+using Millrace.Connect.S3;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Objects.Iceberg;
@@ -18,11 +19,22 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     };
 
     private readonly string _uri = config.String(Prefix + "uri").TrimEnd('/') + "/v1/";
+    private readonly RequestSigner? _signer = !Signs(config) ? null : new(config.String(Prefix + "rest.signing-name"),
+        SigningRegion(config), config.String(Prefix + "rest.access-key-id"),
+        config.String(Prefix + "rest.secret-access-key"), config.String(Prefix + "rest.session-token"));
+
     private (string Text, DateTime Expiry) _token = (config.String(Prefix + "token"), DateTime.MinValue);
     private Dictionary<string, string>? _settings;
 
     /// <summary>The catalog's defaults, the connector's iceberg.catalog.* and the catalog's overrides.</summary>
     public IReadOnlyDictionary<string, string> Settings => _settings!;
+
+    public static bool Signs(ConnectorConfig config) =>
+        config.Bool(Prefix + "rest.sigv4-enabled") || config.String(Prefix + "rest.auth.type") == "sigv4";
+
+    public static string SigningRegion(ConnectorConfig config) =>
+        config.String(Prefix + "rest.signing-region") is { Length: > 0 } own ? own
+            : config.String(Prefix + "client.region");
 
     public static Dictionary<string, string> Texts(JsonNode? map) =>
         map?.AsObject().ToDictionary(pair => pair.Key, pair => $"{pair.Value}") ?? [];
@@ -125,6 +137,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
             request.Headers.Authorization = new("Bearer", _token.Text);
         foreach (var (key, value) in config.Family(Prefix + "header."))
             request.Headers.TryAddWithoutValidation(key[(Prefix + "header.").Length..], value);
+        if (_signer is not null)
+            await _signer.SignAsync(request, cancellation);
         return await ExchangeAsync(request, expected, cancellation);
     }
 
@@ -159,7 +173,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
             if (response.IsSuccessStatusCode && json is not null)
                 return json;
             var reason =
-                $"{(json?["error"] as JsonObject)?["message"] ?? json?["error"] ?? "the body is not Iceberg's"}";
+                $"{(json?["error"] as JsonObject)?["message"] ?? json?["error"] ?? json?["message"]}";
+            reason = reason.Length > 0 ? reason : "the body is not Iceberg's";
             var problem = $"the catalog's response to {what} is {(int)response.StatusCode}: "
                 + reason[..Math.Min(reason.Length, 500)];
             throw (int)response.StatusCode is 408 or 419 or 429 or >= 500

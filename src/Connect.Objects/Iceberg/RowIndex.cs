@@ -17,7 +17,11 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// <param name="key">A struct of the id columns.</param>
 internal sealed class RowIndex(Column key, Cells converter)
 {
-    private readonly HashSet<string> _manifests = [];
+    /// <summary>The paths of each manifest's files.</summary>
+    private readonly Dictionary<string, string[]> _manifests = [];
+
+    /// <summary>The data files that each delete file has rows of.</summary>
+    private readonly Dictionary<string, HashSet<string>> _deletes = [];
     private readonly Dictionary<string, IndexedFile> _files = [];
     private readonly Dictionary<UInt128, (IndexedFile File, int Position)> _rows = [];
 
@@ -56,6 +60,8 @@ internal sealed class RowIndex(Column key, Cells converter)
             ? converter.Of(column, record.KeySchema, record.Key) : converter.Of(column, schema, value);
     })]));
 
+    public bool IsKey(Column column) => Array.Exists(key.Children, id => id.Id == column.Id);
+
     /// <summary>Whether the id columns have the same names and cells in another schema of the table.</summary>
     public bool IsFor(Table table) => key.Children.All(id => table.Root.Children
         .Any(column => column.Id == id.Id && column.Name == id.Name && column.Type == id.Type));
@@ -63,33 +69,43 @@ internal sealed class RowIndex(Column key, Cells converter)
     /// <summary>The live rows of a key, the newest first.</summary>
     public IEnumerable<(IndexedFile File, int Position)> Find(UInt128 hash) =>
         !_rows.TryGetValue(hash, out var last) ? []
-        : (_duplicates.GetValueOrDefault(hash) ?? []).Prepend(last)
-            .Where(row => !row.File.Deleted.Contains(row.Position));
+        : (_duplicates.GetValueOrDefault(hash) ?? []).Prepend(last).Where(row => row.File.Has(row.Position));
 
-    /// <summary>Reads the manifests that are new. After a compaction, which removes some, it reads all.</summary>
+    /// <summary>Reads the files that are new. If deleted rows have returned, as by a rollback, it reads all.</summary>
     public async Task RefreshAsync(List<Value> manifests, TableFiles files, CancellationToken cancellation)
     {
-        if (!_manifests.IsSubsetOf(manifests.Select(Manifests.PathOf)))
+        var (added, removed) = await ReadManifestsAsync(manifests, files, cancellation);
+        var earlier = Remove(removed);
+        var data = added.Where(file => file.Content == 0)
+            .Select(file => _files[file.Path] = new(file with { Entry = default })).ToList();
+        var unsure = earlier.Keys.Concat(data).Select(file => file.Content.Path).ToHashSet();
+        foreach (var path in _deletes.Where(known => known.Value.Overlaps(unsure)).Select(known => known.Key)
+            .Concat(added.Where(file => file.Content == 1).Select(file => file.Path)).ToList())
         {
-            _manifests.Clear();
-            _files.Clear();
-            _rows.Clear();
-            _duplicates.Clear();
+            var targets = _deletes[path] = [];
+            await Manifests.ReadPositionsAsync(path, files, (target, position) =>
+            {
+                targets.Add(target);
+                _files.GetValueOrDefault(target)?.Deleted.Add(position);
+            }, cancellation);
         }
-        var added = new List<ContentFile>();
-        foreach (var manifest in manifests.Where(manifest => _manifests.Add(Manifests.PathOf(manifest))))
-            added.AddRange(Manifests.Read(manifest, await files.GetAsync(Manifests.PathOf(manifest), cancellation)));
-        if (added.Find(file => file.Content == 2 || file.Format != "PARQUET") is { } foreign)
-            throw new ConnectorException($"{foreign.Path} holds equality deletes or is not Parquet, so an upsert "
-                + "cannot find its rows", "compact the table to Parquet");
-        var data = added.Where(file => file.Content == 0).Select(file => _files[file.Path] = new(file)).ToList();
-        foreach (var deletes in added.Where(file => file.Content == 1))
-            await ParquetInput.ReadAsync(Manifests.Positions, await files.GetAsync(deletes.Path, cancellation),
-                (_, row) =>
-                    _files.GetValueOrDefault(row.At(0).Text!)?.Deleted.Add((int)row.At(1).AsInt64), cancellation);
+        if (earlier.Any(file => !file.Value.IsSubsetOf(file.Key.Deleted)))
+        {
+            Remove([.. _files.Keys, .. _deletes.Keys]);
+            _manifests.Clear();
+            await RefreshAsync(manifests, files, cancellation);
+            return;
+        }
         foreach (var file in data.Where(file => file.Deleted.Count < file.Content.Rows))
             await ParquetInput.ReadAsync(key, await files.GetAsync(file.Content.Path, cancellation),
                 (position, row) => Add(file, position, row), cancellation);
+
+        // Deleted keys stay in the index until they are half of it.
+        foreach (var hash in _rows.Count > 2 * Count ? _rows.Keys.Where(it => !Find(it).Any()).ToList() : [])
+        {
+            _rows.Remove(hash);
+            _duplicates.Remove(hash);
+        }
     }
 
     /// <summary>Reads the columns of the keys' rows. Keys without a row are left out.</summary>
@@ -111,6 +127,51 @@ internal sealed class RowIndex(Column key, Cells converter)
         return rows;
     }
 
+    /// <summary>Returns the files that are new, and the paths of those that have left the table.</summary>
+    private async Task<(List<ContentFile> Added, List<string> Removed)> ReadManifestsAsync(
+        List<Value> manifests, TableFiles files, CancellationToken cancellation)
+    {
+        var gone = new HashSet<string>();
+        foreach (var path in _manifests.Keys.Except(manifests.Select(Manifests.PathOf)).ToList())
+        {
+            gone.UnionWith(_manifests[path]);
+            _manifests.Remove(path);
+        }
+        var added = new List<ContentFile>();
+        foreach (var manifest in manifests.Where(manifest => !_manifests.ContainsKey(Manifests.PathOf(manifest))))
+        {
+            var listed = Manifests.Read(manifest, await files.GetAsync(Manifests.PathOf(manifest), cancellation));
+            _manifests[Manifests.PathOf(manifest)] = [.. listed.Select(file => file.Path)];
+            added.AddRange(listed.Where(file => !gone.Remove(file.Path)));
+        }
+        if (added.Find(file => file.Content == 2 || file.Format != "PARQUET") is { } foreign)
+            throw new ConnectorException($"{foreign.Path} holds equality deletes or is not Parquet, so an upsert "
+                + "cannot find its rows", "compact the table to Parquet");
+        return (added, [.. gone]);
+    }
+
+    /// <summary>Forgets files. Returns the data files that have lost a delete file, with their earlier deletes.
+    /// </summary>
+    private Dictionary<IndexedFile, HashSet<int>> Remove(List<string> paths)
+    {
+        var targets = new HashSet<string>();
+        foreach (var path in paths)
+        {
+            if (_files.Remove(path, out var file))
+            {
+                file.IsRemoved = true;
+                file.Deleted = [];
+            }
+            if (_deletes.Remove(path, out var some))
+                targets.UnionWith(some);
+        }
+        var earlier = targets.Where(_files.ContainsKey).Select(path => _files[path])
+            .ToDictionary(file => file, file => file.Deleted);
+        foreach (var file in earlier.Keys)
+            file.Deleted = [];
+        return earlier;
+    }
+
     private (Schema Schema, Value Value)? InAnyCase(Struct? owner, Column column) => !key.IgnoresCase ? null
         : owner?.Schema.Fields!.FirstOrDefault(f => f.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
             is { } field ? owner.Find(field.Name) : null;
@@ -121,7 +182,7 @@ internal sealed class RowIndex(Column key, Cells converter)
             return;
         var hash = Hash(row);
         ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_rows, hash, out var isKnown);
-        if (isKnown && !place.File.Deleted.Contains(place.Position))
+        if (isKnown && place.File.Has(place.Position))
             (CollectionsMarshal.GetValueRefOrAddDefault(_duplicates, hash, out _) ??= []).Add(place);
         place = (file, position);
     }
@@ -141,5 +202,10 @@ internal sealed class IndexedFile(ContentFile content)
 {
     public ContentFile Content => content;
 
-    public HashSet<int> Deleted { get; } = [];
+    public HashSet<int> Deleted { get; set; } = [];
+
+    /// <summary>Whether the file has left the table.</summary>
+    public bool IsRemoved { get; set; }
+
+    public bool Has(int position) => !IsRemoved && !Deleted.Contains(position);
 }

@@ -7,9 +7,35 @@ using Parquet;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
+/// <summary>What a snapshot changes, and what else its commit requires and does.</summary>
+/// <param name="Kept">The manifests of the parent that stay.</param>
+internal sealed record SnapshotChanges(string Operation, List<Value> Kept, List<ContentFile> Added)
+{
+    /// <summary>The files of the parent's other manifests that stay.</summary>
+    public List<ContentFile> Existing { get; init; } = [];
+
+    public List<ContentFile> Removed { get; init; } = [];
+
+    public JsonObject Properties { get; init; } = [];
+
+    public JsonArray Requirements { get; init; } = [];
+
+    /// <summary>The updates that precede the snapshot.</summary>
+    public JsonArray Updates { get; init; } = [];
+
+    /// <param name="kept">Null for a truncate.</param>
+    public static SnapshotChanges OfRows(List<Value>? kept, List<ContentFile> data, List<ContentFile> deletes)
+    {
+        var operation = kept is null || deletes.Count > 0 ? "overwrite" : "append";
+        return new(data.Count == 0 ? "delete" : operation, kept ?? [], [.. data, .. deletes]);
+    }
+}
+
 /// <summary>One attempt to add a snapshot to the state of a table that was loaded.</summary>
 internal sealed class Snapshot(Table table, TableFiles files, CancellationToken cancellation)
 {
+    /// <summary>The most delete files that a snapshot adds to one partition.</summary>
+    public const int MaxDeleteFiles = 16;
     private readonly long _id = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) & long.MaxValue;
 
     /// <summary>Writes one data file for each partition.</summary>
@@ -22,29 +48,54 @@ internal sealed class Snapshot(Table table, TableFiles files, CancellationToken 
         return written;
     }
 
-    /// <summary>Writes one position delete file for each partition that has such rows.</summary>
-    public async Task<List<ContentFile>> WriteDeletesAsync(IEnumerable<(IndexedFile File, int Position)> rows)
+    /// <summary>The requirement that a table's branch is where it was loaded.</summary>
+    public static JsonObject Unmoved(Table table) => new()
+    {
+        ["type"] = "assert-ref-snapshot-id",
+        ["ref"] = table.Branch,
+        ["snapshot-id"] = (long?)table.Reference?["snapshot-id"],
+    };
+
+    /// <summary>
+    /// Writes a position delete file for each data file, or for each range of paths if there are many. Its bounds tell
+    /// readers, and the compactions of other engines, that it does not concern any other file.
+    /// </summary>
+    public async Task<List<ContentFile>> WriteDeletesAsync(IEnumerable<(ContentFile File, int Position)> rows)
     {
         var written = new List<ContentFile>();
-        foreach (var same in rows.GroupBy(row => (row.File.Content.SpecId, row.File.Content.Partition)))
-            written.Add(await WriteAsync(1, same.Key.SpecId, same.Key.Partition, Manifests.Positions,
-            [
-                .. same.OrderBy(row => row.File.Content.Path, StringComparer.Ordinal).ThenBy(row => row.Position)
-                    .Select(row => Value.OfItems([Value.Of(row.File.Content.Path), Value.Of(row.Position)])),
-            ]));
+        foreach (var same in rows.GroupBy(row => (row.File.SpecId, row.File.Partition)))
+        {
+            var targets = same.GroupBy(row => row.File.Path, row => row.Position)
+                .OrderBy(target => target.Key, StringComparer.Ordinal).ToList();
+            foreach (var range in targets.Chunk((targets.Count + MaxDeleteFiles - 1) / MaxDeleteFiles))
+            {
+                var positions = from target in range
+                                let path = Value.Of(target.Key)
+                                from position in target.Order()
+                                select Value.OfItems([path, Value.Of(position)]);
+                var file =
+                    await WriteAsync(1, same.Key.SpecId, same.Key.Partition, Manifests.Positions, [.. positions]);
+                written.Add(file with { Paths = (range[0].Key, range[^1].Key) });
+            }
+        }
         return written;
     }
 
     /// <summary>Commits, unless the branch has moved. Returns whether it did.</summary>
-    /// <param name="kept">The manifests of the parent that stay; null for a truncate.</param>
-    public async Task<bool> CommitAsync(
-        RestCatalog catalog, List<Value>? kept, List<ContentFile> added, JsonObject properties)
+    public async Task<bool> CommitAsync(RestCatalog catalog, SnapshotChanges changes)
     {
+        (FileStatus Status, ContentFile File)[] entries =
+        [
+            .. changes.Added.Select(file => (FileStatus.Added, file)),
+            .. changes.Existing.Select(file => (FileStatus.Existing, file)),
+            .. changes.Removed.Select(file => (FileStatus.Deleted, file)),
+        ];
         var manifests = new List<Value>();
-        foreach (var same in added.GroupBy(file => (file.Content, file.SpecId)))
-            manifests.Add(await Manifests.WriteAsync(table, files, _id, [.. same], cancellation));
+        foreach (var same in entries.GroupBy(entry => (entry.File.Content, entry.File.SpecId))
+            .SelectMany(group => group.Chunk(Manifests.MaxFiles)))
+            manifests.Add(await Manifests.WriteAsync(table, files, _id, same, cancellation));
         var list = files.NewMetadataFile($"snap-{_id}-1-{Guid.NewGuid()}.avro");
-        await files.PutAsync(list, Manifests.WriteList(table, _id, [.. manifests, .. kept ?? []]), cancellation);
+        await files.PutAsync(list, Manifests.WriteList(table, _id, [.. manifests, .. changes.Kept]), cancellation);
         var snapshot = new JsonObject
         {
             ["snapshot-id"] = _id,
@@ -52,38 +103,21 @@ internal sealed class Snapshot(Table table, TableFiles files, CancellationToken 
             ["timestamp-ms"] = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             ["manifest-list"] = list,
             ["schema-id"] = table.SchemaId,
-            ["summary"] = Summary(kept is null, added),
+            ["summary"] = Summary(changes),
         };
         if (table.Head is { } parent)
             snapshot["parent-snapshot-id"] = (long)parent["snapshot-id"]!;
         var move = table.Reference?.DeepClone() ?? new JsonObject { ["type"] = "branch" };
         (move["action"], move["ref-name"], move["snapshot-id"]) = ("set-snapshot-ref", table.Branch, _id);
-        var unmoved = new JsonObject
-        {
-            ["type"] = "assert-ref-snapshot-id",
-            ["ref"] = table.Branch,
-            ["snapshot-id"] = (long?)table.Reference?["snapshot-id"],
-        };
-        JsonArray updates = [new JsonObject { ["action"] = "add-snapshot", ["snapshot"] = snapshot }, move];
-        if (properties.Count > 0)
-            updates.Add(new JsonObject { ["action"] = "set-properties", ["updates"] = properties });
-        return await catalog.CommitAsync(table, [unmoved], updates, cancellation);
+        changes.Requirements.Add(Unmoved(table));
+        changes.Updates.Add(new JsonObject { ["action"] = "add-snapshot", ["snapshot"] = snapshot });
+        changes.Updates.Add(move);
+        if (changes.Properties.Count > 0)
+            changes.Updates.Add(new JsonObject { ["action"] = "set-properties", ["updates"] = changes.Properties });
+        return await catalog.CommitAsync(table, changes.Requirements, changes.Updates, cancellation);
     }
 
-    private static JsonObject Summary(bool truncates, List<ContentFile> added)
-    {
-        var (data, deletes) = (added.FindAll(file => file.Content == 0), added.FindAll(file => file.Content == 1));
-        return new JsonObject
-        {
-            ["operation"] = data.Count == 0 ? "delete" : truncates || deletes.Count > 0 ? "overwrite" : "append",
-            ["added-data-files"] = $"{data.Count}",
-            ["added-records"] = $"{data.Sum(file => file.Rows)}",
-            ["added-delete-files"] = $"{deletes.Count}",
-            ["added-position-deletes"] = $"{deletes.Sum(file => file.Rows)}",
-        };
-    }
-
-    private async Task<ContentFile> WriteAsync(int content, int spec, Value partition, Column root, List<Value> rows)
+    public async Task<ContentFile> WriteAsync(int content, int spec, Value partition, Column root, List<Value> rows)
     {
         var codec = table.Properties.GetValueOrDefault("write.parquet.compression-codec") switch
         {
@@ -96,5 +130,23 @@ internal sealed class Snapshot(Table table, TableFiles files, CancellationToken 
             await ParquetOutput.WriteAsync(root, rows, codec, cancellation));
         await files.PutAsync(path, bytes, cancellation);
         return new ContentFile(content, path, spec, partition, rows.Count, bytes.Length);
+    }
+
+    private static JsonObject Summary(SnapshotChanges changes)
+    {
+        var summary = new JsonObject { ["operation"] = changes.Operation };
+        Count(changes.Added, 0, "added-data-files", "added-records");
+        Count(changes.Added, 1, "added-delete-files", "added-position-deletes");
+        Count(changes.Removed, 0, "deleted-data-files", "deleted-records");
+        Count(changes.Removed, 1, "removed-delete-files", "removed-position-deletes");
+        return summary;
+
+        void Count(List<ContentFile> all, int content, string filesKey, string rowsKey)
+        {
+            if (all.FindAll(file => file.Content == content) is not { Count: > 0 } some)
+                return;
+            summary[filesKey] = $"{some.Count}";
+            summary[rowsKey] = $"{some.Sum(file => file.Rows)}";
+        }
     }
 }

@@ -62,6 +62,30 @@ internal sealed class Table
     public JsonNode? Head => (long?)(Reference?["snapshot-id"] ?? _metadata["current-snapshot-id"]) is { } id and not -1
         ? Find("snapshots", "snapshot-id", id) : null;
 
+    public IEnumerable<JsonNode> Snapshots => _metadata["snapshots"]?.AsArray().OfType<JsonNode>() ?? [];
+
+    /// <summary>The snapshots that a branch or a tag names.</summary>
+    public IEnumerable<long> NamedSnapshots => References.Select(reference => (long)reference["snapshot-id"]!);
+
+    /// <summary>Whether <see cref="Branch"/> exists, and no other branch does.</summary>
+    public bool HasOneBranch => Reference is not null && References.Count(it => (string?)it["type"] == "branch") == 1;
+
+    /// <summary>The columns that identify rows, or that any of the table's partitions or sort orders have.</summary>
+    public IEnumerable<int> LayoutIds => ((string[])["partition-specs", "sort-orders"])
+        .SelectMany(list => _metadata[list]?.AsArray() ?? []).SelectMany(item => item!["fields"]?.AsArray() ?? [])
+        .Select(item => (int)item!["source-id"]!).Concat(IdentifierIds);
+
+    private IEnumerable<JsonNode> References => _metadata["refs"]?.AsObject().Select(pair => pair.Value!) ?? [];
+
+    /// <summary>The table as it is once it has these columns.</summary>
+    public Table With(Column root)
+    {
+        var metadata = _metadata.DeepClone();
+        metadata["current-schema-id"] = LastSchemaId + 1;
+        metadata["schemas"]!.AsArray().Add(IcebergTypes.SchemaOf(root, LastSchemaId + 1, IdentifierIds));
+        return new Table(Name, Branch, new JsonObject { ["metadata"] = metadata }, root.IgnoresCase);
+    }
+
     public PartitionSpec Spec(int id) => new(id, Find("partition-specs", "spec-id", id)["fields"]!.AsArray(), Root);
 
     private JsonNode Find(string list, string key, long id) =>

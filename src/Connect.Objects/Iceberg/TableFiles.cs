@@ -7,6 +7,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 internal sealed class TableFiles(RestCatalog catalog, Table table) : IDisposable
 {
     private readonly Dictionary<string, S3Store> _buckets = [];
+    private readonly List<string> _written = [];
 
     public string NewDataFile(string suffix = "") =>
         $"{Folder("write.data.path", "data")}/00000-0-{Guid.NewGuid()}{suffix}.parquet";
@@ -16,8 +17,22 @@ internal sealed class TableFiles(RestCatalog catalog, Table table) : IDisposable
     public Task CheckAsync(CancellationToken cancellation) =>
         Store(table.Location + '/', out var key).CheckAsync(key, cancellation);
 
-    public Task PutAsync(string location, byte[] content, CancellationToken cancellation) =>
-        Store(location, out var key).PutAsync(key, content, cancellation);
+    public Task PutAsync(string location, byte[] content, CancellationToken cancellation)
+    {
+        _written.Add(location);
+        return Store(location, out var key).PutAsync(key, content, cancellation);
+    }
+
+    /// <summary>Deletes those of the files that are in the table's own folders.</summary>
+    public async Task DeleteAsync(IEnumerable<string> locations, CancellationToken cancellation)
+    {
+        string[] folders = [Folder("write.data.path", "data") + '/', Folder("write.metadata.path", "metadata") + '/'];
+        foreach (var location in locations.Where(it => folders.Any(f => it.StartsWith(f, StringComparison.Ordinal))))
+            await Store(location, out var key).DeleteAsync(key, cancellation);
+    }
+
+    /// <summary>Deletes what this object has written, for a commit that the catalog has refused.</summary>
+    public Task DeleteWrittenAsync(CancellationToken cancellation) => DeleteAsync(_written, cancellation);
 
     /// <exception cref="IOException">The file is gone, as after the expiry of a snapshot.</exception>
     public async Task<byte[]> GetAsync(string location, CancellationToken cancellation) =>
@@ -44,7 +59,8 @@ internal sealed class TableFiles(RestCatalog catalog, Table table) : IDisposable
 
         // The parts of a credential come from one place: the catalog, if it hands one out.
         var login = table.Config.ContainsKey("s3.access-key-id") ? table.Config : catalog.Settings;
-        return _buckets[bucket] = new S3Store(new S3Settings(bucket, Setting("client.region") ?? "us-east-1",
+        return _buckets[bucket] = new S3Store(new S3Settings(bucket,
+            Setting("client.region") ?? Setting("rest.signing-region") ?? "us-east-1",
             Setting("s3.endpoint") ?? "", login.GetValueOrDefault("s3.access-key-id", ""),
             login.GetValueOrDefault("s3.secret-access-key", ""))
         {

@@ -3,6 +3,7 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -25,9 +26,13 @@ internal sealed class TableSettings(ConnectorConfig config)
 
     public Cells Cells { get; } = new(config.AllowedLosses);
 
+    public bool Rounds { get; } = config.AllowedLosses.HasFlag(Loss.Rounding);
+
     public bool Creates { get; } = config.Bool(Tables + ".auto-create-enabled");
 
     public bool Evolves { get; } = config.Bool(Tables + ".evolve-schema-enabled");
+
+    public bool Maintains { get; } = config.Bool(Tables + ".maintenance-enabled");
 
     public bool IsRouted => _routeField.Length > 0;
 

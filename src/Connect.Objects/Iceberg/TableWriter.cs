@@ -23,6 +23,7 @@ internal sealed class TableWriter(
     /// <summary>More schemas and names than this are data, and are forgotten.</summary>
     private const int MaxRemembered = 1000;
     private readonly TableOffsets _offsets = new(settings.Connector, table);
+    private readonly Maintenance _maintenance = new(name, settings.Branch(name), catalog, log);
 
     /// <summary>The records' schemas that need no change of the table's.</summary>
     private readonly HashSet<Schema> _fitting = new(ReferenceEqualityComparer.Instance);
@@ -51,7 +52,8 @@ internal sealed class TableWriter(
             _offsets.Add(record);
     }
 
-    public async Task CommitAsync(CancellationToken cancellation)
+    /// <param name="maintains">Whether compaction and expiry follow, if they are due.</param>
+    public async Task CommitAsync(bool maintains, CancellationToken cancellation)
     {
         List<ContentFile>? data = null;
         for (var attempt = 0; !_pending.IsEmpty; attempt++)
@@ -66,11 +68,15 @@ internal sealed class TableWriter(
                 await _index.RefreshAsync(kept ?? [], files, cancellation);
             data ??= await snapshot.WriteDataAsync(
                 _shape!, await _pending.CompleteAsync(_shape!, _index, files, cancellation));
-            var deletes = await snapshot.WriteDeletesAsync(_pending.Keys.SelectMany(key => _index!.Find(key)));
-            if (!await snapshot.CommitAsync(catalog, kept, [.. data, .. deletes], offsets))
+            var deletes = await snapshot.WriteDeletesAsync(
+                _pending.Keys.SelectMany(key => _index!.Find(key)).Select(row => (row.File.Content, row.Position)));
+            var changes = SnapshotChanges.OfRows(kept, data, deletes) with { Properties = offsets };
+            if (!await snapshot.CommitAsync(catalog, changes))
                 continue;
             _offsets.Committed();
             _pending = _pending.Next();
+            if (maintains)
+                await _maintenance.RunAsync(current, changes.Kept, cancellation);
         }
         _isShapeStale = true;
     }
@@ -95,8 +101,10 @@ internal sealed class TableWriter(
             await CreateAsync(row, record, cancellation);
         if (row is null || _shape is null)
             throw new FieldException(null, "the value is not a struct with a field that has a value");
+
+        // A guessed type waits for a refusal, unless rounding is allowed and would hide that a column is too narrow.
         if (!_fitting.Contains(row.Schema))
-            await EvolveAsync(row, promotes: !row.Schema.IsInferred, cancellation);
+            await EvolveAsync(row, promotes: !row.Schema.IsInferred || settings.Rounds, cancellation);
         try
         {
             await BufferAsync(row, record, cancellation);
@@ -106,13 +114,14 @@ internal sealed class TableWriter(
             var refusing = _shape.SchemaId;
             if ((await ReloadAsync(0, cancellation)).SchemaId != refusing)
             {
-                await CommitAsync(cancellation);
+                await CommitAsync(maintains: false, cancellation);
                 Adopt(await ReloadAsync(0, cancellation));
             }
             await EvolveAsync(row, promotes: true, cancellation);
             if (_shape.SchemaId == refusing)
                 throw ReferenceEquals(Promoted(row), _shape.Root) ? refusal : new FieldException(refusal.Field,
-                    $"{refusal.Message}. Widen the column, or set {TableSettings.Tables}.evolve-schema-enabled=true");
+                    $"{refusal.Message}. Widen the column"
+                    + (settings.Evolves ? "" : $", or set {TableSettings.Tables}.evolve-schema-enabled=true"));
             await BufferAsync(row, record, cancellation);
         }
     }
@@ -166,10 +175,16 @@ internal sealed class TableWriter(
     {
         for (var attempt = 0; Evolved(row, promotes) is not null; attempt++)
         {
-            await CommitAsync(cancellation);
+            await CommitAsync(maintains: false, cancellation);
             Adopt(await ReloadAsync(attempt, cancellation));
-            if (Evolved(row, promotes) is { } columns)
-                await Evolution.CommitAsync(catalog, _shape!, columns, cancellation);
+            if (Evolved(row, promotes) is not { } columns)
+                break;
+            if (!Retyping.Changes(_shape!.Root, columns))
+                await Evolution.CommitAsync(catalog, _shape, columns, cancellation);
+            else if (await Retyping.TryAsync(catalog, _shape, columns, cancellation))
+                log.Info($"rewrote table {name.As("table")} with doubles for a field that has its first fraction");
+            else
+                break;
         }
         if (!settings.Evolves)
             WarnOfLeftOut(row);
@@ -196,7 +211,8 @@ internal sealed class TableWriter(
     }
 
     private Column Promoted(Struct row) => Evolution.Promoted(_shape!.Root, row.Schema, Value.Of(row),
-        column => _shape.IdentifierIds.Contains(column.Id) || settings.IdColumns(name).Contains(column.Name));
+        column => _shape.IdentifierIds.Contains(column.Id) || settings.IdColumns(name).Contains(column.Name)
+            || _index?.IsKey(column) == true, row.Schema.IsInferred);
 
     private void WarnOfLeftOut(Struct row)
     {

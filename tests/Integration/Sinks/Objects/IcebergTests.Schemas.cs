@@ -17,6 +17,7 @@ public sealed partial class IcebergTests
         ["altered"] = await NoticeOtherColumnsAsync(server),
         ["cased"] = await IgnoreCaseAsync(server),
         ["documents"] = await TypeDocumentsAsync(server),
+        ["fractions"] = await RetypeAsync(server),
         ["log"] = await NameUnchangedFieldsAsync(server),
         ["moved"] = await FollowAChangedKeyAsync(server),
     };
@@ -103,6 +104,19 @@ public sealed partial class IcebergTests
             [{"id":1,"paid":null,"total":null,"items":null,"address":null},
             {"id":2,"paid":"1970-01-01 00:00:00+00:00","total":12,"items":[{"sku":"a"}],"address":{"zip":1}},
             {"id":3,"paid":null,"total":3000000000,"items":null,"address":null}]
+            """;
+    }
+
+    private static async Task<string> RetypeAsync(PrivateSeaweed server)
+    {
+        var sink = Sink(server, "iceberg.tables=db.fractions", Upserts, "iceberg.tables.default-id-columns=id");
+        await sink.RunAsync(0, """{"id":1,"n":1}""", """{"id":2,"n":10,"in":[{"x":1}],"big":9007199254740993}""");
+        await sink.RunAsync(2, """{"id":1,"n":2}""", """{"id":3,"n":10.5,"in":[{"x":0.5}]}""", """{"id":1,"n":3}""",
+            """{"id":4,"big":0.5}""");
+        Assert.Equal([(5, "big")], sink.Rejected);
+        return """
+            [{"id":1,"n":3.0,"in":null,"big":null},{"id":2,"n":10.0,"in":[{"x":1.0}],"big":9007199254740993},
+            {"id":3,"n":10.5,"in":[{"x":0.5}],"big":null}]
             """;
     }
 

@@ -21,6 +21,7 @@ public sealed partial class IcebergTests
         await AppendAsync(server);
         await UpsertAsync(server);
         await RouteAsync(server);
+        await MaintainAsync(server);
         var expected = await ChangeSchemasAsync(server);
         var tables = await server.PythonAsync("""
             def rows(name, filter='true'):
@@ -29,7 +30,8 @@ public sealed partial class IcebergTests
                 rows('db.types', "local >= '2023-11-14T22:00:00' and day = '1969-12-31' and big = 9007199254740993"),
                 rows('db.nested'), rows('db.a'), rows('db.b')])
             show(rows('db.' + name) for name in sys.argv[1:])
-            """, [.. expected.Keys]);
+
+            """ + ReadMaintained, [.. expected.Keys]);
 
         AllTypes.AreIn(tables[0].AsArray()!, """[["k",7]]""");
         Assert.Equal("""[{"id":"b","body":"long","n":4},{"id":"c","body":"new","n":5}]""", tables[1].ToJsonString());
@@ -39,7 +41,8 @@ public sealed partial class IcebergTests
         Assert.Equal([1, 4], Ids(tables[5]));
         Assert.Equal([2], Ids(tables[6]));
         Assert.Equal(expected.Values.Select(rows => JsonNode.Parse(rows)!.ToJsonString()),
-            tables.Skip(7).Select(rows => rows.ToJsonString()));
+            tables[7..^1].Select(rows => rows.ToJsonString()));
+        AssertMaintained(tables[^1]);
 
         static IEnumerable<int> Ids(JsonNode rows) => rows.AsArray().Select(row => (int)row!["id"]!);
     }

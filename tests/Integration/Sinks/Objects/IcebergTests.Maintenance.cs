@@ -1,0 +1,103 @@
+using System.Text.Json.Nodes;
+using Millrace.Connect.Sinks;
+
+namespace Millrace.Integration.Sinks.Objects;
+
+public sealed partial class IcebergTests
+{
+    private const string AtOnce = "iceberg.control.commit.interval-ms=0";
+
+    /// <summary>Follows the script that defines rows().</summary>
+    private const string ReadMaintained = """
+        import pyarrow.fs
+        table = catalog.load_table('db.compacted')
+        tagged = table.scan(snapshot_id=table.refs()['first'].snapshot_id).to_arrow().to_pylist()
+        manifests = {m for s in table.snapshots() for m in s.manifests(table.io)}
+        reached = {e.data_file.file_path for m in manifests for e in m.fetch_manifest_entry(table.io)}
+        folder = table.io.new_input(table.location() + '/data')
+        stored = {'s3://' + f.path for f in folder._filesystem.get_file_info(pyarrow.fs.FileSelector(folder._path))}
+        show([{'rows': sorted(row['n'] for row in rows('db.compacted')), 'tagged': sorted(row['n'] for row in tagged),
+            'snapshots': len(table.snapshots()), 'manifests': len(table.current_snapshot().manifests(table.io)),
+            'files': len(list(table.scan().plan_files())), 'orphans': sorted(stored ^ reached),
+            'merged': rows('db.merged'),
+            'merged_files': len(list(catalog.load_table('db.merged').scan().plan_files()))}])
+        """;
+
+    /// <summary>Prints the median seconds of pyiceberg's read of the table and of a fresh one.</summary>
+    [Fact(Explicit = true)]
+    public async Task ATableOfAThousandCommitsIsReadBesideAFreshOne()
+    {
+        await using var server = await PrivateSeaweed.StartAsync();
+        string[] records = [.. Enumerable.Range(0, 1000).Select(n => Upsert(n % 100, n))];
+        await Sink(server, "iceberg.tables=db.fresh", Upserts).RunAsync(0, records);
+        var sink = Sink(server, "iceberg.tables=db.old", Upserts, AtOnce);
+        await using (var task = (await sink.OpenAsync()).Task)
+            await CommitEachAsync(sink, task, 0, records);
+
+        var results = await server.PythonAsync("""
+            import statistics, time
+            def read(name):
+                start = time.process_time()
+                table = catalog.load_table(name)
+                loaded = time.process_time()
+                rows = sorted(row['n'] for row in table.scan().to_arrow().to_pylist())
+                return rows, loaded - start, time.process_time() - loaded
+            runs = [[read(name) for name in ('db.old', 'db.fresh')] for _ in range(9)]
+            show([runs[0][0][0]])
+            show([[statistics.median(run[i][part] for run in runs) for part in (1, 2)] for i in (0, 1)])
+            """);
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"CPU seconds to load and to scan: {results[1].ToJsonString()}, fresh {results[2].ToJsonString()}");
+        Assert.Empty(sink.Notices);
+        Assert.Equal(Enumerable.Range(900, 100), results[0].AsArray().Select(n => (int)n!));
+    }
+
+    /// <summary>Tables of small commits keep their rows, and have few files, manifests and snapshots.</summary>
+    private static async Task MaintainAsync(PrivateSeaweed server)
+    {
+        var keyed = Sink(server, "iceberg.tables=db.compacted", Upserts, AtOnce,
+            "iceberg.tables.auto-create-props.history.expire.max-snapshot-age-ms=0",
+            "iceberg.tables.auto-create-props.history.expire.min-snapshots-to-keep=2");
+        await using (var task = (await keyed.OpenAsync()).Task)
+        {
+            await CommitEachAsync(keyed, task, 0, [Upsert(0, 0), Upsert(1, 1)]);
+            var first = (await server.CallAsync("db/tables/compacted"))["metadata"]!["current-snapshot-id"];
+            await server.CallAsync("db/tables/compacted", $$"""
+                {"requirements":[],"updates":[
+                {"action":"set-snapshot-ref","ref-name":"first","type":"tag","snapshot-id":{{first}} }]}
+                """);
+            await CommitEachAsync(keyed, task, 2,
+                [.. Enumerable.Range(2, 16).Select(n => Upsert(n % 5, n)), Keyed("""{"id":3}""", "")]);
+        }
+        var typed = Sink(server, "iceberg.tables=db.merged", WithSchemas, AtOnce,
+            "iceberg.tables.default-partition-by=day(local)");
+        await using (var task = (await typed.OpenAsync()).Task)
+            await CommitEachAsync(typed, task, 0, [.. AllTypes.Records, .. AllTypes.Records, .. AllTypes.Records]);
+        Assert.Empty(keyed.Notices.Concat(typed.Notices));
+    }
+
+    private static void AssertMaintained(JsonNode found)
+    {
+        Assert.Equal("[14,15,16,17]", found["rows"]!.ToJsonString());
+        Assert.Equal("[0,1]", found["tagged"]!.ToJsonString());
+        Assert.Equal("[]", found["orphans"]!.ToJsonString());
+        Assert.InRange((int)found["snapshots"]!, 3, 14);
+        Assert.InRange((int)found["manifests"]!, 1, 5);
+        Assert.InRange((int)found["files"]!, 1, 3);
+        Assert.InRange((int)found["merged_files"]!, 2, 3);
+        var copies = found["merged"]!.AsArray().OfType<JsonNode>().CountBy(row => row.ToJsonString()).ToList();
+        Assert.Equal([3, 3], copies.Select(copy => copy.Value));
+        AllTypes.AreIn(copies.Select(copy => JsonNode.Parse(copy.Key)!), """[["k",7]]""");
+    }
+
+    private static string Upsert(int id, int n) => Keyed($$"""{"id":{{id}}}""", $$"""{"id":{{id}},"n":{{n}}}""");
+
+    private static async Task CommitEachAsync(DirectSink sink, ISinkTask task, long from, string[] records)
+    {
+        foreach (var (i, record) in records.Index())
+        {
+            await sink.WriteAsync(task, from + i, record);
+            await task.FlushAsync(isFinal: false, Cancellation);
+        }
+    }
+}
