@@ -86,7 +86,9 @@ internal sealed class MessageFormat(ConnectorConfig config)
     /// <summary>The fields of a value whose declared schema has no nesting; null for any other value.</summary>
     private IEnumerable<(string Name, Schema? Schema, Value Value)>? FlatFields(SinkRecord record)
     {
-        if (_isJson || record.IsTombstone || record.ValueSchema is not { IsInferred: false } schema)
+        // The schema of a MongoDB document is inferred too, but has a name and BSON's types.
+        if (_isJson || record.IsTombstone || record.ValueSchema is not { } schema
+            || schema is { IsInferred: true, Name: null })
             return null;
         if (record.Value.Struct is { } row && row.Schema.Fields!.All(field => IsScalar(field.Schema)))
             return row.Schema.Fields!.Zip(row.Values, (field, value) => (field.Name, (Schema?)field.Schema, value));

@@ -78,7 +78,7 @@ internal sealed class ValueRun(
     {
         foreach (var refusal in refusals.Where(it => target.HasSourceTypes || (string?)it["field"] is not ['v', ..]))
             yield return $"refused, field {refusal["field"]}: {refusal["reason"]}";
-        foreach (var cell in found)
+        foreach (var cell in found.Where(cell => !cell.IsUnknown))
         {
             var expected = _expected[column.Table].Single(other => other.Id == cell.Id);
             var isEqual = target.HasSourceTypes ? cell.PostgresText == expected.PostgresText

@@ -12,6 +12,9 @@ internal sealed record Cell(long Id, long Updates, string? Value)
 {
     /// <summary>The database's own text, if the database is PostgreSQL.</summary>
     public string? PostgresText { get; init; }
+
+    /// <summary>Whether a log has only an update that names the value as unchanged.</summary>
+    public bool IsUnknown { get; init; }
 }
 
 /// <summary>A database with a table for each case, of which the connector's snapshot and stream each get all values.

@@ -14,7 +14,7 @@ namespace Millrace.Integration.Exactness;
 public sealed class ValueTableTests(Servers servers)
 {
     private const int SampleSize = 12;
-    private const string AllTargets = "copy,postgres,mysql,redis,mongodb,search";
+    private const string AllTargets = "copy,postgres,mysql,redis,mongodb,search,parquet,avro,json,iceberg";
 
     private static readonly Dictionary<string, string> Converters = new()
     {
@@ -62,7 +62,7 @@ public sealed class ValueTableTests(Servers servers)
             int.Parse(Environment.GetEnvironmentVariable("MILLRACE_SEED") ?? "1", CultureInfo.InvariantCulture));
         var (_, mode, converter) = random.GetItems([.. Table.Where(row => row.Data.Item1 == product)], 1)[0].Data;
         var cases = CasesOf(product).OrderBy(_ => random.Next()).Take(SampleSize).ToList();
-        return RunAsync(product, mode, converter, cases, ["postgres", "redis"]);
+        return RunAsync(product, mode, converter, cases, ["postgres", "redis", "parquet"]);
     }
 
     /// <summary>MILLRACE_TARGETS selects some of the targets.</summary>
@@ -89,7 +89,8 @@ public sealed class ValueTableTests(Servers servers)
         var cases = all.Where(column => !AsksForLoss(mode, column)).ToList();
         await using var mysql = product == "mysql" || targets.Contains("mysql")
             ? await PrivateMySql.StartWithBinlogAsync("mysql") : null;
-        await using var server = await MillraceServer.Start();
+        await using var lake = new LakeTargets();
+        await using var server = await MillraceServer.Start("--set", lake.Setting);
         ValueSource source = product == "mysql"
             ? new MySqlSource(mysql!, name) : new PostgresSource(servers.Postgres, name);
         using var run = new ValueRun(server, source, cases, name, Converters[converter],
@@ -111,6 +112,7 @@ public sealed class ValueTableTests(Servers servers)
                 RedisTarget redis => ValueTargets.Redis(redis),
                 MongoTarget mongo => ValueTargets.Mongo(mongo),
                 SearchTarget search => ValueTargets.Search(search),
+                _ when LakeTargets.Has(target) => await lake.OpenAsync(target),
                 _ when target == "mysql" => await ValueTargets.MySqlAsync(mysql!, $"{name}_mysql"),
                 _ when target == "copy" =>
                     await ValueTargets.PostgresCopyAsync(servers.Postgres, $"{name}_copy", cases),

@@ -189,8 +189,8 @@ public sealed class ObjectSinkTests : IAsyncDisposable
     [Fact]
     public async Task IsoTimesGetTimeColumnsExceptInATopicThatTheReleaseBegan()
     {
-        Directory.CreateDirectory($"{_files.Root}/old/_millrace/lake");
-        await File.WriteAllTextAsync($"{_files.Root}/old/_millrace/lake/t+0", """{"next":0}""", Cancellation);
+        using var store = new FileStore(_files.Root);
+        await store.ReplaceAsync("old/_millrace/lake/t+0", """{"next":0}"""u8.ToArray(), null, Cancellation);
         foreach (var (directory, type) in ((string, string)[])[("old", "VARCHAR"), ("new", "TIMESTAMP")])
         {
             await Sink("format.class=ParquetFormat", "value.converter.schemas.enable=true", $"topics.dir={directory}")
