@@ -57,7 +57,8 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
         foreach (var name in settings.KnownTopics.Select(settings.TableOf).Distinct().Select(settings.Qualified))
         {
             if (await api.SqlAsync($"DESCRIBE TABLE {name}", cancellation) is { } columns
-                && !settings.Schematizes && !new SnowflakeTable(columns).Has(SnowflakeRows.Content))
+                && !settings.Schematizes
+                && !new SnowflakeTable(columns, config.AllowedLosses).Has(SnowflakeRows.Content))
                 findings.Add(new Finding("table_columns", $"table {name} has no column {SnowflakeRows.Content}",
                     "add it as a VARIANT, or set snowflake.enable.schematization=true"));
         }

@@ -90,7 +90,8 @@ internal static class ParquetOutput
             LogicalKind.Date => (new LogicalType { DATE = new() }, ConvertedType.DATE),
             LogicalKind.Time => (new LogicalType { TIME = new() { Unit = micros } }, null),
             LogicalKind.Timestamp => (new LogicalType { TIMESTAMP = new() { Unit = micros } }, null),
-            LogicalKind.ZonedTimestamp => (new LogicalType { TIMESTAMP = new() { Unit = micros, IsAdjustedToUTC = true } },
+            LogicalKind.ZonedTimestamp => (
+                new LogicalType { TIMESTAMP = new() { Unit = micros, IsAdjustedToUTC = true } },
                 ConvertedType.TIMESTAMP_MICROS),
             LogicalKind.Decimal => (
                 new LogicalType { DECIMAL = new() { Precision = precision, Scale = scale } },

@@ -29,7 +29,8 @@ internal sealed class Compaction(Table table, TableFiles files, TableContent con
     /// <summary>Returns false if another commit has won.</summary>
     public async Task<bool> CommitAsync(RestCatalog catalog)
     {
-        var partitions = content.Files.Where(file => file.SpecId == table.DefaultSpecId).GroupBy(file => file.Partition);
+        var partitions =
+            content.Files.Where(file => file.SpecId == table.DefaultSpecId).GroupBy(file => file.Partition);
         foreach (var partition in content.HasKnownDeletes ? partitions : [])
         {
             if (_removed.Sum(file => file.Bytes) < MaxBytesOfAllPartitions)
@@ -60,8 +61,8 @@ internal sealed class Compaction(Table table, TableFiles files, TableContent con
         if (rows.Count > 0)
             _added.Add(await _snapshot.WriteAsync(0, table.DefaultSpecId, partition, table.Root, rows));
         _removed.AddRange(deletes);
-        _added.AddRange(await _snapshot.WriteDeletesAsync(
-            data.SelectMany(file => (deleted.GetValueOrDefault(file.Path) ?? []).Select(position => (file, position)))));
+        _added.AddRange(await _snapshot.WriteDeletesAsync(data.SelectMany(
+            file => (deleted.GetValueOrDefault(file.Path) ?? []).Select(position => (file, position)))));
     }
 
     /// <param name="candidates">The smallest first.</param>

@@ -56,11 +56,13 @@ public sealed class SignedCatalogTests
             var target = request.HttpContext.Features.Get<IHttpRequestFeature>()!.RawTarget.Split('?');
             var names = Regex.Match($"{request.Headers.Authorization}", "SignedHeaders=([^,]+)").Groups[1].Value;
             var canonical = string.Join('\n', request.Method, target[0].Replace("%", "%25", StringComparison.Ordinal),
-                target.ElementAtOrDefault(1), string.Concat(names.Split(';').Select(n => $"{n}:{request.Headers[n]}\n")),
+                target.ElementAtOrDefault(1),
+                string.Concat(names.Split(';').Select(n => $"{n}:{request.Headers[n]}\n")),
                 names, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(body))));
             var time = DateTime.ParseExact(request.Headers["x-amz-date"]!, "yyyyMMddTHHmmssK",
                 CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal);
-            var expected = AWS4Signer.ComputeSignature("key", "secret", "eu-west-1", time, "s3tables", names, canonical);
+            var expected =
+                AWS4Signer.ComputeSignature("key", "secret", "eu-west-1", time, "s3tables", names, canonical);
             if (expected.ForAuthorizationHeader != request.Headers.Authorization
                 || request.Headers["x-amz-security-token"] != "session")
                 return (403, new JsonObject { ["message"] = "The signature does not match" });
