@@ -89,5 +89,5 @@ internal sealed class Table
     public PartitionSpec Spec(int id) => new(id, Find("partition-specs", "spec-id", id)["fields"]!.AsArray(), Root);
 
     private JsonNode Find(string list, string key, long id) =>
-        _metadata[list]!.AsArray().First(item => (long)item![key]! == id)!;
+        _metadata[list]!.AsArray().First(item => $"{item![key]}" == $"{id}")!;
 }

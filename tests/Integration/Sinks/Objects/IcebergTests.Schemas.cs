@@ -96,7 +96,7 @@ public sealed partial class IcebergTests
 
     private static async Task<string> TypeDocumentsAsync(PrivateSeaweed server)
     {
-        await Sink(server, ["iceberg.tables=db.documents", .. Documents]).RunAsync(0,
+        await Sink(server, ["iceberg.tables=db.documents", .. AllTypes.Documents]).RunAsync(0,
             Document("""{"id":1,"paid":null,"total":null,"items":[],"address":{}}"""),
             Document("""{"id":2,"paid":{"$date":0},"total":12,"items":[{"sku":"a"}],"address":{"zip":1}}"""),
             Document("""{"id":3,"total":{"$numberLong":"3000000000"}}"""));
