@@ -18,7 +18,7 @@ internal sealed class AvroOutput : DatumWriter<Value>
     private AvroOutput(Column root)
     {
         _root = root;
-        Schema = Avro.Schema.Parse(TypeOf(root).ToJsonString());
+        Schema = new SchemaText(TypeOf(root).ToJsonString());
     }
 
     public Avro.Schema Schema { get; }
@@ -140,5 +140,14 @@ internal sealed class AvroOutput : DatumWriter<Value>
             fields.Add(With(field, "field-id", IdOf(child)));
         }
         return new JsonObject { ["type"] = "record", ["name"] = record, ["fields"] = fields };
+    }
+
+    /// <summary>The header's schema. The library's own classes drop the logical type that makes an array a map.
+    /// </summary>
+    private sealed class SchemaText(string json) : Avro.Schema(Avro.Schema.Type.Record, null)
+    {
+        public override string Name => "record";
+
+        public override string ToString() => json;
     }
 }
