@@ -14,6 +14,10 @@ namespace Millrace.Connect.Http.BigQuery;
 /// </summary>
 internal sealed class BigQueryTask : ISinkTask
 {
+    private const string NoStoredRow = "the record lacks this unchanged TOAST value, and the table has no row to keep "
+        + "it from. Set REPLICA IDENTITY FULL on the source table, and have the source send the row again with an "
+        + "incremental snapshot";
+
     /// <summary>A request may have 10 MB, and escaping can double the rows.</summary>
     private const int MaxBytes = 4 << 20;
 
@@ -33,6 +37,9 @@ internal sealed class BigQueryTask : ISinkTask
     private long _count;
     private long? _since;
 
+    /// <summary>The last batch, through which a commit refuses records.</summary>
+    private SinkBatch? _batch;
+
     public BigQueryTask(SinkContext context)
     {
         (_context, _settings, _api) = (context, new BigQuerySettings(context.Config), new BigQueryApi(context.Config));
@@ -51,6 +58,7 @@ internal sealed class BigQueryTask : ISinkTask
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
+        _batch = batch;
         foreach (var record in batch.Records)
         {
             try
@@ -136,7 +144,7 @@ internal sealed class BigQueryTask : ISinkTask
             (record, keepsStored) =
                 (record.After(last.Record), last.KeepsStored && last.Record.Kind != ChangeKind.Delete);
         if (key is not null && !isDelete && (!keepsStored || record.Operation == "c" || IsTruncated(name)))
-            RequireWhole(record.Row);
+            RequireWhole(record);
         var row = encoder.Encode(record, isDelete ? "d" : "u", isDelete, keepsStored);
         if (encoder.Unknown is not null && FieldsToAdd(record, isDelete, encoder.Unknown) is { } added)
         {
@@ -163,12 +171,32 @@ internal sealed class BigQueryTask : ISinkTask
     }
 
     /// <summary>A new row, as after a change of the primary key, has no stored value to keep.</summary>
-    private static void RequireWhole(Struct? row)
+    private static void RequireWhole(SinkRecord record)
     {
-        if (row?.Values.AsSpan().IndexOf(Value.Unchanged) is >= 0 and { } at)
-            throw new FieldException(row.Schema.Fields![at].Name, "the record lacks this unchanged TOAST value, and "
-                + "the table has no row to keep it from. Set REPLICA IDENTITY FULL on the source table, and have the "
-                + "source send the row again with an incremental snapshot");
+        if (FirstUnchanged(record) is { } field)
+            throw new FieldException(field, NoStoredRow);
+    }
+
+    private static string? FirstUnchanged(SinkRecord record) =>
+        record.Row?.Values.AsSpan().IndexOf(Value.Unchanged) is >= 0 and { } at && record.Kind == ChangeKind.Upsert
+            ? record.Row.Schema.Fields![at].Name : null;
+
+    /// <summary>Refuses the updates that keep a value of a row which the table does not have.</summary>
+    private async Task RejectWithoutRowsAsync(TableName name, Pending pending, CancellationToken cancellation)
+    {
+        var partial = pending.Keyed.Where(last => FirstUnchanged(last.Value.Record) is not null).ToList();
+        if (partial.Count == 0)
+            return;
+        var encoder = new RowEncoder(_settings, pending.Table);
+        var keys =
+            partial.Select((last, i) => encoder.Encode(last.Value.Record, $"{i}", isKeyOnly: true, keepsStored: false));
+        var script = new Script().Existing(name, pending.Table, _settings.KeyColumn, keys);
+        var stored = (await _api.QueryAsync(script, cancellation)).Select(row => row[0]).ToHashSet();
+        foreach (var (key, last) in partial.Where((_, i) => !stored.Contains($"{i}")))
+        {
+            await _batch!.RejectAsync(last.Record, FirstUnchanged(last.Record), NoStoredRow);
+            pending.Keyed.Remove(key);
+        }
     }
 
     private bool IsTruncated(TableName name) => _pending.GetValueOrDefault(name)?.IsTruncated == true;
@@ -193,8 +221,11 @@ internal sealed class BigQueryTask : ISinkTask
     {
         if (_since is null || (_pending.Count == 0 && _context.Partitions.Count == 0))
             return;
-        foreach (var name in _pending.Keys)
+        foreach (var (name, pending) in _pending)
+        {
             await RequireColumnsAsync(name, cancellation);
+            await RejectWithoutRowsAsync(name, pending, cancellation);
+        }
         await _offsets.CommitAsync(
             [.. _context.Partitions.Select(id => (id, _next.TryGetValue(id, out var next) ? next : (long?)null))],
             Write, cancellation);

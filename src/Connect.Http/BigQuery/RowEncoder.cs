@@ -117,7 +117,7 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         return cached;
     }
 
-    /// <summary>A kept cell is null, which is stored only if the row is missing.</summary>
+    /// <summary>A kept cell is null.</summary>
     private void Record(Column record, Struct value, bool isPartial = false, string kept = "")
     {
         var (places, fields) = (PlacesOf(record, value.Schema), value.Schema.Fields!);

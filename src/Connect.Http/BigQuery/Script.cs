@@ -41,6 +41,10 @@ internal sealed class Script
         + List(table, (column, _) => $"TO_JSON_STRING(_t.{Quote(column.Name)})")
         + $" FROM {Source(table, rows)} JOIN {Quote(name)} AS _t ON {SameKey(table, key)}");
 
+    /// <summary>Selects the op of each row whose key is stored. It reads only the key's column.</summary>
+    public Script Existing(TableName name, Column table, string key, IEnumerable<byte[]> rows) =>
+        Add($"SELECT _s.op FROM {Source(table, rows)} JOIN {Quote(name)} AS _t ON {SameKey(table, key)}");
+
     /// <summary>Fails the script, and so its transaction, unless the owner still has all of the partitions.</summary>
     /// <param name="sources">The partitions, separated by commas.</param>
     public Script RequireOwner(TableName offsets, string sources, string owner) =>

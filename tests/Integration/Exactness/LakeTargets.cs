@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Sinks.Objects;
+using Millrace.Integration.Sinks.Warehouses;
 
 namespace Millrace.Integration.Exactness;
 
 /// <summary>
 /// Files and Iceberg tables as targets, read by pyarrow, fastavro, Python's json and pyiceberg. Python starts slowly,
-/// so one run reads all topics, and the next is made when a topic is requested again.
+/// so one run reads all topics, and the next is made when a topic is requested again. The stand-ins of BigQuery and
+/// Snowflake keep what was sent, so they show only that this text is the source's value.
 /// </summary>
 internal sealed class LakeTargets : IAsyncDisposable
 {
@@ -71,15 +73,19 @@ internal sealed class LakeTargets : IAsyncDisposable
     };
 
     private readonly LocalFiles _files = new();
+    private readonly FakeBigQuery _bigQuery = new();
+    private readonly FakeSnowflake _snowflake = new();
     private PrivateSeaweed? _catalog;
 
     /// <summary>The server's setting that lets the sink write the files.</summary>
     public string Setting => $"connector.allowed.directories={_files.Root}";
 
-    public static bool Has(string name) => Readers.ContainsKey(name);
+    public static bool Has(string name) => Readers.ContainsKey(name) || name is "bigquery" or "snowflake";
 
     public async Task<ValueTarget> OpenAsync(string name)
     {
+        if (!Readers.ContainsKey(name))
+            return name == "bigquery" ? await OpenBigQueryAsync() : await OpenSnowflakeAsync();
         if (name == "iceberg")
         {
             var catalog = _catalog = await PrivateSeaweed.StartAsync();
@@ -112,7 +118,57 @@ internal sealed class LakeTargets : IAsyncDisposable
         if (_catalog is not null)
             await _catalog.DisposeAsync();
         await _files.DisposeAsync();
+        await _bigQuery.DisposeAsync();
+        await _snowflake.DisposeAsync();
     }
+
+    private async Task<ValueTarget> OpenBigQueryAsync()
+    {
+        await _bigQuery.StartAsync();
+        var properties = new Dictionary<string, string>(_bigQuery.Properties)
+        {
+            ["sanitizeTopics"] = "true",
+            ["allowNewBigQueryFields"] = "true",
+            ["upsertEnabled"] = "true",
+            ["kafkaKeyFieldName"] = "k",
+            ["mergeIntervalMs"] = "100",
+        };
+        return new("bigquery", properties, topic =>
+        {
+            lock (_bigQuery.Gate)
+                return Task.FromResult(CellsOf(
+                    _bigQuery.Sql.Tables.GetValueOrDefault(topic.Replace('.', '_'))?.Rows.Select(WithMap) ?? []));
+        });
+
+        // BigQuery has a map as an array of its entries.
+        static JsonNode WithMap(JsonObject row)
+        {
+            var copy = row.DeepClone();
+            if (row["v"] is JsonArray and [JsonObject first, ..] entries && first.ContainsKey("key"))
+                copy["v"] = new JsonObject(
+                    entries.Select(entry => KeyValuePair.Create($"{entry!["key"]}", entry["value"]?.DeepClone())));
+            return copy;
+        }
+    }
+
+    private async Task<ValueTarget> OpenSnowflakeAsync()
+    {
+        await _snowflake.StartAsync();
+        var properties = new Dictionary<string, string>(_snowflake.Properties)
+        {
+            ["connector.class"] = "com.snowflake.kafka.connector.SnowflakeStreamingSinkConnector",
+            ["transforms"] = "row",
+            ["transforms.row.type"] = "io.debezium.transforms.ExtractNewRecordState",
+        };
+        return new("snowflake", properties, topic =>
+        {
+            lock (_snowflake.Gate)
+                return Task.FromResult(CellsOf(_snowflake.Tables.GetValueOrDefault(topic)?.Rows ?? []));
+        });
+    }
+
+    private static List<Cell> CellsOf(IEnumerable<JsonNode> rows) =>
+        [.. rows.GroupBy(row => Number(row["id"])).Select(same => Latest([.. same.OrderBy(row => Number(row["n"]))]))];
 
     /// <param name="readAll">Returns pairs of a table's name and one of its rows.</param>
     private static Func<string, Task<List<Cell>>> Cached(
@@ -125,9 +181,7 @@ internal sealed class LakeTargets : IAsyncDisposable
             if (topic == last)
                 rows = await readAll();
             last = topic;
-            return [.. rows.Where(pair => (string?)pair[0] == tableOf(topic)).Select(pair => pair[1]!)
-                .GroupBy(row => Number(row["id"]))
-                .Select(versions => Latest([.. versions.OrderBy(v => Number(v["n"]))]))];
+            return CellsOf(rows.Where(pair => (string?)pair[0] == tableOf(topic)).Select(pair => pair[1]!));
         };
     }
 
@@ -140,5 +194,5 @@ internal sealed class LakeTargets : IAsyncDisposable
             : new Cell(id, 0, null) { IsUnknown = true };
     }
 
-    private static long Number(JsonNode? text) => long.Parse((string)text!, CultureInfo.InvariantCulture);
+    private static long Number(JsonNode? text) => long.Parse($"{text}", CultureInfo.InvariantCulture);
 }

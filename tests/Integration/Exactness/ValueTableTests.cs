@@ -14,7 +14,8 @@ namespace Millrace.Integration.Exactness;
 public sealed class ValueTableTests(Servers servers)
 {
     private const int SampleSize = 12;
-    private const string AllTargets = "copy,postgres,mysql,redis,mongodb,search,parquet,avro,json,iceberg";
+    private const string AllTargets =
+        "copy,postgres,mysql,redis,mongodb,search,parquet,avro,json,iceberg,bigquery,snowflake";
 
     private static readonly Dictionary<string, string> Converters = new()
     {

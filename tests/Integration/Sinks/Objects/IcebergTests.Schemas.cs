@@ -4,7 +4,10 @@ using static Millrace.Integration.Sinks.Objects.AllTypes;
 
 namespace Millrace.Integration.Sinks.Objects;
 
-/// <summary>Steps in which records and tables differ in their columns. Each returns the rows of its table.</summary>
+/// <summary>
+/// Steps in which records and tables differ in their columns. Each returns the rows of its table as pyiceberg has them,
+/// which reads a null list or map of structs as an empty one if the file has that column.
+/// </summary>
 public sealed partial class IcebergTests
 {
     private const string WithSchemas = "value.converter.schemas.enable=true";
@@ -103,7 +106,7 @@ public sealed partial class IcebergTests
         return """
             [{"id":1,"paid":null,"total":null,"items":null,"address":null},
             {"id":2,"paid":"1970-01-01 00:00:00+00:00","total":12,"items":[{"sku":"a"}],"address":{"zip":1}},
-            {"id":3,"paid":null,"total":3000000000,"items":null,"address":null}]
+            {"id":3,"paid":null,"total":3000000000,"items":[],"address":null}]
             """;
     }
 
@@ -115,7 +118,7 @@ public sealed partial class IcebergTests
             """{"id":4,"big":0.5}""");
         Assert.Equal([(5, "big")], sink.Rejected);
         return """
-            [{"id":1,"n":3.0,"in":null,"big":null},{"id":2,"n":10.0,"in":[{"x":1.0}],"big":9007199254740993},
+            [{"id":1,"n":3.0,"in":[],"big":null},{"id":2,"n":10.0,"in":[{"x":1.0}],"big":9007199254740993},
             {"id":3,"n":10.5,"in":[{"x":0.5}],"big":null}]
             """;
     }

@@ -40,9 +40,10 @@ public sealed partial class IcebergTests
         Assert.Equal("""[{"id":1,"tags":["x",null],"n":2}]""", tables[4].ToJsonString());
         Assert.Equal([1, 4], Ids(tables[5]));
         Assert.Equal([2], Ids(tables[6]));
-        Assert.Equal(expected.Values.Select(rows => JsonNode.Parse(rows)!.ToJsonString()),
-            tables[7..^1].Select(rows => rows.ToJsonString()));
-        AssertMaintained(tables[^1]);
+        Assert.Multiple(
+            () => Assert.All(expected.Values.Index(), table =>
+                Assert.Equal(JsonNode.Parse(table.Item)!.ToJsonString(), tables[7 + table.Index].ToJsonString())),
+            () => AssertMaintained(tables[^1]));
 
         static IEnumerable<int> Ids(JsonNode rows) => rows.AsArray().Select(row => (int)row!["id"]!);
     }

@@ -100,8 +100,14 @@ public sealed class BigQueryTests : IAsyncLifetime
         _scene.Properties["upsertEnabled"] = _scene.Properties["deleteEnabled"] = "true";
         _scene.Properties["kafkaKeyFieldName"] = "k";
         await _scene.WriteAsync(await _scene.OpenAsync(), 2, """{"s":"a"}""", null, update);
-        Assert.Equal(["4 s"], _scene.Rejected);
+        await _scene.WriteAsync(await _scene.OpenAsync(), 5, update);
+        Assert.Equal(["4 s", "5 s"], _scene.Rejected);
         Assert.Empty(Rows);
+
+        await _scene.WriteAsync(await _scene.OpenAsync(), 6, """{"s":"b"}""");
+        await _scene.WriteAsync(await _scene.OpenAsync(), 7, update);
+        Assert.Equal(["""{"s":"b","k":"k"}"""], Rows);
+        Assert.Equal(2, _scene.Rejected.Count);
     }
 
     [Fact]
