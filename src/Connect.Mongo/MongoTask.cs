@@ -158,8 +158,8 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         var writes = upserts.ConvertAll<WriteModel<BsonDocument>>(change =>
         {
             var (id, record) = change;
-            if (!stored.ContainsKey(id))
-                Documents.ReportIfPartial(record, context.Log);
+            if (_settings.IsKeyed && !stored.ContainsKey(id))
+                Documents.RefuseIfPartial(record);
             var document = BsonValues.Document(record, id, !_settings.IsKeyed, stored.GetValueOrDefault(id), allowed);
             return mongo.HasTransactions && !existing.ContainsKey(id) ? new InsertOneModel<BsonDocument>(document)
                 : new ReplaceOneModel<BsonDocument>(new BsonDocument("_id", id), document) { IsUpsert = true };

@@ -103,8 +103,8 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
             _bulk.Add(record.Kind == ChangeKind.Delete, index, id, record.Version, record);
             if (record.Kind == ChangeKind.Upsert)
             {
-                if (!stored.ContainsKey(id))
-                    Documents.ReportIfPartial(record, context.Log);
+                if (!stored.ContainsKey(id) && settings.HasKeys(record.Topic))
+                    Documents.RefuseIfPartial(record);
                 Documents.Write(record, _bulk.Lines, stored.GetValueOrDefault(id), merges);
                 _bulk.EndLine();
             }

@@ -56,10 +56,17 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         _ => SourceLength(field, 255) is { } length ? $"varchar({length})" : "longtext",
     };
 
-    /// <summary>A year of one or two digits gets a century, and float(m,d) rounds to d digits.</summary>
-    public override Loss LossOf(DataType from, Value value, DataType to) => to.Kind == LogicalKind.Float
-        ? Fit.Check(from, value, to with { Kind = LogicalKind.Decimal })
-        : Fit.Check(from, value, to with { Range = (1, 99) }) == Loss.None ? Loss.Overflow : Loss.None;
+    /// <summary>
+    /// A year of one or two digits gets a century, float(m,d) rounds to d digits, and binary(n) pads with zeros.
+    /// </summary>
+    public override Loss LossOf(DataType from, Value value, DataType to) => to.Subtype switch
+    {
+        "year" => Fit.Check(from, value, to with { Range = (1, 99) }) == Loss.None ? Loss.Overflow : Loss.None,
+        "binary" => from.Kind == LogicalKind.Bytes && value.AsBytes.Length < to.Length ? Loss.Mismatch : Loss.None,
+        "enum" => LossOfLabel(from.Text(value)!, to),
+        "set" => from.Text(value)!.Split(',').Max(member => LossOfLabel(member, to)),
+        _ => Fit.Check(from, value, to with { Kind = LogicalKind.Decimal }),
+    };
 
     public override string Adjust(DataType column, string text) =>
         column.Kind == LogicalKind.ZonedTimestamp ? text.TrimEnd('Z') : text;
@@ -122,7 +129,8 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         },
         "decimal" => new(LogicalKind.Decimal) { Precision = size, Scale = scale },
         "binary" or "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" =>
-            new(LogicalKind.Bytes) { Length = size },
+            new(LogicalKind.Bytes) { Length = size, Subtype = name == "binary" ? name : null },
+        ("enum" or "set") and var choice => new(LogicalKind.Other) { Subtype = choice },
         "char" or "varchar" or "tinytext" or "text" or "mediumtext" or "longtext" =>
             new(LogicalKind.String) { Length = size, IsPadded = name == "char" },
         "bit" => new(LogicalKind.Bits),
@@ -140,6 +148,15 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         "vector" => new(LogicalKind.Vector) { Element = new(LogicalKind.Float) { Bits = 32 } },
         _ => new(LogicalKind.Other),
     };
+
+    /// <summary>MySQL takes a label in another case, or a label's number, for that label.</summary>
+    private static Loss LossOfLabel(string text, DataType to)
+    {
+        var label = text.Replace("'", "''", StringComparison.Ordinal);
+        var isOther = to.Label!.Contains($"'{label.TrimEnd(' ')}'", StringComparison.OrdinalIgnoreCase)
+            || (text.Length > 0 && text.All(char.IsAsciiDigit));
+        return isOther && !to.Label.Contains($"'{label}'", StringComparison.Ordinal) ? Loss.Guess : Loss.None;
+    }
 
     /// <summary>The largest unsigned numbers do not fit 64 bits with a sign, so they count as decimals.</summary>
     private static DataType Integer(string name, int bits) =>

@@ -58,7 +58,8 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
     };
 
     public override Loss LossOf(DataType from, Value value, DataType to) =>
-        from.IsTemporal ? PostgresTypes.LossOf(from.ReadInterval(value), to.Subtype) : Loss.Guess;
+        to.Kind == LogicalKind.String ? PostgresTypes.LossOf(from.Text(value)!, to.Subtype!)
+        : from.IsTemporal ? PostgresTypes.LossOf(from.ReadInterval(value), to.Subtype) : Loss.Guess;
 
     public override string Adjust(DataType column, string text) => column.Kind switch
     {

@@ -1,3 +1,4 @@
+using System.Text;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Postgres;
@@ -28,7 +29,8 @@ internal static class PostgresTypes
             "bit" or "varbit" => new(LogicalKind.Bits),
             "character" or "varchar" or "bpchar" or "text" or "citext" =>
                 new(LogicalKind.String) { Length = size, IsPadded = name is "character" or "bpchar" },
-            "name" => new(LogicalKind.String) { Length = 63 },
+            "name" => new(LogicalKind.String) { Subtype = "name" },
+            "char" when name.StartsWith('"') => new(LogicalKind.String) { Subtype = "char" },
             "date" => time,
             "time" or "timetz" => time with { Kind = isZoned ? LogicalKind.ZonedTime : LogicalKind.Time },
             "timestamp" or "timestamptz" =>
@@ -43,6 +45,11 @@ internal static class PostgresTypes
             _ => new(LogicalKind.Other),
         };
     }
+
+    /// <summary>The types name and "char" cut text at a number of bytes. The latter has octal for other bytes.
+    /// </summary>
+    public static Loss LossOf(string text, string type) => (type == "char" && text is ['\\', _, _, _])
+        || Encoding.UTF8.GetByteCount(text) <= (type == "name" ? 63 : 1) ? Loss.None : Loss.Overflow;
 
     /// <summary>A type such as "interval day" drops what is below its last field.</summary>
     public static Loss LossOf(Interval interval, string? lastField) => interval.Infinity != 0 || lastField switch

@@ -54,7 +54,8 @@ internal sealed class RedshiftDialect(bool backslashEscapes) : SqlDialect
     };
 
     public override Loss LossOf(DataType from, Value value, DataType to) =>
-        from.IsTemporal ? PostgresTypes.LossOf(from.ReadInterval(value), to.Subtype) : Loss.Guess;
+        to.Kind == LogicalKind.String ? PostgresTypes.LossOf(from.Text(value)!, to.Subtype!)
+        : from.IsTemporal ? PostgresTypes.LossOf(from.ReadInterval(value), to.Subtype) : Loss.Guess;
 
     public override string Adjust(DataType column, string text) =>
         text.Contains('\0', StringComparison.Ordinal)

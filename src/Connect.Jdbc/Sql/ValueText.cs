@@ -23,7 +23,7 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
             return null;
         var from = schema.Logical;
         if (value.Verbatim is { } verbatim)
-            return IsSourceType(from, to) ? verbatim : throw new FormatException(Value.VerbatimProblem);
+            return CheckedVerbatim(from, verbatim, to);
         var text = to.Kind switch
         {
             LogicalKind.Integer or LogicalKind.Decimal or LogicalKind.Float => NumberText(from, value, to),
@@ -40,6 +40,20 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
     private static bool IsSourceType(DataType from, DataType to) => from.Kind == to.Kind || to.Kind == LogicalKind.Other
         || (from.Kind, to.Kind) is (LogicalKind.Duration, LogicalKind.Interval)
         || to is { Kind: LogicalKind.String, Length: null };
+
+    /// <summary>The column may have fewer digits than the source's, also in the elements of an array.</summary>
+    private string CheckedVerbatim(DataType from, string text, DataType to)
+    {
+        if (!IsSourceType(from, to))
+            throw new FormatException(Value.VerbatimProblem);
+        var limited = to.Kind == LogicalKind.Array ? to.Element : to;
+        if (limited is not ({ IsNumeric: true } or { IsTemporal: true }))
+            return text;
+        foreach (var item in text.Split(['{', '}', ',', '"'], StringSplitOptions.RemoveEmptyEntries))
+            Require(from, to, Fit.Check(DataType.Of(null), Value.Of(item), limited)
+                & (Loss.Rounding | Loss.Truncation | Loss.TimeZone));
+        return text;
+    }
 
     private void Require(DataType from, DataType to, Loss loss)
     {

@@ -60,6 +60,8 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
     /// <summary>A smalldatetime has minutes, and a datetime three hundred steps in a second.</summary>
     public override Loss LossOf(DataType from, Value value, DataType to)
     {
+        if (to.Kind == LogicalKind.Bytes) // binary(n) pads with zeros
+            return from.Kind == LogicalKind.Bytes && value.AsBytes.Length < to.Length ? Loss.Mismatch : Loss.None;
         if (Fit.Check(from, value, to) is Loss.Guess or Loss.Infinity)
             return Loss.None;
         var time = from.ReadTemporal(value);
@@ -126,7 +128,8 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         "float" => new(LogicalKind.Float) { Bits = 64 },
         "decimal" or "numeric" => new(LogicalKind.Decimal) { Precision = size, Scale = scale },
         "money" or "smallmoney" => new(LogicalKind.Decimal) { Scale = 4 },
-        "binary" or "varbinary" or "image" => new(LogicalKind.Bytes) { Length = size },
+        "binary" or "varbinary" or "image" =>
+            new(LogicalKind.Bytes) { Length = size, Subtype = name == "binary" ? name : null },
         "char" or "varchar" or "nchar" or "nvarchar" or "text" or "ntext" =>
             new(LogicalKind.String) { Length = size, IsPadded = name is "char" or "nchar" },
         "date" => new(LogicalKind.Date) { Range = FourDigitYears },

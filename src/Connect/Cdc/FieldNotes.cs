@@ -17,6 +17,10 @@ internal sealed class FieldNotes(ConnectorConfig config)
     private readonly bool _keepsFields = config.HasOnlyTransforms(
         "ExtractNewRecordState", "RegexRouter", "TimestampRouter", "ByLogicalTableRouter");
 
+    /// <summary>A sink looks for placeholders only among a row's own fields, which these transforms replace.</summary>
+    private readonly bool _listsAll = config.Family("transforms.")
+        .Any(property => property.Value.Trim().Split('.')[^1] is "HoistField$Value" or "ExtractField$Value");
+
     private readonly JsonOutput _header = new();
     private readonly JsonOutput _value = new();
 
@@ -39,7 +43,8 @@ internal sealed class FieldNotes(ConnectorConfig config)
     private bool ListUnchanged(TableSchema table, RowChange change)
     {
         _header.Clear();
-        foreach (var column in table.WithoutPlaceholder)
+        var columns = _listsAll ? [.. table.Columns.Where(it => it.Constant is null)] : table.WithoutPlaceholder;
+        foreach (var column in columns)
         {
             if (change.RowWithNewValue(column.Index).Kind(column.Index) != ValueKind.Unchanged)
                 continue;

@@ -1,4 +1,3 @@
-using Millrace.Protocol;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
@@ -20,12 +19,16 @@ public static class Documents
         return false;
     }
 
-    /// <summary>Logs a partial record whose document is not stored, as after a change of the primary key.</summary>
-    public static void ReportIfPartial(SinkRecord record, Action<Notice> log)
+    /// <summary>Refuses a partial record whose document is not stored, as after a change of the primary key.</summary>
+    /// <exception cref="SinkRecordException">The record has an unchanged field.</exception>
+    public static void RefuseIfPartial(SinkRecord record)
     {
         if (IsPartial(record))
-            log($"the document of {record.Id.As("record")} lacks an unchanged TOAST value, because the target has no "
-                + $"earlier document of that key. REPLICA IDENTITY FULL on the table prevents this");
+            throw new SinkRecordException("the record stands for an unchanged TOAST value, but the target has no "
+                + "document to keep it from. Set REPLICA IDENTITY FULL on the source table, and have the source send "
+                + "the row again with an incremental snapshot",
+                record.Row!.Schema.Fields!.Zip(record.Row.Values).First(field => field.Second.IsUnchanged).First.Name,
+                record);
     }
 
     /// <summary>Writes a record's row. An unchanged field has its stored value, or is left out.</summary>

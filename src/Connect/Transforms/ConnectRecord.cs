@@ -29,7 +29,8 @@ internal sealed record ConnectRecord(string Topic)
     /// <summary>
     /// The value if it is a row's change event; null for heartbeats, messages and transaction boundaries.
     /// </summary>
-    public Struct? Envelope => EventNames.IsEnvelope(ValueSchema) ? Value.Struct : null;
+    public Struct? Envelope => EventNames.IsEnvelope(ValueSchema) && Value.Struct is { } value
+        && (!value.Schema.IsInferred || ChangeReader.IsEnvelope(value)) ? value : null;
 
     public string? Operation => Envelope?["op"].Text;
 

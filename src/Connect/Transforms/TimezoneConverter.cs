@@ -41,8 +41,7 @@ internal sealed class TimezoneConverter : ITransform
     private Value Converted(DataType type, Value value) => (type.Kind, value.Kind) switch
     {
         (LogicalKind.Timestamp, DataKind.Integer) => Local(value.AsInt64, type.NanosPerUnit),
-        (LogicalKind.ZonedTimestamp, DataKind.String) => Zoned(value),
-        (LogicalKind.ZonedTime, DataKind.String) => ZonedTime(value),
+        (LogicalKind.ZonedTimestamp or LogicalKind.ZonedTime, DataKind.String) => Zoned(value),
         _ => value,
     };
 
@@ -55,22 +54,21 @@ internal sealed class TimezoneConverter : ITransform
         return Value.Of(units - offset * TimeSpan.NanosecondsPerTick / nanosPerUnit);
     }
 
-    private Value Zoned(Value value) => DateTimeOffset.TryParse(value.Text, CultureInfo.InvariantCulture,
-        DateTimeStyles.AssumeUniversal, out var time)
-        ? Value.Of(TimeZoneInfo.ConvertTime(time, _zone)
-            .ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFzzz", CultureInfo.InvariantCulture).Replace("+00:00", "Z",
-                StringComparison.Ordinal))
-        : value;
-
-    /// <summary>Converts a time without a date, using the zone's current offset as Debezium does.</summary>
-    private Value ZonedTime(Value value)
+    /// <summary>A time without a date gets the zone's current offset, as in Debezium.</summary>
+    private Value Zoned(Value value)
     {
-        if (!TimeOnly.TryParse(value.Text?.TrimEnd('Z'), CultureInfo.InvariantCulture, out var time))
+        if (!Temporal.TryParse(value.Utf8.Span, out var time) || time.OffsetSeconds is null)
             return value;
-        var offset = _zone.GetUtcOffset(DateTimeOffset.UtcNow);
-        var local = new DateTimeOffset(DateTime.UnixEpoch + time.ToTimeSpan()).ToOffset(offset);
-        return Value.Of(local.ToString("HH:mm:ss.FFFFFFzzz", CultureInfo.InvariantCulture)
-            .Replace("+00:00", "Z", StringComparison.Ordinal));
+        var utc = time.ToUtc();
+        if (!time.HasDate ? time.Seconds >= Temporal.SecondsPerDay
+            : utc.Seconds < DateTimeOffset.MinValue.ToUnixTimeSeconds()
+                || utc.Seconds > DateTimeOffset.MaxValue.ToUnixTimeSeconds())
+            return value;
+        var at = time.HasDate ? DateTimeOffset.FromUnixTimeSeconds(utc.Seconds) : DateTimeOffset.UtcNow;
+        var offset = (int)_zone.GetUtcOffset(at).TotalSeconds;
+        var seconds = time.HasDate ? utc.Seconds + offset
+            : (utc.Seconds + offset + Temporal.SecondsPerDay) % Temporal.SecondsPerDay;
+        return Value.Of((utc with { Seconds = seconds, OffsetSeconds = offset }).ToString());
     }
 
     private static TimeZoneInfo? Zone(string name)

@@ -14,6 +14,11 @@ internal static class TimeUnits
     {
         if (to.NanosPerUnit == 0 || (value.Kind != DataKind.String && from.NanosPerUnit == 0))
             return null;
+
+        // The number that stands for infinity keeps that meaning only in its own unit.
+        if (value.Kind != DataKind.String)
+            Fit.Require(from, value, to with { HasInfinity = from.NanosPerUnit == to.NanosPerUnit },
+                Loss.Rounding | Loss.Truncation);
         var nanos = value.Kind == DataKind.String ? Parse(to.Kind, value) : (Int128)value.AsInt64 * from.NanosPerUnit;
         var (units, rest) = Int128.DivRem(nanos, to.NanosPerUnit);
         return rest == 0 ? checked((long)units)

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo;
 using Millrace.Connect.Sinks.Tasks;
@@ -62,6 +63,27 @@ public sealed class CopyTests(SharedMongo mongo)
             await capture.In("c").UpdateManyAsync("{}", "{$set: {n: NumberLong(1)}}", null, Cancellation);
             await capture.In("c").DeleteManyAsync(MongoConnection.Among([0, .. ids]), Cancellation);
         });
+    }
+
+    /// <summary>MILLRACE_BSON_CORPUS is the folder source/bson-corpus/tests of MongoDB's specifications.</summary>
+    [Fact(Explicit = true)]
+    public async Task TheBsonCorpusArrivesByteEqual()
+    {
+        var folder = Environment.GetEnvironmentVariable("MILLRACE_BSON_CORPUS");
+        Assert.SkipWhen(folder is null, "MILLRACE_BSON_CORPUS is not set");
+        var corpus = Directory.GetFiles(folder, "*.json").Order(StringComparer.Ordinal)
+            .SelectMany(file => JsonNode.Parse(File.ReadAllText(file))!["valid"]?.AsArray() ?? [])
+            .Select(valid => Convert.FromHexString((string)valid!["canonical_bson"]!)).ToList();
+
+        // A document that has its own _id becomes the field v.
+        byte[] FieldsOf(byte[] document) =>
+            document.AsSpan(5).StartsWith("_id\0"u8) ? [3, (byte)'v', 0, .. document] : document[4..^1];
+        await using var capture = await mongo.NewAsync();
+        await InsertAsync(capture, corpus.Select((document, i) => Document(i, FieldsOf(document))));
+        await capture.StartAsync();
+        await CopyAsync(capture, "debezium.mongodb.ChangeStreamHandler",
+            () => InsertAsync(capture, corpus.Select((document, i) => Document(10_000 + i, FieldsOf(document)))));
+        Assert.Equal(2 * corpus.Count, (await BytesAsync(capture.Database)).Count);
     }
 
     [Fact]

@@ -15,9 +15,11 @@ internal sealed class Cast : PartTransform
 
     private readonly Dictionary<string, string> _fields = new(StringComparer.Ordinal);
     private readonly string? _whole;
+    private readonly bool _wraps;
 
     public Cast(TransformOptions options) : base(options)
     {
+        _wraps = options.Choice("overflow", "fail", "fail", "wrap") == "wrap";
         var spec = options.RequiredList("spec");
         foreach (var parts in spec.Select(item => item.Split(':', StringSplitOptions.TrimEntries)))
         {
@@ -64,13 +66,14 @@ internal sealed class Cast : PartTransform
     {
         try
         {
-            return value.IsNull || value.IsUnchanged ? value : Casts.Convert(field.Schema, value, type);
+            return value.IsNull || value.IsUnchanged ? value : Casts.Convert(field.Schema, value, type, _wraps);
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
             throw Failure(record, $"{field.Name} ({field.Schema.Name ?? field.Schema.Type}) cannot be cast to {type}",
                 field.Schema is { Type: "struct", Logical.Kind: LogicalKind.Decimal }
-                    ? "set decimal.handling.mode to double or string" : "correct the spec property or the row");
+                    ? "set decimal.handling.mode to double or string"
+                    : e is OverflowException ? "cast it to a wider type" : "correct the spec property or the row");
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Transforms.Kafka;
 
@@ -81,6 +82,14 @@ internal sealed class TimestampConverter : PartTransform
         var what = _field ?? (IsKey ? "its key" : "its value");
         if (LogicalTypes.Milliseconds(schema, value) is { } ms)
             return ms;
+        if (_target != "unix" && schema is { Type: "int64", Logical: { NanosPerUnit: > 0 and var unit } type })
+        {
+            if (unit * _units != 1_000_000 * _ms)
+                throw Failure(record, $"{what} ({schema.Name}) has another unit than unix.precision", "set that to "
+                    + unit switch { 1 => "nanoseconds", 1000 => "microseconds", _ => "milliseconds" });
+            if (type.ReadTemporal(value).Infinity != 0)
+                throw Failure(record, $"{what} is infinite, which {_target} cannot say", "filter such rows out");
+        }
         return schema.Type switch
         {
             "int64" => long.CreateSaturating(Int128.Parse(value.Text!, CultureInfo.InvariantCulture) * _ms / _units),

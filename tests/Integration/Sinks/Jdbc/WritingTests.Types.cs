@@ -32,6 +32,11 @@ public sealed partial class WritingTests
         ("mysql", "datetime", "MicroTimestamp 9223372036825200000", Loss.Infinity, "9999-12-31 23:59:59"),
         ("mysql", "json", "string \"[0.50000000000000000001]\"", Loss.Rounding, "[0.5]"),
         ("mysql", "year", "int32 26", Loss.Overflow, null),
+        ("mysql", "binary(4)", "bytes \"AP9c\"", Loss.Mismatch, null),
+        ("mysql", "enum('new','paid')", "string \"PAID\"", Loss.Guess, "paid"),
+        ("mysql", "set('a','b')", "int32 2", Loss.Guess, "b"),
+        ("postgres", "\"char\"", "string \"abc\"", Loss.Overflow, null),
+        ("postgres", "name", $"string \"{new string('é', 40)}\"", Loss.Overflow, null),
     ];
 
     [Theory]
@@ -126,6 +131,19 @@ public sealed partial class WritingTests
         await rig.WriteAsync(
             rig.Record(1, TypedRow.With("v bytes \"AP9c\"")), rig.Record(1, TypedRow.With($"v string \"{Toast}\"")));
         Assert.Equal([@"\x00ff5c"], await TextsAsync(target, rig, "v", "id = 1"));
+    }
+
+    [Fact]
+    public async Task ASourcesOwnTextIsNotRounded()
+    {
+        var target = await databases.OfAsync("postgres");
+        await using var rig = new JdbcRig(target, WithSchemas, "schema.evolution=none");
+        await target.QueryAsync($"CREATE TABLE {rig.Table} (id int PRIMARY KEY, v real[])");
+        SinkRecord Matrix(string text) =>
+            rig.Record(1, TypedRow.With("v double[] []"), ("__millrace.verbatim", $$"""{"v":"{{text}}"}"""));
+        await rig.WriteAsync(Matrix("{{1.5},{NULL}}"));
+        Assert.Equal("v", (await rig.RefusedAsync(Matrix("{{1.5},{0.50000000001}}"))).Field);
+        Assert.Equal(["{{1.5},{NULL}}"], await TextsAsync(target, rig, "v", "id = 1"));
     }
 
     [Fact]

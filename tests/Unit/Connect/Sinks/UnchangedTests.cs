@@ -53,6 +53,32 @@ public sealed class UnchangedTests
     public void WhatNeedsItsContentIsRefused(string transforms) =>
         Assert.Contains("unchanged", Convert(new SearchSink(), transforms, Update).Failure?.Reason, Ordinal);
 
+    [Theory]
+    [InlineData("Cast$Value spec=at:int32", "cannot be cast to int32")]
+    [InlineData("TimestampConverter$Value field=at target.type=Timestamp", "another unit than unix.precision")]
+    [InlineData("TimestampConverter$Value field=at target.type=Timestamp unix.precision=microseconds", "")]
+    public void ATransformNeitherWrapsANumberNorMisreadsItsUnit(string transform, string reason)
+    {
+        var created = Records.Created(1, "null|1|null|null|1719835200500000");
+        var failure = Convert(new SearchSink(), $"{Unwrap};{transform}", created).Failure;
+        Assert.Equal(reason.Length == 0, failure is null);
+        Assert.Contains(reason, failure?.Reason ?? "", Ordinal);
+    }
+
+    [Fact]
+    public void ADocumentIsNotCreatedWithoutItsUnchangedField() => Assert.Equal("status",
+        Assert.Throws<SinkRecordException>(
+            () => Documents.RefuseIfPartial(Convert(new SearchSink(), "", Update).Record!)).Field);
+
+    [Fact]
+    public void ARowThatLooksLikeAnEventIsNotUnwrapped()
+    {
+        var (schema, value) = new JsonConverter(withSchemas: false, replaceNull: false)
+            .Read("t", """{"op":"swap","before":"a","after":"b","source":{"app":"web"}}"""u8.ToArray());
+        var row = new ConnectRecord("t") { ValueSchema = schema, Value = value };
+        Assert.Same(row, TransformChain.Of(PropertiesOf(Unwrap), _ => { })!.Apply(row));
+    }
+
     [Fact]
     public void ATargetThatAppendsGetsNoPlaceholder()
     {

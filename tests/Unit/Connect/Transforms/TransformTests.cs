@@ -86,13 +86,14 @@ public sealed class TransformTests
     }
 
     [Theory]
-    [InlineData("+02:00", "2024-07-01T14:00:00.5+02:00", 1719828000500000)]
-    [InlineData("Europe/Prague", "2024-07-01T14:00:00.5+02:00", 1719828000500000)]
-    public void TimesGetAZone(string zone, string zoned, long local)
+    [InlineData("+02:00", "500000", "2024-07-01T14:00:00.5+02:00", 1719828000500000)]
+    [InlineData("Europe/Prague", "1234567", "2024-07-01T14:00:00.1234567+02:00", 1719828000500000)]
+    public void TimesGetAZone(string zone, string fraction, string zoned, long local)
     {
         var chain = Records.Chain((Type, "io.debezium.transforms.TimezoneConverter"),
             ("transforms.t.converted.timezone", zone), ("transforms.t.exclude.list", "source:orders:qty"));
-        var row = chain.Apply(Records.Created(1, "null|1|null|null|1719835200500000|\"2024-07-01T12:00:00.500000Z\""))!
+        var row = chain.Apply(
+            Records.Created(1, $"null|1|null|null|1719835200500000|\"2024-07-01T12:00:00.{fraction}Z\""))!
             .Envelope!.Child("after")!;
         Assert.Equal(zoned, row["zoned"].Text);
         Assert.Equal($"{local}", row["at"].Text);
