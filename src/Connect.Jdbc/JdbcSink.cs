@@ -33,6 +33,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
 
     public bool IsKeyed(ConnectorConfig config) => new JdbcSettings(config, flavor).IsKeyed;
 
+    public bool DeletesFlaggedRows(ConnectorConfig config) => config.Bool("delete.enabled");
+
     public bool KeepsAbsentFields => true;
 
     public bool TakesUnchanged => true;

@@ -53,6 +53,9 @@ internal sealed class MongoSettings
     /// <summary>Whether a key has one document. Otherwise each record's whole value is a new document.</summary>
     public bool IsKeyed => _strategy is not ("BsonOidStrategy" or "KafkaMetaDataStrategy");
 
+    /// <summary>The name of a topic's collection before its dots are replaced.</summary>
+    public string GivenCollectionOf(string topic) => FormatOf(topic).Replace(Topic, topic, StringComparison.Ordinal);
+
     public string CollectionOf(string topic) => FormatOf(topic).Replace(
         Topic, _flavor == MongoFlavor.Debezium ? topic.Replace('.', '_') : topic, StringComparison.Ordinal)
         is var name && IsName(name) && name != Config.String("offsets.collection")
@@ -77,6 +80,8 @@ internal sealed class MongoSettings
 
     public BsonValue IdOf(SinkRecord record)
     {
+        if (_strategy == "ProvidedInValueStrategy" && record.Source is not null)
+            Fillers.RefuseAsKey(record, ["_id"]);
         var id = _strategy switch
         {
             _ when !IsKeyed && _keepsOwnId && Provided(record.Value.Struct, record.Value) is not BsonNull and var own =>

@@ -43,6 +43,9 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
     public bool TakesDocumentEvents(ConnectorConfig config) =>
         new MongoSettings(config, flavor).Events == MongoEvents.Debezium;
 
+    public bool DeletesFlaggedRows(ConnectorConfig config) =>
+        flavor == MongoFlavor.Debezium || config.String(MongoProperties.Handler).Length > 0 || !IsKeyed(config);
+
     public bool IsTransient(Exception error) => error switch
     {
         MongoAuthenticationException => error.InnerException is { } cause && IsTransient(cause),

@@ -1,6 +1,7 @@
 using Millrace.Client;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
+using Millrace.Schemas.Data;
 using MongoDB.Bson;
 using MongoDB.Driver;
 
@@ -49,6 +50,9 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         }
         return stored;
     }
+
+    public SinkTargetName TargetOf(string topic, Struct? source) =>
+        new(_settings.CollectionOf(topic), _settings.GivenCollectionOf(topic)) { AppliesTruncates = _settings.IsKeyed };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {

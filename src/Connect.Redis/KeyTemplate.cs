@@ -48,6 +48,9 @@ internal sealed partial class KeyTemplate
         return [.. key];
     }
 
+    /// <summary>The template with a topic's name in it.</summary>
+    public string SpaceOf(string topic) => string.Concat(_parts.Select(part => part == Topic ? topic : part));
+
     /// <summary>The SCAN pattern of a topic's keys; null if it could match those of other topics or programs.</summary>
     public string? PatternOf(string topic)
     {

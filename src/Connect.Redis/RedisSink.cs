@@ -44,6 +44,8 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
 
     public bool UsesVersions(ConnectorConfig config) => config.Bool("redis.cluster");
 
+    public bool DeletesFlaggedRows(ConnectorConfig config) => false;
+
     public bool IsTransient(Exception error) => error is RedisConnectionException
         || (error is RedisServerException && error.Message.Split(' ', '-').Intersect(TransientErrors).Any());
 

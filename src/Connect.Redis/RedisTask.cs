@@ -30,6 +30,9 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
         return new Dictionary<TopicPartition, long>(_written);
     }
 
+    public SinkTargetName? TargetOf(string topic, Struct? source) => _settings.Mode == RedisMode.Invalidate ? null
+        : new(_settings.Keys.SpaceOf(topic), _settings.Keys.SpaceOf(topic));
+
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
         if (batch.Records is [{ Kind: ChangeKind.Truncate } truncate])

@@ -1,16 +1,21 @@
+using System.Globalization;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Sinks;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Http.Search;
 
-/// <summary>Collects versioned writes for _bulk. A conflict with a newer version counts as success.</summary>
+/// <summary>Collects versioned writes for _bulk.</summary>
 internal sealed partial class BulkRequest(SearchClient client)
 {
     private readonly List<SinkRecord?> _records = [];
 
     /// <summary>The lines so far. An index action is followed by its document and <see cref="EndLine"/>.</summary>
     public JsonOutput Lines { get; } = new();
+
+    /// <summary>Receives each record that the server ignores for a newer version, with that version.</summary>
+    public IList<(SinkRecord Record, long Version)> Conflicts { get; set; } = [];
 
     /// <param name="record">The record to blame if the server refuses the action.</param>
     /// <param name="orEqual">Whether the action also replaces a document of the same version.</param>
@@ -46,6 +51,8 @@ internal sealed partial class BulkRequest(SearchClient client)
         {
             var action = item.EnumerateObject().First();
             var (status, type) = (action.Value.GetProperty("status").GetInt32(), SearchClient.TypeOf(action.Value));
+            if (status == 409 && record is not null)
+                Conflicts.Add((record, VersionIn(action.Value)));
             if (status is < 300 or 409 || (status == 404 && action.Name == "delete"))
                 continue;
             if (status != 400 || record is null || type == "index_closed_exception")
@@ -58,6 +65,15 @@ internal sealed partial class BulkRequest(SearchClient client)
                 Preview().Replace(reason, ""), field.Success ? field.Groups[1].Value : null, record);
         }
     }
+
+    private static long VersionIn(JsonElement conflict) =>
+        StoredVersion().Match(SearchClient.ReasonOf(conflict)) is { Success: true } match
+            ? long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
+            : throw SearchClient.Failure(409, conflict);
+
+    /// <summary>The reason begins with the document's id, which may be any text.</summary>
+    [GeneratedRegex(@"current version \[([0-9]+)\]", RegexOptions.RightToLeft)]
+    private static partial Regex StoredVersion();
 
     [GeneratedRegex("""(?:field|mapping for|mapper)[ =][\["]([^\]"]+)""")]
     private static partial Regex Field();

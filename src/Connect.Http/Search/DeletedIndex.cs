@@ -47,11 +47,11 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
     public async Task<bool> IsCompleteAsync(SinkRecord truncate, CancellationToken cancellation) =>
         (await client.GetAsync(name, [TruncateId(truncate)], cancellation))[0]?.Version >= truncate.Version;
 
-    /// <summary>Returns the upserts that a later delete or truncate has removed.</summary>
-    public async Task<List<DocumentChange>> OutdatedAsync(
+    /// <summary>Returns the upserts that a later delete or truncate has removed, each with its version.</summary>
+    public async Task<List<(DocumentChange Change, long Version)>> OutdatedAsync(
         IEnumerable<DocumentChange> upserts, CancellationToken cancellation)
     {
-        var outdated = new List<DocumentChange>();
+        var outdated = new List<(DocumentChange, long)>();
         var partitions = upserts.GroupBy(change => change.Record.Partition).Select(group => group.ToList()).ToList();
         var markers = await client.GetAsync(name, partitions.SelectMany(
             all => new[] { PartitionId(all[0].Record), TruncateId(all[0].Record) }), cancellation);
@@ -60,8 +60,9 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
             var (highest, truncated) = (markers[2 * i]?.Version, markers[2 * i + 1]?.Version);
             var older = partitions[i].FindAll(change => change.Record.Version < highest);
             var own = await client.GetAsync(name, older.Select(IdOf), cancellation);
-            outdated.AddRange(older.Where(
-                (change, at) => change.Record.Version < truncated || change.Record.Version < own[at]?.Version));
+            outdated.AddRange(older
+                .Select((change, at) => (Change: change, Version: Math.Max(truncated ?? 0, own[at]?.Version ?? 0)))
+                .Where(removed => removed.Change.Record.Version < removed.Version));
         }
         return outdated;
     }

@@ -10,6 +10,7 @@ internal sealed class SearchSettings
 {
     private const int MaxIdBytes = 512;
     private readonly Dictionary<string, string> _indices = [];
+    private readonly HashSet<string> _mapped = [];
     private readonly HashSet<string> _keyless;
     private readonly HashSet<string> _unmapped;
     private readonly bool _ignoresKeys;
@@ -31,6 +32,7 @@ internal sealed class SearchSettings
             if (pair.Split(':', StringSplitOptions.TrimEntries) is not [var topic, var index] || !IsIndex(index))
                 throw new ConfigException(SearchProperties.Indices, pair, "must be topic:index, with an index's name");
             _indices[topic] = index;
+            _mapped.Add(topic);
         }
     }
 
@@ -47,6 +49,9 @@ internal sealed class SearchSettings
     public string IndexOf(string topic) => _indices.TryGetValue(topic, out var index) ? index
         : topic.ToLowerInvariant() is var name && IsIndex(name) ? _indices[topic] = name
         : throw new SinkRecordException($"the topic's name is not valid for an index; see {SearchProperties.Indices}");
+
+    /// <summary>The name of a topic's index before it is put into lower case.</summary>
+    public string GivenIndexOf(string topic) => _mapped.Contains(topic) ? _indices[topic] : topic;
 
     /// <summary>Whether no other listed topic has the same index.</summary>
     public bool OwnsIndex(string topic) => !_indices.Any(other => other.Key != topic && other.Value == _indices[topic]);

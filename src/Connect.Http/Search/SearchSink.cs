@@ -19,6 +19,8 @@ public sealed class SearchSink : ISink
 
     public bool UsesVersions(ConnectorConfig config) => true;
 
+    public bool DeletesFlaggedRows(ConnectorConfig config) => false;
+
     public bool TakesUnchanged => true;
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
@@ -37,8 +39,7 @@ public sealed class SearchSink : ISink
                     "to choose its settings or mapping, create the index or a template first")
                 { Severity = Severity.Hint });
             else if (count > 1 && IsKeyed(config))
-                findings.Add(new Finding("index_alias", $"{index} stands for {count} indices, and changes reach only "
-                    + "the documents in one of them", "use an index, or an alias of one index"));
+                findings.Add(AliasFinding(index, count));
         }
         return findings;
     }
@@ -51,4 +52,8 @@ public sealed class SearchSink : ISink
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(IsKeyed(config) ? new SearchReader(new SearchSettings(config)) : null);
+
+    internal static Finding AliasFinding(string index, int count) => new("index_alias",
+        $"{index} stands for {count} indices, and changes reach only the documents in one of them",
+        "use an index, or an alias of one index");
 }

@@ -1,5 +1,5 @@
+using System.Diagnostics;
 using Millrace.Connect.Sinks;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.Search;
@@ -11,15 +11,20 @@ namespace Millrace.Connect.Http.Search;
 /// </summary>
 internal sealed class SearchTask(SearchSettings settings, SearchClient client, SinkContext context) : ISinkTask
 {
+    private static readonly TimeSpan AliasCheckInterval = TimeSpan.FromSeconds(10);
     private readonly Dictionary<string, (DeletedIndex Deleted, string Topic)> _indices = [];
     private readonly Dictionary<string, IndexMapping> _mappings = [];
-    private readonly HashSet<string> _shared = [];
+    private readonly Dictionary<string, long> _aliasCheckedAt = [];
     private readonly BulkRequest _bulk = new(client);
     private readonly int _bulkBytes = settings.Config.Int("bulk.size.bytes");
+
+    public SinkTargetName TargetOf(string topic, Struct? source) =>
+        new(settings.IndexOf(topic), settings.GivenIndexOf(topic)) { AppliesTruncates = settings.HasKeys(topic) };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
         _bulk.Clear();
+        _bulk.Conflicts = batch.Conflicts;
         foreach (var topic in batch.Records.Where(record => !settings.Skips(record))
             .GroupBy(record => (Index: settings.IndexOf(record.Topic), record.Partition.Topic)))
         {
@@ -48,12 +53,21 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
             _indices[index] = known = (new DeletedIndex(client, settings.Config.String("deleted.index"), uuid), topic);
             _mappings[index] = new IndexMapping(client, index, context);
         }
-        if (known.Topic != topic && settings.HasKeys(topic) && _shared.Add(index))
-            context.Log($"several topics write to index {index.As("index")}. Their keys must differ, because for the "
-                + $"same id the record with the higher offset wins, and not the newer one");
+        if (settings.HasKeys(topic))
+            await CheckAliasAsync(index, cancellation);
         return known.Topic == topic || !settings.Merges ? known.Deleted : throw new ConnectorException(
             $"topics {known.Topic} and {topic} would be merged in index {index}, but their offsets are not comparable",
             "give each topic an index of its own");
+    }
+
+    /// <summary>An alias may roll over at any time.</summary>
+    private async Task CheckAliasAsync(string index, CancellationToken cancellation)
+    {
+        if (_aliasCheckedAt.TryGetValue(index, out var at) && Stopwatch.GetElapsedTime(at) < AliasCheckInterval)
+            return;
+        _aliasCheckedAt[index] = Stopwatch.GetTimestamp();
+        if (await client.UuidsAsync(index, cancellation) is { Count: > 1 and var count })
+            context.Found?.Invoke(SearchSink.AliasFinding(index, count));
     }
 
     /// <summary>Returns lists in which each document occurs once: one list of last changes, unless they are merged.
@@ -91,7 +105,12 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
     {
         var deletes = changes.FindAll(change => change.Record.Kind == ChangeKind.Delete);
         var upserts = changes.FindAll(change => change.Record.Kind == ChangeKind.Upsert);
-        var outdated = (await deleted.OutdatedAsync(upserts, cancellation)).Select(change => change.Id).ToHashSet();
+        var outdated = new HashSet<string>();
+        foreach (var (change, version) in await deleted.OutdatedAsync(upserts, cancellation))
+        {
+            outdated.Add(change.Id);
+            _bulk.Conflicts.Add((change.Record, version));
+        }
         upserts.RemoveAll(change => outdated.Contains(change.Id));
         foreach (var (record, _) in upserts.Where(change => settings.MapsSchemas(change.Record.Topic)))
             await _mappings[index].PrepareAsync(record, cancellation);
@@ -114,7 +133,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
         await _bulk.SendAsync(cancellation);
 
         // A task that has lost its partitions may be cancelled, and it is the one that must clean up.
-        foreach (var (record, id) in await deleted.OutdatedAsync(upserts, CancellationToken.None))
+        foreach (var ((record, id), _) in await deleted.OutdatedAsync(upserts, CancellationToken.None))
             _bulk.Add(deletes: true, index, id, record.Version, null);
         await _bulk.SendAsync(CancellationToken.None);
     }

@@ -36,6 +36,9 @@ internal sealed partial class DriverSettings
     /// <summary>The schema of tables whose name has none; null for the session's own.</summary>
     public string? DefaultSchema { get; private set; }
 
+    /// <summary>The assignments that begin each session with MySQL; null if there are none.</summary>
+    public string? SessionVariables { get; private set; }
+
     private void Postgres()
     {
         Set("Host", _url.ToString());
@@ -86,6 +89,9 @@ internal sealed partial class DriverSettings
         Set("Default Command Timeout", Seconds("socketTimeout", perSecond: 1000) ?? "0");
         Set("Keepalive", "30");
         Set("Allow User Variables", "true");
+        SessionVariables = _url.Take("sessionVariables")?.Replace(';', ',');
+        if (SessionVariables is not null && !Assignments().IsMatch(SessionVariables))
+            throw new ConfigException(Property, null, "must give sessionVariables as name=value,name=value");
     }
 
     private void SqlServer()
@@ -126,6 +132,9 @@ internal sealed partial class DriverSettings
     private string? Seconds(string name, int perSecond = 1) => _url.Take(name) is not { } value ? null
         : int.TryParse(value, out var number) && number >= 0 ? $"{(number + (long)perSecond - 1) / perSecond}"
         : throw new ConfigException(Property, null, $"must give {name} a number that is not negative");
+
+    [GeneratedRegex(@"\A(\w+=([\w.+-]+|'[^'\\]*')(,(?!\z)|\z))+\z")]
+    private static partial Regex Assignments();
 
     [GeneratedRegex("ssl|tls|trust|auth|cert|crypt|keystore|factory|gss|kerberos|token|iam|plugin",
         RegexOptions.IgnoreCase)]

@@ -47,14 +47,21 @@ internal sealed partial class Naming
     /// <exception cref="SinkRecordException">The event's source lacks a field of the format.</exception>
     public TableName Table(string topic, Struct? source)
     {
+        var name = Given(_isDebezium ? topic.Replace('.', '_') : topic, source);
+        return name with { Name = Styled("collection", name.Name) };
+    }
+
+    /// <summary>The format with its values as they are.</summary>
+    /// <exception cref="SinkRecordException">The event's source lacks a field of the format.</exception>
+    public TableName Given(string topic, Struct? source)
+    {
         // Confluent's connector reads the dots of a topic as separators too. Those of other values are always data.
         var parts = _isDebezium ? _parts
             : DotOutsidePlaceholder().Split(_format.Replace("${topic}", topic, StringComparison.Ordinal));
-        var name = TableName.Of([.. parts.Select(part => Placeholder().Replace(part, match =>
-            match.Groups[1].Value is var field && field == "topic" ? topic.Replace('.', '_')
+        return TableName.Of([.. parts.Select(part => Placeholder().Replace(part, match =>
+            match.Groups[1].Value is var field && field == "topic" ? topic
             : source?[field[Source.Length..]].Text ?? throw new SinkRecordException(
                 "the table's name needs this field of a change event, which the record does not have", field)))]);
-        return name with { Name = Styled("collection", name.Name) };
     }
 
     public string Column(string field, Schema schema) => Styled("column", !_isDebezium ? field

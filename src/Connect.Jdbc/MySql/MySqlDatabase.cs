@@ -22,11 +22,14 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
 
     public override SqlDialect Dialect => _dialect;
 
+    public override string ReactionsRemedy =>
+        "add sessionVariables=foreign_key_checks=0 to connection.url, and drop the target's triggers";
+
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var table = Matching(name);
         var version = await VersionAsync(name, cancellation);
-        var columns = await QueryAsync("SELECT column_name, data_type, column_type, extra, privileges "
+        var columns = await QueryAsync("SELECT column_name, data_type, column_type, extra, privileges, collation_name "
             + $"FROM information_schema.columns WHERE {table} ORDER BY ordinal_position", cancellation);
         if (columns.Count == 0)
             return null;
@@ -90,18 +93,34 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
 
     public override ValueTask DisposeAsync() => _connection.DisposeAsync();
 
-    protected override string VersionQuery(TableName name) => "SELECT column_name, column_type "
+    protected override string VersionQuery(TableName name) => "SELECT column_name, column_type, column_key "
         + $"FROM information_schema.columns WHERE {Matching(name)} ORDER BY ordinal_position";
+
+    protected override IEnumerable<string> ReactionQueries(TableName? name)
+    {
+        var schema = name?.Schema is { } given ? Dialect.Literal(given) : "DATABASE()";
+        string Is(string schemaColumn, string tableColumn) => $"{schemaColumn} = {schema}"
+            + (name is { } one ? $" AND {tableColumn} = {Dialect.Literal(one.Name)}" : "");
+        yield return "SELECT 'foreign key', constraint_name, table_name, table_name = referenced_table_name "
+            + "FROM information_schema.referential_constraints WHERE @@foreign_key_checks AND ("
+            + $"{Is("constraint_schema", "table_name")} OR {Is("unique_constraint_schema", "referenced_table_name")})";
+        yield return "SELECT 'trigger', trigger_name, event_object_table, 1 FROM information_schema.triggers "
+            + $"WHERE {Is("event_object_schema", "event_object_table")}";
+    }
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
         _connection.ConnectionString = Settings.Driver.ConnectionString;
         await _connection.OpenAsync(cancellation);
         _dialect = new MySqlDialect(_connection.ServerVersion.Contains("MariaDB", StringComparison.Ordinal));
+        if (Settings.Driver.SessionVariables is { } variables)
+            await RunAsync($"SET SESSION {variables}", cancellation);
         var facts = await RunAsync(
             $"SET SESSION sql_mode = '{MySqlDialect.Mode}', time_zone = '+00:00', autocommit = 1; "
-            + $"SELECT @@max_allowed_packet, @@binlog_format, GET_LOCK('{Owner}', 0)", cancellation);
+            + $"SELECT @@max_allowed_packet, @@binlog_format, @@lower_case_table_names, GET_LOCK('{Owner}', 0)",
+            cancellation);
         _maxPacketBytes = long.Parse(facts[0][0]!, CultureInfo.InvariantCulture);
+        IgnoresCaseOfTables = facts[0][2] != "0";
 
         // Without gap locks, tasks that write different keys do not deadlock. A statement-based binlog forbids it.
         if (facts[0][1] != "STATEMENT")
@@ -157,7 +176,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
                 or 1205 or 1213 or 1226 or 1290 or 1317 or 1412 or 1792 or 1836 or 1927 or 3024 or 4031 =>
                 FailureKind.Transient,
             1118 or 1265 or 1364 or 1366 or 1367 or 1416 or 1525 or 1644 or 3037 or 3643 or 3819 or 3854 or 3988
-                or 4025 => FailureKind.Poison,
+                or 4025 or MySqlDialect.OtherKey => FailureKind.Poison,
             _ => e.SqlState switch
             {
                 ['2', '2' or '3', ..] => FailureKind.Poison,
@@ -165,9 +184,14 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
                 _ => FailureKind.Fatal,
             },
         },
-        $"{e.Message} ({e.Number})",
+        e.Number == MySqlDialect.OtherKey ? "the table has a row whose key differs only in case, accents or trailing "
+            + "spaces, and its collation treats both keys as one" : $"{e.Message} ({e.Number})",
         NamedColumn().Match(e.Message) is { Success: true } at ? at.Groups[1].Value : null)
-    { ViolatesNotNull = e.Number is 1048 or 1364 };
+    {
+        ViolatesNotNull = e.Number is 1048 or 1364,
+        ViolatesForeignKey = e.Number is 1216 or 1217 or 1451 or 1452,
+        ViolatesUniqueKey = e.Number is 1062 or MySqlDialect.OtherKey,
+    };
 
     private string Matching(TableName name) =>
         $"table_schema = {(name.Schema is null ? "DATABASE()" : Dialect.Literal(name.Schema))} "
@@ -177,6 +201,8 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     {
         IsComputed = row[3]?.Contains(" GENERATED", StringComparison.Ordinal) == true,
         KeepsType = row[1] == "bigint",
+        ComparesLoosely = row[1] is "char" or "varchar" or "tinytext" or "text" or "mediumtext" or "longtext"
+            && row[5] is not ("utf8mb4_0900_bin" or "utf8mb4_nopad_bin"),
     };
 
     private async Task<int> ExecuteAsync(string sql, CancellationToken cancellation)

@@ -14,6 +14,9 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
     /// <summary>Values are refused instead of cut, a 0 stays a 0, and a backslash escapes.</summary>
     public const string Mode = "STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION";
 
+    /// <summary>The error of a subquery with several rows, since an expression has no other way to fail.</summary>
+    public const int OtherKey = 1242;
+
     /// <summary>Far below the least default of max_allowed_packet, 4 MiB, even at three bytes a character.</summary>
     private const int StatementChars = 512 * 1024;
     private const int DeletesAtOnce = 500;
@@ -90,6 +93,10 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
     public override string AsText(Column column) => column.Kind == LogicalKind.Bytes ? $"HEX({Quote(column.Name)})"
         : $"CONVERT({Quote(column.Name)} USING utf8mb4)";
 
+    public override string SameKey(Column column, string stored, string given) =>
+        !column.ComparesLoosely ? $"{stored} = {given}"
+        : $"{stored} = {given} AND {SameText(stored, column.Logical.IsPadded ? $"RTRIM({given})" : given)}";
+
     /// <summary>The requests for a step, each of one or several statements.</summary>
     public IEnumerable<string> Statements(Step step)
     {
@@ -100,7 +107,8 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
         {
             Operation.Insert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ")"),
             Operation.Upsert => Joined(step.Rows, insert + "VALUES (", Values, "),(", ") ON DUPLICATE KEY UPDATE "
-                + string.Join(", ", step.Assigned.DefaultIfEmpty(0).Select(i => $"{Name(i)} = VALUES({Name(i)})"))),
+                + string.Join(", ", step.Keys.Where(i => step.Columns[i].ComparesLoosely).Select(i => KeyCheck(Name(i)))
+                    .Concat(step.Assigned.DefaultIfEmpty(0).Select(i => $"{Name(i)} = VALUES({Name(i)})")))),
             Operation.InsertMissing =>
                 Joined(step.Rows, "", (sql, row) => Values(sql.Append(insert).Append("SELECT "), row)
                 .Append($" FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM {table} WHERE {HasKey(row)})"), ";", ""),
@@ -157,6 +165,14 @@ internal sealed class MySqlDialect(bool isMariaDb) : SqlDialect
             || (text.Length > 0 && text.All(char.IsAsciiDigit));
         return isOther && !to.Label.Contains($"'{label}'", StringComparison.Ordinal) ? Loss.Guess : Loss.None;
     }
+
+    private static string SameText(string one, string other) =>
+        $"CAST(CONVERT({one} USING utf8mb4) AS BINARY) = CAST(CONVERT({other} USING utf8mb4) AS BINARY)";
+
+    /// <summary>An assignment that fails with <see cref="OtherKey"/> if the row has a key that only compares as equal.
+    /// </summary>
+    private static string KeyCheck(string key) =>
+        $"{key} = IF({SameText(key, $"VALUES({key})")}, {key}, (SELECT NULL UNION ALL SELECT NULL))";
 
     /// <summary>The largest unsigned numbers do not fit 64 bits with a sign, so they count as decimals.</summary>
     private static DataType Integer(string name, int bits) =>

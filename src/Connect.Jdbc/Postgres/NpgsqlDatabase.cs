@@ -51,7 +51,11 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
     {
         PostgresException e => new Failure(KindOf(e), $"{e.MessageText} ({e.SqlState})",
             e.ColumnName ?? (CopyColumn().Match(e.Where ?? "") is { Success: true } at ? at.Groups[1].Value : null))
-        { ViolatesNotNull = e.SqlState == "23502" },
+        {
+            ViolatesNotNull = e.SqlState == "23502",
+            ViolatesForeignKey = e.SqlState is "23503" or "23001",
+            ViolatesUniqueKey = e.SqlState == "23505",
+        },
         NpgsqlException { InnerException: PostgresException inner } => Classify(inner),
         NpgsqlException { InnerException: AggregateException { InnerExceptions: [var first, ..] } } => Classify(first)
             ?? new Failure(FailureKind.Transient, first.Message),

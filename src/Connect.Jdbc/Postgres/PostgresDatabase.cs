@@ -21,9 +21,12 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
 
     public override SqlDialect Dialect => _dialect;
 
+    public override string ReactionsRemedy => "add options=-c%20session_replication_role=replica to connection.url, "
+        + "which turns off foreign keys and triggers for the sink";
+
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
-        var table = $"to_regclass({Dialect.Literal(Dialect.Quote(name))})";
+        var table = OidOf(name);
         var version = await VersionAsync(name, cancellation);
         var columns = await QueryAsync($"""
             WITH RECURSIVE c AS (
@@ -34,7 +37,9 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             SELECT attname, format_type(type, -1), typname, typtype, format_type(type, mod),
               scale(0::money::numeric), atttypid <> type, attgenerated <> '', attidentity = 'a',
               (SELECT collnamespace::regnamespace || '.' || quote_ident(collname) FROM pg_collation
-                WHERE oid = attcollation AND oid <> typcollation)
+                WHERE oid = attcollation AND oid <> typcollation),
+              typname = 'citext'
+                OR EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic)
             FROM c JOIN pg_type t ON t.oid = c.type WHERE typtype <> 'd' ORDER BY attnum
             """, cancellation);
         if (columns.Count == 0)
@@ -71,7 +76,9 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             : $"ALTER TABLE {Dialect.Quote(table)} ALTER COLUMN {Dialect.Quote(column.Name)} TYPE {type}"
                 + (column.Collation is { } collation ? $" COLLATE {collation}" : ""));
 
-    public override bool CanUpsert(Table table, IReadOnlyList<string> keys) => table.IsUniqueKey(keys);
+    /// <summary>ON CONFLICT would update the row of another key that compares as equal.</summary>
+    public override bool CanUpsert(Table table, IReadOnlyList<string> keys) =>
+        table.IsUniqueKey(keys) && !table.Columns.Any(column => column.ComparesLoosely && keys.Contains(column.Name));
 
     public override async Task<bool> MayCreateAsync(TableName name, CancellationToken cancellation) => await QueryAsync(
         "SELECT has_schema_privilege(oid, 'CREATE') FROM pg_namespace WHERE nspname = "
@@ -80,9 +87,29 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     public override async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellation) =>
         await QueryAsync("SHOW transaction_read_only", cancellation) is [["on"]] ? [ReadOnly()] : [];
 
-    protected override string VersionQuery(TableName name) =>
-        "SELECT md5(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum)) FROM pg_attribute "
-        + $"WHERE attrelid = to_regclass({Dialect.Literal(Dialect.Quote(name))}) AND attnum > 0 AND NOT attisdropped";
+    /// <summary>Foreign keys are triggers too, on both of their tables.</summary>
+    protected override string VersionQuery(TableName name) => $"""
+        SELECT md5(concat(string_agg(concat_ws(' ', attname, atttypid, atttypmod), ',' ORDER BY attnum),
+          ARRAY(SELECT oid || tgenabled::text FROM pg_trigger WHERE tgrelid = {OidOf(name)} ORDER BY 1),
+          ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {OidOf(name)} AND indisunique ORDER BY 1)))
+        FROM pg_attribute WHERE attrelid = {OidOf(name)} AND attnum > 0 AND NOT attisdropped
+        """;
+
+    protected override IEnumerable<string> ReactionQueries(TableName? name)
+    {
+        var schema = Settings.Driver.DefaultSchema is { } given ? Dialect.Literal(given) : "current_schema()";
+        var tables = name is { } one
+            ? $"SELECT {OidOf(one)} UNION SELECT relid FROM pg_partition_tree({OidOf(one)})"
+            : $"SELECT r.oid FROM pg_class r JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = {schema}";
+        yield return $"""
+            SELECT DISTINCT CASE WHEN c.oid IS NULL THEN 'trigger' ELSE 'foreign key' END, coalesce(conname, tgname),
+              coalesce(conrelid, tgrelid)::regclass::text, c.oid IS NULL OR conrelid = confrelid
+            FROM pg_trigger LEFT JOIN pg_constraint c ON c.oid = tgconstraint AND contype = 'f'
+            WHERE tgrelid IN ({tables}) AND (c.oid IS NOT NULL OR NOT tgisinternal) AND tgenabled::text IN
+              ('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END)
+            ORDER BY 3, 2
+            """;
+    }
 
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
@@ -130,6 +157,8 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
         }
     }
 
+    private string OidOf(TableName name) => $"to_regclass({Dialect.Literal(Dialect.Quote(name))})";
+
     /// <summary>The text of money depends on lc_monetary, so it is sent as a number, and never by COPY.</summary>
     private Column ColumnOf(string?[] row)
     {
@@ -147,6 +176,7 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             IsComputed = row[7] == "t",
             IsIdentity = row[8] == "t",
             Collation = row[9],
+            ComparesLoosely = row[10] == "t",
         };
     }
 

@@ -73,6 +73,9 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
 
     public override string AsText(Column column) => $"{Quote(column.Name)}::text";
 
+    public override string SameKey(Column column, string stored, string given) => $"{stored} = {given}"
+        + (column.ComparesLoosely ? $" AND {stored}::text COLLATE \"C\" = {given}::text" : "");
+
     /// <summary>The statement for a step whose columns are the parameters, each an array of text.</summary>
     public string Statement(Step step)
     {
@@ -84,7 +87,7 @@ internal sealed class PostgresDialect(IReadOnlyDictionary<string, string> extens
         string Name(int i) => Quote(columns[i].Name);
         var rows = $"unnest({string.Join(", ", indexes.Select(i => $"${i + 1}"))}) "
             + $"AS s({string.Join(", ", indexes.Select(i => $"c{i}"))})";
-        var matches = string.Join(" AND ", step.Keys.Select(i => $"t.{Name(i)} = {Given(i)}"));
+        var matches = string.Join(" AND ", step.Keys.Select(i => SameKey(columns[i], $"t.{Name(i)}", Given(i))));
         var insert = $"INSERT INTO {table} ({Quote(columns)}) OVERRIDING SYSTEM VALUE "
             + $"SELECT {string.Join(", ", indexes.Select(Given))} FROM {rows}";
         return step.Operation switch

@@ -32,6 +32,10 @@ internal sealed record Failure(FailureKind Kind, string Message, string? Column 
 {
     /// <summary>Whether the column is NOT NULL and got no value.</summary>
     public bool ViolatesNotNull { get; init; }
+
+    public bool ViolatesForeignKey { get; init; }
+
+    public bool ViolatesUniqueKey { get; init; }
 }
 
 /// <summary>
@@ -48,6 +52,13 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// <summary>Valid once the session is open.</summary>
     public abstract SqlDialect Dialect { get; }
 
+    /// <summary>Whether names of tables that differ only in case mean the same table, although they are quoted.
+    /// </summary>
+    public bool IgnoresCaseOfTables { get; protected set; }
+
+    /// <summary>How to keep foreign keys and triggers from acting on the sink's writes.</summary>
+    public virtual string ReactionsRemedy => "disable the target's foreign keys and triggers";
+
     private string Place => $"{Dialect.Product} at {settings.Url}";
 
     public Task OpenAsync(CancellationToken cancellation) => GuardAsync(async () =>
@@ -62,6 +73,16 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     /// <summary>Reads a table from the catalog; null if it does not exist.</summary>
     public abstract Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation);
+
+    /// <summary>Reads the foreign keys and triggers of a table, or with null those of the default schema.</summary>
+    public async Task<List<Reaction>> ReactionsAsync(TableName? name, CancellationToken cancellation)
+    {
+        var found = new List<Reaction>();
+        foreach (var query in ReactionQueries(name))
+            found.AddRange((await QueryAsync(query, cancellation))
+                .Select(row => new Reaction($"{row[0]} {row[1]} of {row[2]}", row[3] is "t" or "1")));
+        return found;
+    }
 
     /// <summary>Reads what <see cref="Table.Version"/> is now.</summary>
     public async Task<string> VersionAsync(TableName name, CancellationToken cancellation) =>
@@ -106,6 +127,9 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     /// <summary>A query whose result changes with the names and types of a table's columns.</summary>
     protected abstract string VersionQuery(TableName name);
+
+    /// <summary>Queries for the kind, name, table and <see cref="Reaction.SeesEachRow"/> of reactions.</summary>
+    protected virtual IEnumerable<string> ReactionQueries(TableName? name) => [];
 
     protected static string VersionOf(List<string?[]> rows) => string.Join('\0', rows.SelectMany(row => row));
 
@@ -155,7 +179,7 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
                 FailureKind.Poison when steps is { Count: > 0 } => new SinkRecordException(
                     $"{Dialect.Product} refuses the row: {message}", FieldOf(failure.Column, steps), cause: e)
                 {
-                    Remedy = failure.ViolatesNotNull ? NotNullRemedy(failure.Column, steps[^1].Table) : null,
+                    Remedy = RemedyFor(failure, steps[^1].Table),
                 },
                 FailureKind.Login => new ConnectorException($"cannot log in to {Place}: {message}",
                     "check the user, the password, and the database and TLS parameters in connection.url", e),
@@ -167,6 +191,16 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
             };
         }
     }
+
+    private string? RemedyFor(Failure failure, Table table) => failure switch
+    {
+        { ViolatesNotNull: true } => NotNullRemedy(failure.Column, table),
+        { ViolatesForeignKey: true } =>
+            $"topics have no common order, so a row may arrive before the row that it refers to: {ReactionsRemedy},",
+        { ViolatesUniqueKey: true } when settings.IsKeyed => "give the table the source's primary key with a "
+            + "collation that tells its keys apart. After a reset of the offsets, drop its other unique indexes,",
+        _ => null,
+    };
 
     private string? NotNullRemedy(string? name, Table table) =>
         table.Columns.FirstOrDefault(column => column.Name == name) is { } found

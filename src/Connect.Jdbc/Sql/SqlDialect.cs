@@ -67,7 +67,7 @@ internal abstract partial class SqlDialect
     /// </summary>
     public abstract string AsText(Column column);
 
-    /// <summary>A condition that a key column equals an expression.</summary>
+    /// <summary>A condition that a key column equals an expression exactly, whatever its collation.</summary>
     public virtual string SameKey(Column column, string stored, string given) => $"{stored} = {given}";
 
     /// <summary>The condition for the row of a record's key.</summary>

@@ -3,14 +3,22 @@ using Millrace.Connect.Jdbc.Values;
 
 namespace Millrace.Connect.Jdbc.Sql;
 
+/// <summary>A foreign key from or to a table, or a trigger, that is in effect for the sink's session.</summary>
+/// <param name="Name">Its kind, name and table, for messages.</param>
+/// <param name="SeesEachRow">Whether it also depends on the order within a statement: it is a trigger, or refers to
+/// its own table.</param>
+internal sealed record Reaction(string Name, bool SeesEachRow);
+
 /// <summary>A target table, as the database's catalog described it.</summary>
 internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)
 {
-    /// <summary>Changes with the names and types of the columns.</summary>
+    /// <summary>Changes with the names and types of the columns, and with the keys.</summary>
     public required string Version { get; init; }
 
     /// <summary>The column names of each unique index that an upsert can use.</summary>
     public IReadOnlyList<string[]> UniqueKeys { get; init; } = [];
+
+    public IReadOnlyList<Reaction> Reactions { get; init; } = [];
 
     /// <summary>Those of SELECT, INSERT, UPDATE and DELETE that the user is known to lack.</summary>
     public IReadOnlyList<string> Denied { get; init; } = [];

@@ -61,6 +61,17 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
         FROM sys.columns WHERE object_id = OBJECT_ID({Dialect.Literal(Dialect.Quote(name))}) ORDER BY column_id
         """;
 
+    protected override IEnumerable<string> ReactionQueries(TableName? name)
+    {
+        string Is(string column) => name is { } one ? $"{column} = OBJECT_ID({Dialect.Literal(Dialect.Quote(one))})"
+            : $"OBJECT_SCHEMA_NAME({column}) = SCHEMA_NAME()";
+        yield return "SELECT 'foreign key', name, OBJECT_NAME(parent_object_id), "
+            + "CASE WHEN parent_object_id = referenced_object_id THEN 1 ELSE 0 END FROM sys.foreign_keys "
+            + $"WHERE is_disabled = 0 AND ({Is("parent_object_id")} OR {Is("referenced_object_id")})";
+        yield return "SELECT 'trigger', name, OBJECT_NAME(parent_id), 1 FROM sys.triggers "
+            + $"WHERE is_disabled = 0 AND {Is("parent_id")}";
+    }
+
     protected override Task ConnectAsync(CancellationToken cancellation) => SendAsync(new DriverRequest(
         Settings.Driver.ConnectionString, "SET XACT_ABORT, NOCOUNT, ANSI_WARNINGS ON; SET LOCK_TIMEOUT 60000;"),
             cancellation);

@@ -86,10 +86,14 @@ internal sealed partial class SqlServerDialect(bool insertsIdentities) : SqlDial
         : $"CONVERT(nvarchar(max), {Quote(column.Name)}) COLLATE DATABASE_DEFAULT";
 
     /// <summary>
-    /// Equality ignores trailing spaces. With the lengths, such a key is refused and overwrites no row.
+    /// Equality ignores trailing spaces. With the lengths and a binary collation, a key that only compares as equal is
+    /// refused and overwrites no row.
     /// </summary>
     public override string SameKey(Column column, string stored, string given) => $"{stored} = {given}"
-        + (column.Type is "varchar" or "nvarchar" ? $" AND LEN({stored} + N'.') = LEN({given} + N'.')" : "");
+        + (column.Type is "varchar" or "nvarchar" ? $" AND LEN({stored} + N'.') = LEN({given} + N'.')" : "")
+        + (column.Collation?.Contains("_BIN", StringComparison.Ordinal) != false ? ""
+            : $" AND CONVERT(nvarchar(max), {stored}) COLLATE Latin1_General_100_BIN2 "
+                + $"= CONVERT(nvarchar(max), {given})");
 
     public override string DropNotNull(TableName table, Column column) =>
         $"ALTER TABLE {Quote(table)} ALTER COLUMN {Quote(column.Name)} {column.Declared} NULL";

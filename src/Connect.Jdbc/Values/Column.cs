@@ -21,5 +21,8 @@ internal sealed record Column(string Name, string Type, DataType Logical)
     /// <summary>The type means more than its limits, as a domain does, so a wider one must not replace it.</summary>
     public bool KeepsType { get; init; }
 
+    /// <summary>Texts that differ, as in case or in trailing spaces, can be equal in this column.</summary>
+    public bool ComparesLoosely { get; init; }
+
     public string? Collation { get; init; }
 }

@@ -9,7 +9,8 @@ namespace Millrace.Connect.Jdbc.Writing;
 
 /// <summary>
 /// Turns a batch into as few steps as possible that have the effect of its records in order. If the regrouping
-/// violates a constraint, the runtime halves the batch, which at worst leads back to the records' own order.
+/// violates a unique index, the runtime halves the batch, which at worst leads back to the records' own order. Tables
+/// with foreign keys or triggers get that order from the start, because a cascade or a trigger violates nothing.
 /// </summary>
 internal sealed class BatchPlanner(Database database, Tables tables, Action<Notice> log)
 {
@@ -46,8 +47,9 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
         var (last, changes) = (default(Table), new List<Change>());
         _unchanged.BeginBatch();
         Used.Clear();
-        foreach (var record in records)
+        for (var place = 0; place < records.Count; place++)
         {
+            var record = records[place];
             var applied = OperationOf(_settings, record);
             if (applied is null)
                 ReportSkipped(record);
@@ -58,18 +60,31 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
             var operation = applied ?? Operation.Delete;
             if (await tables.BindAsync(record, operation, cancellation) is not { } layout)
                 continue;
+            if (_settings.Keys == KeyMode.RecordValue && record.IsOfDeletedRow
+                && applied is not (null or Operation.Insert))
+                Fillers.RefuseAsKey(record, layout.Keys.Select(key => key.Name));
             if (!ReferenceEquals(layout.Table, last) && !byTable.TryGetValue(layout.Table.Name, out changes))
                 byTable[layout.Table.Name] = changes = [];
             if (!ReferenceEquals(layout.Table, last))
                 Used.Add(last = layout.Table);
-            changes.Add(new Change(operation, new Row(record, layout), IsSkipped: applied is null));
+            changes.Add(new Change(operation, new Row(record, layout), place, IsSkipped: applied is null));
         }
         if (!Used.All(tables.IsLatest))
             return await PlanAsync(records, cancellation); // a later record has changed the table of an earlier one
         var steps = new List<Step>();
+        var ordered = new List<Change>();
         foreach (var run in byTable.Values.SelectMany(Runs))
-            AddSteps(run[0].Operation is Operation.Insert or Operation.Truncate ? run
-                : await LatestAsync(run, cancellation), steps);
+        {
+            var keepsOrder = run[0].Row.Layout.Table.Reactions.Count > 0;
+            var completed = run[0].Operation is Operation.Insert or Operation.Truncate ? run
+                : await CompleteAsync(run, keepsOrder, cancellation);
+            if (keepsOrder)
+                ordered.AddRange(completed);
+            else
+                AddSteps(completed, steps);
+        }
+        foreach (var run in OrderedChanges.Runs(ordered))
+            AddSteps(run, steps);
         return steps;
     }
 
@@ -95,11 +110,12 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     }
 
     /// <summary>
-    /// The last change of each key, with unchanged TOAST values filled in from the earlier ones. A delete before it
-    /// stays, because a row that is created again must not inherit columns that its record does not have.
+    /// Fills in unchanged TOAST values from earlier changes, and returns all changes or the last of each key. A delete
+    /// before that stays, because a row that is created again must not inherit columns that its record does not have.
     /// </summary>
-    private async Task<List<Change>> LatestAsync(List<Change> changes, CancellationToken cancellation)
+    private async Task<List<Change>> CompleteAsync(List<Change> changes, bool keepsAll, CancellationToken cancellation)
     {
+        List<Change>? all = keepsAll ? [] : null;
         var (writes, deletes) = (new Dictionary<Value, Change>(changes.Count), new Dictionary<Value, Change>());
         foreach (var change in changes)
         {
@@ -114,19 +130,21 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
                     continue;
                 writes.Remove(key);
                 deletes.TryAdd(key, change);
+                all?.Add(change);
                 continue;
             }
             var row = _unchanged.Complete(change.Row);
             if (row.Kept is null && writes.TryGetValue(key, out var last))
                 row = new Row(row.Record.After(last.Row.Record), layout) { Kept = last.Row.Kept };
             writes[key] = change with { Row = row };
+            all?.Add(writes[key]);
         }
         var partial = writes.Where(
             write => write.Value.Operation == Operation.Upsert && write.Value.Row.FirstUnknown >= 0).ToList();
         foreach (var (_, change) in partial.Where(write => deletes.ContainsKey(write.Key)))
             throw UnchangedValues.Refusal(change.Row);
         await _unchanged.RequireAsync(partial.Select(write => write.Value.Row), cancellation);
-        return [.. deletes.Values, .. writes.Values];
+        return all ?? [.. deletes.Values, .. writes.Values];
     }
 
     /// <summary>Groups changes by operation and columns. Deletes come first.</summary>
@@ -134,7 +152,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     {
         var groups = new OrderedDictionary<(Operation, string), Step>();
         var (recent, checkedLayout, canUpsert) = (default(Step), default(Layout), false);
-        foreach (var (operation, row, _) in changes)
+        foreach (var (operation, row, _, _) in changes)
         {
             if (operation is not (Operation.Upsert or Operation.Update))
             {
@@ -175,6 +193,4 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
         var kind = record.Kind == ChangeKind.Delete ? "delete" : "truncate";
         log($"Skipped a {kind} at {record.Id.As("record")}, and will skip all others, because {kind}.enabled is false");
     }
-
-    private readonly record struct Change(Operation Operation, Row Row, bool IsSkipped);
 }

@@ -8,6 +8,8 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// </summary>
 internal static class JdbcPreflight
 {
+    private const int MaxNamed = 10;
+
     public static async Task<IReadOnlyList<Finding>> RunAsync(Database database, CancellationToken cancellation)
     {
         var (settings, tables) = (database.Settings, new Tables(database, _ => { }, mayChange: false));
@@ -22,9 +24,12 @@ internal static class JdbcPreflight
                 new Finding("offsets_table", $"the user may not create table {tables.OffsetsName}, which keeps "
                 + "the offsets", $"{new OffsetTable(database, tables).CreateStatement()}; and GRANT SELECT, INSERT, "
                 + "UPDATE on it"));
-        foreach (var name in (settings.Names.UsesSource ? [] : settings.KnownTopics)
-            .Select(topic => tables.NameOf(topic, null)).Distinct())
+        var names = (settings.Names.UsesSource ? [] : settings.KnownTopics)
+            .Select(topic => tables.NameOf(topic, null)).Distinct().ToList();
+        var reactions = names is [] ? await database.ReactionsAsync(null, cancellation) : [];
+        foreach (var name in names)
         {
+            reactions.AddRange(await database.ReactionsAsync(name, cancellation));
             if (await database.DescribeAsync(name, cancellation) is { } table)
                 findings.AddRange(Check(database, table));
             else if (!settings.CreatesTables)
@@ -35,6 +40,11 @@ internal static class JdbcPreflight
                     new Finding("table_missing", $"table {name} does not exist, and the user may not create it",
                     "create it, or create its schema and grant the user the right to create tables there"));
         }
+        if (reactions.ConvertAll(reaction => reaction.Name).Distinct().ToList() is [_, ..] found)
+            findings.Add(Hint("foreign_keys_and_triggers", $"the target has {string.Join(", ", found.Take(MaxNamed))}"
+                + (found.Count > MaxNamed ? $" and {found.Count - MaxNamed} more" : "")
+                + ". Topics have no common order, so a foreign key can refuse a row, and cascades and triggers can "
+                + "change what the sink writes", database.ReactionsRemedy));
         if (settings.IsKeyed && settings.Keys != KeyMode.RecordKey)
             findings.Add(Hint("key_order", "a row's changes are in order only if they are in one partition, and the "
                 + "primary key may differ from the record's key", "key the topic by the table's primary key"));

@@ -2,6 +2,7 @@ using Millrace.Client;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Writing;
 
@@ -29,6 +30,16 @@ internal sealed class JdbcTask : ISinkTask
 
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation) =>
         _offsets is null ? [] : await _offsets.ClaimAsync(_partitions, cancellation);
+
+    public SinkTargetName TargetOf(string topic, Struct? source)
+    {
+        var table = $"{_tables.NameOf(topic, source)}";
+        var given = $"{_database.Settings.Names.Given(topic, source)}";
+        return new(_database.IgnoresCaseOfTables ? table.ToLowerInvariant() : table, given)
+        {
+            AppliesTruncates = _database.Settings.Truncates,
+        };
+    }
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {

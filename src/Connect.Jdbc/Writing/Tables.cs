@@ -107,7 +107,9 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
         var name = shape.Table;
         if (!database.Dialect.Fits(name.Name) || (name.Schema is { } schema && !database.Dialect.Fits(schema))
             || name.Name.Equals(OffsetsName.Name, StringComparison.OrdinalIgnoreCase))
-            throw new SinkRecordException($"'{name}' cannot be the name of a target table", record: record);
+            throw new SinkRecordException($"'{name}' cannot be the name of a target table: it is that of "
+                + $"offsets.table, has a forbidden character, or is too long for {database.Dialect.Product} (63 bytes "
+                + "in PostgreSQL, 64 characters in MySQL)", record: record);
         ReportPartialKey(record);
         var fields = shape.Operation switch
         {
@@ -205,7 +207,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             return null;
         if (!IsLatest(table))
             _layouts.Clear();
-        return _tables[name] = table;
+        return _tables[name] = table with { Reactions = await database.ReactionsAsync(name, cancellation) };
     }
 
     private Column? Find(Table table, string name) => table.Columns.FirstOrDefault(column => column.Name == name)

@@ -47,6 +47,9 @@ public interface ISink
     /// <summary>Whether the sink reads the documents of MongoDB's events, which are text and not rows.</summary>
     bool TakesDocumentEvents(ConnectorConfig config) => false;
 
+    /// <summary>Whether a flattened row with __deleted removes its row, unless flattened.deletes decides.</summary>
+    bool DeletesFlaggedRows(ConnectorConfig config) => true;
+
     /// <summary>Whether an upsert leaves the target's fields that its row lacks as they are.</summary>
     bool KeepsAbsentFields => false;
 

@@ -1,4 +1,5 @@
 using Millrace.Client;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Sinks;
 
@@ -15,6 +16,14 @@ public interface ISinkTask : IAsyncDisposable
     /// </summary>
     Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyDictionary<TopicPartition, long>>(new Dictionary<TopicPartition, long>());
+
+    /// <summary>
+    /// Names where the records of a topic are written, so that the runtime can protect a table that topics share. Null
+    /// if the target has no tables.
+    /// </summary>
+    /// <param name="topic">The topic after transforms.</param>
+    /// <param name="source">The source block of a change event.</param>
+    SinkTargetName? TargetOf(string topic, Struct? source) => null;
 
     /// <summary>Writes a batch. It is durable on return, unless <see cref="FlushAsync"/> says otherwise.</summary>
     /// <exception cref="SinkRecordException">

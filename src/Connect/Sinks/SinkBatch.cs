@@ -26,6 +26,12 @@ public sealed class SinkBatch(
     public bool IsReplay { get; init; }
 
     /// <summary>
+    /// A sink with versions adds each record that the target has ignored, with the version that the target has. The
+    /// runtime stops the task unless a later record has that version.
+    /// </summary>
+    public IList<(SinkRecord Record, long Version)> Conflicts { get; } = [];
+
+    /// <summary>
     /// Rejects one record while the write continues. Returns once its dead letter is durable. If the connector
     /// tolerates no errors it throws, and the sink must let that pass.
     /// </summary>

@@ -55,6 +55,7 @@ public sealed record SinkRecord
             ChangeOperation.Control => ChangeKind.Skip,
             _ => ChangeKind.Upsert,
         };
+        IsOfDeletedRow = Kind == ChangeKind.Delete;
         Operation = change.Code;
         Source = change.Source;
         Before = change.Before;
@@ -96,7 +97,10 @@ public sealed record SinkRecord
     /// <summary>The bytes as they are in the topic.</summary>
     public ReadRecord Raw { get; }
 
-    public ChangeKind Kind { get; }
+    public ChangeKind Kind { get; init; }
+
+    /// <summary>Whether the source has deleted the row, even if the target keeps it with __deleted.</summary>
+    public bool IsOfDeletedRow { get; }
 
     /// <summary>Debezium's op: c, r, u, d, t or m; null if the value is no envelope.</summary>
     public string? Operation { get; }

@@ -36,7 +36,7 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
     public List<ContractRow> Deletes { get; } = [];
 
     /// <summary>The offset after the last acknowledged record, by partition.</summary>
-    public long[] Ends { get; } = new long[partitions];
+    public long[] Ends { get; private set; } = new long[partitions];
 
     public ContractRow NewRow(string id, string? text, string? body) =>
         new(id, ++_seq, text, body, text, HasExtra ? long.MaxValue - _seq % 1000 : null);
@@ -72,7 +72,7 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
     /// <summary>Creates a row in every partition, so that a sink that reaches the ends has run since now.</summary>
     public void Touch()
     {
-        var missing = Enumerable.Range(0, partitions).ToHashSet();
+        var missing = Enumerable.Range(0, Ends.Length).ToHashSet();
         while (missing.Count > 0)
         {
             var row = NewRow($"last-{_seq}", "last", null);
@@ -81,6 +81,9 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
         }
     }
 
+    /// <summary>Spreads the keys over one more partition from now on.</summary>
+    public void Grow() => Ends = [.. Ends, 0];
+
     public async Task FlushAsync()
     {
         foreach (var sent in await Task.WhenAll(_pending))
@@ -88,7 +91,7 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
         _pending.Clear();
     }
 
-    private int PartitionOf(string? id) => (id ?? "").Sum(c => c) % partitions;
+    private int PartitionOf(string? id) => (id ?? "").Sum(c => c) % Ends.Length;
 
     private Task<DeliveryResult<byte[]?, byte[]?>> Send(string? id, byte[]? value)
     {

@@ -54,8 +54,11 @@ public abstract class SinkContract(Servers servers)
         await FaultRun.Each(Math.Max(1, round / 10), r => FreezeAsync(scene, orders, r));
         await PoisonAsync(scene, orders);
         await ReplayAsync(scene);
-        if (target.Delivery == Delivery.Keyed)
-            await VerifyAsync(scene, orders);
+        if (target.Delivery != Delivery.Keyed)
+            return;
+        await VerifyAsync(scene, orders);
+        await MoveKeysAsync(scene, orders);
+        await ShareTargetAsync(scene, orders, notes);
     }
 
     /// <summary>
@@ -175,6 +178,38 @@ public abstract class SinkContract(Servers servers)
         var (code, output) = await scene.VerifyAsync();
         Assert.True(code == 1 && output.Contains("toast", StringComparison.Ordinal),
             $"verify ended with {code} for a target that lacks the row 'toast': {output}");
+    }
+
+    /// <summary>Each key gets an unread record in its old partition, and then one in its new partition.</summary>
+    private static async Task MoveKeysAsync(SinkScene scene, ChangeTopic topic)
+    {
+        await scene.StopAsync();
+        foreach (var id in topic.Table.Keys.ToList())
+            topic.Upsert(topic.NewRow(id, "second", null));
+        await scene.AddPartitionAsync(topic);
+        foreach (var id in topic.Table.Keys.ToList())
+            topic.Upsert(topic.NewRow(id, "third", null));
+        await topic.FlushAsync();
+        await scene.SendAsync(HttpMethod.Put, "/resume");
+        for (var epoch = 1; epoch <= 2 && scene.Target.UsesVersions; epoch++)
+        {
+            await scene.FailureAsync($"set version.epoch={epoch}");
+            await scene.ConfigureAsync(("version.epoch", $"{epoch}"));
+        }
+        await CheckAsync(scene, "a new partition");
+    }
+
+    private static async Task ShareTargetAsync(SinkScene scene, ChangeTopic kept, ChangeTopic truncated)
+    {
+        await scene.StopAsync();
+        await scene.ConfigureAsync(("errors.tolerance", "none"), ("transforms", "one"),
+            ("transforms.one.type", "RegexRouter"), ("transforms.one.regex", ".*"),
+            ("transforms.one.replacement", kept.Name));
+        truncated.Truncate();
+        await truncated.FlushAsync();
+        await scene.SendAsync(HttpMethod.Put, "/resume");
+        await scene.FailureAsync($"also has the rows of topic {kept.Name}");
+        Assert.Empty(TargetComparison.Differences(kept, scene.Target, await scene.Target.ReadAsync(kept.Name)));
     }
 
     private static async Task CheckAsync(SinkScene scene, string step)

@@ -53,6 +53,17 @@ internal sealed class SinkScene : IAsyncDisposable
         return Topics[^1];
     }
 
+    public async Task AddPartitionAsync(ChangeTopic topic)
+    {
+        await topic.FlushAsync();
+        topic.Grow();
+        await _admin.CreatePartitionsAsync([new() { Topic = topic.Name, IncreaseTo = topic.Ends.Length }]);
+        await Poll.Until(
+            () => _admin.GetMetadata(topic.Name, TimeSpan.FromMinutes(1)).Topics[0].Partitions.Count
+                == topic.Ends.Length,
+            () => $"the producer does not see the new partition of {topic.Name}");
+    }
+
     /// <summary>Starts a worker and creates the connector for the topics.</summary>
     public async Task StartAsync(params (string Key, string Value)[] more)
     {
@@ -116,11 +127,13 @@ internal sealed class SinkScene : IAsyncDisposable
     }
 
     /// <summary>Waits for a task to fail, and returns its trace.</summary>
-    public async Task<string> FailureAsync()
+    /// <param name="part">A text that the trace must have.</param>
+    public async Task<string> FailureAsync(string part = "")
     {
         string? trace = null;
-        await StatusAsync("no task fails", status => (trace = (string?)status["tasks"]!.AsArray()
-            .FirstOrDefault(task => (string?)task!["state"] == "FAILED")?["trace"]) is not null);
+        await StatusAsync($"no task fails with '{part}'", status => (trace = (string?)status["tasks"]!.AsArray()
+            .FirstOrDefault(task => (string?)task!["state"] == "FAILED"
+                && ((string)task["trace"]!).Contains(part, StringComparison.Ordinal))?["trace"]) is not null);
         return trace!;
     }
 

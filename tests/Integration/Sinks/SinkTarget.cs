@@ -30,6 +30,9 @@ public abstract class SinkTarget : IAsyncDisposable
     /// <summary>False for a sink that passes bytes on, so that a value that is not JSON is no poison to it.</summary>
     public virtual bool ParsesValues => true;
 
+    /// <summary>Whether the target compares versions, so that more partitions need a new version.epoch.</summary>
+    public virtual bool UsesVersions => false;
+
     /// <summary>The name of the field that has <see cref="ContractRow.Odd"/>.</summary>
     public virtual string OddField => "o\"d'd`];-- @p $x\\ é";
 

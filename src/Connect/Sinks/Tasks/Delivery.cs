@@ -17,6 +17,11 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
     /// <summary>Runs before each write, and throws if the task may no longer write.</summary>
     public Func<Task>? Confirm { get; init; }
 
+    /// <summary>Runs before each write, and may refuse a record as the target does.</summary>
+    public required Func<SinkBatch, Task> Check { get; init; }
+
+    public required VersionConflicts Conflicts { get; init; }
+
     /// <summary>Receives the number of records that each write has delivered.</summary>
     public Action<int>? Written { get; init; }
 
@@ -83,15 +88,17 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         {
             IsReplay = next is null,
         };
-        await (Confirm?.Invoke() ?? Task.CompletedTask);
         try
         {
+            await Check(batch);
+            await (Confirm?.Invoke() ?? Task.CompletedTask);
             await task.WriteAsync(batch, cancellation);
         }
         catch (Exception refusal) when (records.Count > 0 && RecordFailure.IsOfRecord(refusal))
         {
             return refusal;
         }
+        await Conflicts.CheckAsync(batch, cancellation);
         foreach (var range in ranges)
             next![range.Partition] = range.To;
         Written?.Invoke(records.Count - rejected);

@@ -16,6 +16,7 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
     private const int MaxBytes = 32 << 20;
     private readonly SinkPipeline _pipeline = new(context.Config, context.Log, sink);
     private readonly DeadLetterLog _letters = new(router, context.Config, deadLetterTopic);
+    private readonly RowGuards _guards = new(sink, context, router);
     private long _total;
     private long _superseded;
     private long _failed;
@@ -53,11 +54,14 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
             IsReplay = true,
             Counted = count => Interlocked.Add(ref _failed, count),
         };
+        var topics = await new Subscription(router, context.Config).ReadAsync(cancellation);
         await using (var task = await sink.OpenAsync(context, cancellation))
         {
             var delivery = new Delivery(task, context.Config.String("connector.class"), null,
                 failures => letters.RejectAsync(failures, cancellation))
             {
+                Check = batch => _guards.CheckAsync(task, topics, batch, cancellation),
+                Conflicts = new VersionConflicts(router),
                 Tolerates = true,
             };
             foreach (var batch in items.Chunk(context.Config.Int("batch.size")))

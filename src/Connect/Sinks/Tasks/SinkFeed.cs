@@ -33,24 +33,17 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
     /// <summary>
     /// Reads until cancelled. A failure is thrown by <see cref="NextAsync"/>, after the earlier records.
     /// </summary>
-    public async Task RunAsync(Dictionary<TopicPartition, long> positions, CancellationToken cancellation)
+    /// <param name="positions">Where each partition starts.</param>
+    /// <param name="stages">The offsets up to which some partitions are read first, one stage after another.</param>
+    /// <param name="cancellation">Ends the reading.</param>
+    public async Task RunAsync(Dictionary<TopicPartition, long> positions,
+        IAsyncEnumerable<Dictionary<TopicPartition, long>>? stages, CancellationToken cancellation)
     {
         try
         {
-            using var fetches = new PartitionFetches(router, isolation) { MaxBytes = FetchBytes };
-            foreach (var (id, start) in positions)
-                fetches.Add(id.Topic, new() { [id.Partition] = new OffsetRange(start, null) });
-            while (await fetches.NextAsync(cancellation) is { } fetched)
-            {
-                _isAtEnd = fetched.Count == 0 && !fetches.IsFailing;
-                foreach (var data in fetched)
-                {
-                    var id = new TopicPartition(data.Topic, data.Partition);
-                    if (data.Range.Next != positions[id])
-                        throw new SinkUnavailableException($"records of {id} were deleted before they were read");
-                    await QueueAsync(id, data, positions[id] = fetches.PositionOf(id), cancellation);
-                }
-            }
+            await foreach (var limits in stages ?? AsyncEnumerable.Empty<Dictionary<TopicPartition, long>>())
+                await ReadAsync(positions, limits, cancellation);
+            await ReadAsync(positions, null, cancellation);
         }
         catch (Exception e)
         {
@@ -66,6 +59,26 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
         if (items is [{ Record: null, Failure: null }])
             await TakeAsync(items, MarkerWait, cancellation);
         return [.. items];
+    }
+
+    private async Task ReadAsync(Dictionary<TopicPartition, long> positions, Dictionary<TopicPartition, long>? limits,
+        CancellationToken cancellation)
+    {
+        using var fetches = new PartitionFetches(router, isolation) { MaxBytes = FetchBytes };
+        foreach (var (id, start) in positions.Where(position => limits?.ContainsKey(position.Key) != false))
+            fetches.Add(id.Topic, new() { [id.Partition] = new OffsetRange(start, limits?[id]) });
+        while (await fetches.NextAsync(cancellation) is { } fetched)
+        {
+            _isAtEnd = fetched.Count == 0 && !fetches.IsFailing;
+            foreach (var data in fetched)
+            {
+                var id = new TopicPartition(data.Topic, data.Partition);
+                if (data.Range.Next != positions[id])
+                    throw new SinkUnavailableException($"records of {id} were deleted before they were read");
+                positions[id] = Math.Min(fetches.PositionOf(id), data.Range.End ?? long.MaxValue);
+                await QueueAsync(id, data, positions[id], cancellation);
+            }
+        }
     }
 
     private async Task TakeAsync(List<SinkItem> items, TimeSpan wait, CancellationToken cancellation)

@@ -70,6 +70,9 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
     private readonly bool _refusesVerbatim = sink?.TakesVerbatim == false;
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
     private readonly bool _takesUnchanged = sink?.TakesUnchanged == true;
+    private readonly bool _keepsFlaggedRows = config.String("flattened.deletes") is var mode
+        && (mode == "default" ? sink?.DeletesFlaggedRows(config) == false : mode == "keep");
+    private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FieldsOfValueToKey(config) : [];
     private readonly long _epoch = config.Long("version.epoch") << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
 
@@ -103,6 +106,8 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
                 });
                 if (changed is null)
                     return new(partition, raw.Offset + 1);
+                if (_keyFields.Length > 0)
+                    RefuseFillerKey(key.Value, value.Value);
                 changed = isMarked ? UnchangedFields.Confined(changed) : changed;
                 (topic, timestamp, headers) = (changed.Topic, changed.Timestamp ?? timestamp, changed.Headers);
                 (key, value) = ((changed.KeySchema, changed.Key), (changed.ValueSchema, changed.Value));
@@ -115,6 +120,8 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
                 Headers = headers,
                 Version = _epoch | raw.Offset,
             };
+            if (_keepsFlaggedRows && record is { Kind: ChangeKind.Delete, Operation: null, Row: not null })
+                record = record with { Kind = ChangeKind.Upsert };
             if (_refusesVerbatim && record.Row is { } row)
                 RefuseVerbatim(row);
             if (isMarked && _keepsRows)
@@ -146,6 +153,22 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
         }
         return _keepsRows || _takesUnchanged ? _reader.MarkUnchanged(value, unchanged) : value;
     }
+
+    /// <summary>Checks the record as it was read, because the transforms have replaced its key.</summary>
+    private void RefuseFillerKey(Value key, Value value)
+    {
+        if (ChangeReader.Read(value) is { Operation: ChangeOperation.Delete } delete)
+            Fillers.RefuseAsKey(delete.Row ?? delete.Before, key, delete.Source, _keyFields);
+    }
+
+    private static string[] FieldsOfValueToKey(ConnectorConfig config) =>
+    [
+        .. config.List("transforms")
+            .Where(name => config.All.GetValueOrDefault($"transforms.{name}.type", "").Trim()
+                .EndsWith("ValueToKey", StringComparison.Ordinal))
+            .SelectMany(name => config.All.GetValueOrDefault($"transforms.{name}.fields", "")
+                .Split(',', StringSplitOptions.TrimEntries)),
+    ];
 
     private static void RefuseVerbatim(Struct row)
     {

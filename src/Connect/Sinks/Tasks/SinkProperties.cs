@@ -56,6 +56,8 @@ internal static class SinkProperties
         new("unavailable.value.placeholder", ConfigType.String, ChangeReader.DefaultPlaceholder,
             "The source's placeholder for unchanged TOASTed values; hex: introduces bytes"),
         Losses.Definition,
+        new("flattened.deletes", ConfigType.String, "default", "Whether a flattened row with __deleted=true removes "
+            + "its row from a keyed target; default: as the sink's page says", Among("default", "delete", "keep")),
         new("version.epoch", ConfigType.Int, "0", "For targets that compare versions: raise it after a topic was "
             + "created again or given more partitions", Between(0, short.MaxValue)),
     ];

@@ -31,6 +31,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
 
     public required StartOffsets Starts { get; init; }
 
+    public required RowGuards Guards { get; init; }
+
     public required IReadOnlyList<SubscribedTopic> Topics { get; init; }
 
     /// <summary>Called when the target has taken a batch, or there is nothing to write.</summary>
@@ -53,6 +55,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         try
         {
             var stored = await task.StoredOffsetsAsync(ended);
+            var grown = Guards.Grown is null ? [] : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
             var starts = await Starts.FindAsync(context.Partitions, Topics, stored, ended);
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
@@ -62,7 +65,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var pipeline = new SinkPipeline(context.Config, context.Log, sink);
             var feed = new SinkFeed(router, isolation, pipeline, context.Config.Int("batch.size"));
             var token = reading.Token;
-            feeding = Task.Run(() => feed.RunAsync(starts.ToDictionary(s => s.Key, s => s.Value.Start), token), token);
+            var positions = starts.ToDictionary(start => start.Key, start => start.Value.Start);
+            var stages = grown is [] ? null : Guards.Grown!.StagesAsync(grown, token);
+            feeding = Task.Run(() => feed.RunAsync(positions, stages, token), token);
             await WriteAsync(task, feed, ended, abort.Token);
         }
         finally
@@ -91,6 +96,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         })
         {
             Confirm = () => ConfirmAsync(abort),
+            Check = batch => Guards.CheckAsync(task, Topics, batch, abort),
+            Conflicts = new VersionConflicts(router),
             Written = Written,
             Tolerates = context.Config.ToleratesErrors,
         };

@@ -44,12 +44,13 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
         try
         {
             var starts = new StartOffsets(router, _config, sink.UsesVersions(_config), context.Log);
+            var guards = new RowGuards(sink, context, router);
             while (true)
             {
                 await RetryAsync(async () =>
                 {
                     await confirm(cancellation);
-                    await RunAssignmentAsync(router, member, starts, cancellation);
+                    await RunAssignmentAsync(router, member, starts, guards, cancellation);
                 }, cancellation, cancellation);
                 cancellation.ThrowIfCancellationRequested();
             }
@@ -72,7 +73,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
 
     /// <summary>Joins the group, and writes the assigned partitions until the next rebalance.</summary>
     private async Task RunAssignmentAsync(
-        RequestRouter router, GroupConsumer member, StartOffsets starts, CancellationToken stop)
+        RequestRouter router, GroupConsumer member, StartOffsets starts, RowGuards guards, CancellationToken stop)
     {
         var subscription = new Subscription(router, _config);
         var topics = await subscription.ReadAsync(stop);
@@ -97,6 +98,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             await RetryAsync(() => new SinkSession(sink, context with { Partitions = partitions }, router, member)
             {
                 Starts = starts,
+                Guards = guards,
                 Topics = topics,
                 Succeeded = Recover,
                 Written = count => Update(report => report with { Written = report.Written + count }),

@@ -91,6 +91,8 @@ internal sealed class MemorySink : ISink
             Task.FromResult<IReadOnlyDictionary<TopicPartition, long>>(
                 target.Locked(() => target._offsets.ToDictionary()));
 
+        public SinkTargetName TargetOf(string topic, Struct? source) => new(topic.ToLowerInvariant(), topic);
+
         public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
         {
             await target.BeforeWrite(context!, batch);

@@ -16,6 +16,8 @@ internal sealed class RedisTarget(string server = "redis", string type = "HASH",
 
     public IServer Server => _client!.GetServers()[0];
 
+    public override bool UsesVersions => isCluster;
+
     public override Dictionary<string, string> Properties => new()
     {
         ["connector.class"] = "com.redis.kafka.connect.RedisSinkConnector",

@@ -48,6 +48,8 @@ internal sealed class SearchTarget : StoreTarget
         return JsonNode.Parse(text)!;
     }
 
+    public override bool UsesVersions => true;
+
     public override async Task<Dictionary<string, string>> ConfigureAsync(IReadOnlyList<string> topics)
     {
         foreach (var topic in topics)

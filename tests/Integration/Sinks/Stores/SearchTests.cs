@@ -50,6 +50,12 @@ public sealed class SearchTests
         var fields = Assert.Single(await search.ReadAsync(rig.Topic)).Fields;
         Assert.Equal(("3", "4"), (fields["n"], fields["m"]));
 
+        await search.SendAsync(HttpMethod.Put, $"{rig.Topic}/_doc/5?version=5000&version_type=external", "{}");
+        var ignored = new SinkBatch([rig.Record("5", """{"__deleted":"true"}""")], []);
+        await task.WriteAsync(ignored, Cancellation);
+        var (softDelete, version) = Assert.Single(ignored.Conflicts);
+        Assert.Equal((ChangeKind.Upsert, 5000), (softDelete.Kind, version));
+
         var refusal = await Assert.ThrowsAsync<SinkRecordException>(
             () => WriteAsync(task, rig.Record("4", """{"n":"private"}""")));
         Assert.Equal("n", refusal.Field);

@@ -1,0 +1,23 @@
+using Millrace.Client.Routing;
+
+namespace Millrace.Connect.Sinks.Tasks;
+
+/// <summary>What a task knows about its keys and tables. It lasts longer than a session.</summary>
+internal sealed class RowGuards(ISink sink, SinkContext context, RequestRouter router)
+{
+    private readonly SharedTargets _targets = new(sink, context, router);
+    private readonly KeyFields? _keys = sink.IsKeyed(context.Config) ? new(sink, context, router) : null;
+
+    /// <summary>Null if the target keeps every record, so that their order does not matter.</summary>
+    public GrownTopics? Grown { get; } =
+        sink.IsKeyed(context.Config) ? new(context, router, sink.UsesVersions(context.Config)) : null;
+
+    /// <summary>Checks a batch before it is written.</summary>
+    public async Task CheckAsync(
+        ISinkTask task, IReadOnlyList<SubscribedTopic> topics, SinkBatch batch, CancellationToken cancellation)
+    {
+        await _targets.CheckAsync(task, topics, batch, cancellation);
+        if (_keys is not null && !batch.IsReplay)
+            await _keys.CheckAsync(batch, cancellation);
+    }
+}

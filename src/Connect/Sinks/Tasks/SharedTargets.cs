@@ -1,0 +1,156 @@
+using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
+using Millrace.Protocol;
+using Millrace.Schemas.Data;
+
+namespace Millrace.Connect.Sinks.Tasks;
+
+/// <summary>
+/// Knows which topics and source tables write to each table of the target. It learns that from the task's records, and
+/// from the first record of each topic, which covers other tasks and earlier runs. Owned by one task.
+/// 1. A truncate is refused if its table has rows from elsewhere.
+/// 2. Nothing is written to a table for which two different names stand.
+/// </summary>
+internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRouter router)
+{
+    private const int MaxOrigins = 100_000;
+
+    /// <summary>A topic that begins with so many records without a row counts as one that writes none.</summary>
+    private const int MaxSampled = 100;
+    private static readonly string[] TableParts = ["table", "schema", "db"];
+    private readonly Dictionary<Origin, SinkTargetName?> _targets = [];
+    private readonly Dictionary<string, List<Origin>> _writers = [];
+    private readonly HashSet<string> _sampled = [];
+    private readonly HashSet<string> _reported = [];
+    private readonly bool _isKeyed = sink.IsKeyed(context.Config);
+    private IReadOnlyList<SubscribedTopic>? _sampledFor;
+
+    /// <exception cref="SinkRecordException">A truncate would remove the rows of another topic or table.</exception>
+    /// <exception cref="ConnectorException">The target treats two names as one.</exception>
+    public async Task CheckAsync(
+        ISinkTask task, IReadOnlyList<SubscribedTopic> topics, SinkBatch batch, CancellationToken cancellation)
+    {
+        SinkRecord? last = null;
+        foreach (var record in batch.Records)
+        {
+            if (!HasOrigin(record) || (last is not null && HaveSameOrigin(last, record)))
+                continue;
+            last = record;
+            var origin = Origin.Of(record);
+            if (Learn(task, origin, record.Source) is not { } target)
+                continue;
+            var truncates = record.Kind == ChangeKind.Truncate && target.AppliesTruncates;
+            if (truncates || (topics.Count > 1 && !ReferenceEquals(_sampledFor, topics)))
+                await SampleAsync(task, topics, cancellation);
+            foreach (var other in _writers.GetValueOrDefault(target.Stored) ?? [])
+                Compare(origin, target, other, truncates ? record : null);
+        }
+    }
+
+    private static bool HasOrigin(SinkRecord record) => record.Kind != ChangeKind.Skip && !record.IsTombstone;
+
+    private static bool HaveSameOrigin(SinkRecord one, SinkRecord other)
+    {
+        foreach (var part in TableParts)
+        {
+            if ((one.Source?[part] ?? default) != (other.Source?[part] ?? default))
+                return false;
+        }
+        return one.Partition.Topic == other.Partition.Topic && one.Topic == other.Topic;
+    }
+
+    private void Compare(Origin origin, SinkTargetName target, Origin other, SinkRecord? truncate)
+    {
+        if (_targets[other]!.Given is var name && name != target.Given)
+            throw new ConnectorException(
+                $"the target treats the names {name} and {target.Given} as one, so the rows of {other} and of {origin} "
+                + $"would replace each other in {target.Stored}",
+                "give one of them another name with RegexRouter, or route both to the same name if that is intended");
+        var isOtherTopic = other.Topic != origin.Topic;
+        var isOtherTable = other.Table is not null && origin.Table is not null && other.Table != origin.Table;
+        if (truncate is not null && (isOtherTopic || isOtherTable))
+            throw new SinkRecordException(
+                $"a truncate would empty {target.Stored}, which also has the rows of {other}", record: truncate)
+            {
+                Remedy = "delete the truncated rows from the target, move the sink's offset past the truncate,",
+            };
+        if (isOtherTopic && _isKeyed && _reported.Count < MaxOrigins && _reported.Add(target.Stored))
+            context.Found?.Invoke(new Finding("target_shared",
+                $"topics {other.Topic} and {origin.Topic} both write to {target.Stored}. They have no common order, so "
+                + "a key that is in both, or a row that moves from one to the other, can be lost",
+                "make sure that their keys differ. For the partitions of a PostgreSQL table, set "
+                + "publish.via.partition.root=true in the source")
+            { Severity = Severity.Hint });
+    }
+
+    private SinkTargetName? Learn(ISinkTask task, Origin origin, Struct? source)
+    {
+        if (_targets.TryGetValue(origin, out var target))
+            return target;
+        try
+        {
+            target = task.TargetOf(origin.Routed, source);
+        }
+        catch (Exception e) when (RecordFailure.IsOfRecord(e))
+        {
+            return null; // the write refuses such a record
+        }
+        if (_targets.Count >= MaxOrigins)
+        {
+            _targets.Clear();
+            _writers.Clear();
+            _sampled.Clear();
+        }
+        if (target is not null && !_writers.TryAdd(target.Stored, [origin]))
+            _writers[target.Stored].Add(origin);
+        return _targets[origin] = target;
+    }
+
+    private async Task SampleAsync(
+        ISinkTask task, IReadOnlyList<SubscribedTopic> topics, CancellationToken cancellation)
+    {
+        List<TopicPartition> partitions =
+            [.. topics.Where(topic => !_sampled.Contains(topic.Name)).SelectMany(topic => topic.Partitions)];
+        var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
+        var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);
+        using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted) { MaxPartitionBytes = 16 << 10 };
+        foreach (var topic in partitions.Where(id => ends[id] > 0).GroupBy(id => id.Topic))
+        {
+            var id = topic.MaxBy(partition => ends[partition] - firsts[partition]);
+            if (firsts[id] < ends[id])
+                fetches.Add(id.Topic, new() { [id.Partition] = new OffsetRange(firsts[id], ends[id]) });
+            else
+                Learn(task, new Origin(id.Topic, id.Topic, null), null); // retention has left only the name
+        }
+        var pipeline = new SinkPipeline(context.Config, _ => { }, sink);
+        while (await fetches.NextAsync(cancellation) is { } fetched)
+        {
+            foreach (var data in fetched)
+            {
+                var id = new TopicPartition(data.Topic, data.Partition);
+                var sample = data.Records.Take(MaxSampled).Select(raw => pipeline.Convert(id, raw).Record)
+                    .FirstOrDefault(record => record is not null && HasOrigin(record));
+                if (sample is not null)
+                    Learn(task, Origin.Of(sample), sample.Source);
+                else if (fetches.PositionOf(id) - firsts[id] < MaxSampled)
+                    continue;
+                _sampled.Add(id.Topic);
+                fetches.Remove([id]);
+            }
+        }
+        _sampledFor = topics;
+    }
+
+    /// <param name="Topic">The topic that is read.</param>
+    /// <param name="Routed">Its name after the transforms.</param>
+    /// <param name="Table">The source's table, if the record names it.</param>
+    private readonly record struct Origin(string Topic, string Routed, string? Table)
+    {
+        public static Origin Of(SinkRecord record) => new(record.Partition.Topic, record.Topic,
+            record.Source is not { } source ? null
+                : string.Join('.', Enumerable.Reverse(TableParts).Select(part => source[part].Text).OfType<string>()));
+
+        public override string ToString() => $"topic {Topic}" + (Table is { Length: > 0 } ? $" (table {Table})" : "");
+    }
+}

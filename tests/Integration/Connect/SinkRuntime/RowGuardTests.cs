@@ -1,0 +1,97 @@
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks;
+using static System.StringComparison;
+using static Millrace.Integration.Connect.SinkRuntime.SinkRig;
+
+namespace Millrace.Integration.Connect.SinkRuntime;
+
+/// <summary>What the runtime does for every sink about shared tables, changed keys and versions.</summary>
+public sealed class RowGuardTests
+{
+    private static readonly string[] JsonKeys = ["key.converter=JsonConverter", "key.converter.schemas.enable=false"];
+
+    [Fact]
+    public async Task TwoNamesThatTheTargetFoldsStopTheTaskUntilTheyAreRoutedToOne()
+    {
+        await using var rig = await StartAsync();
+        await rig.Broker.CreateTopicAsync("Orders");
+        await rig.ProduceAsync(Rows(0, 1));
+        await rig.PutAsync();
+        await rig.CaughtUpAsync();
+        await rig.WrittenAsync(1);
+        await rig.ProduceAsync(Rows(1, 1), "Orders");
+        await rig.PutAsync("topics=orders,Orders");
+        Assert.Contains("treats the names orders and Orders as one", await rig.FailureAsync(), Ordinal);
+        Assert.Single(rig.Target.Written);
+
+        await rig.PutAsync("topics=orders,Orders", "transforms=one", "transforms.one.type=RegexRouter",
+            "transforms.one.regex=.*", "transforms.one.replacement=orders");
+        await rig.WrittenAsync(2);
+        Assert.Contains(rig.Log, line => line.Contains("publish.via.partition.root", Ordinal));
+    }
+
+    [Fact]
+    public async Task ATruncateKeepsTheRowsOfAnotherTableInItsTopicAlsoInAReplay()
+    {
+        await using var rig = await StartAsync();
+        await rig.ProduceAsync([("1", Event("c", "shard1", after: """{"n":1}""")), (null, Event("t", "shard2"))]);
+        await rig.PutAsync("errors.tolerance=all", "errors.deadletterqueue.topic.name=dead");
+        await rig.UntilAsync(() => rig.Report.Sink?.DeadLetters == 1);
+        await rig.Worker.ReplayAsync(Name, null);
+        Assert.Equal([ChangeKind.Upsert], rig.Target.Written.Select(record => record.Kind));
+    }
+
+    [Fact]
+    public async Task AKeyThatChangesWhileTheSinkIsStoppedIsAFinding()
+    {
+        await using var rig = await StartAsync();
+        await rig.ProduceAsync([("""{"id":1}""", """{"id":1}""")]);
+        await rig.PutAsync(JsonKeys);
+        await rig.WrittenAsync(1);
+        await rig.Worker.TargetAsync(Name, TargetState.Stopped);
+        await rig.ProduceAsync([("""{"id":1,"shop":2}""", """{"id":1,"shop":2}""")]);
+        await rig.Worker.TargetAsync(Name, TargetState.Started);
+        await rig.WrittenAsync(2);
+        Assert.Single(rig.Log, line => line.Contains("changes from (id) to (id, shop)", Ordinal));
+    }
+
+    [Fact]
+    public async Task ADeleteWithOnlyItsReplicaIdentityGivesNoOtherKey()
+    {
+        await using var rig = await StartAsync();
+        await rig.ProduceAsync([
+            ("""{"id":1}""", """{"id":1,"code":5,"__deleted":"true"}"""),
+            ("""{"id":2}""", """{"id":2,"code":0,"__deleted":"true"}"""),
+        ]);
+        await rig.PutAsync([.. JsonKeys, "transforms=key", "transforms.key.type=ValueToKey",
+            "transforms.key.fields=code", "flattened.deletes=keep"]);
+        Assert.Contains("offset 1, field code", await rig.FailureAsync(), Ordinal);
+        Assert.Equal(ChangeKind.Upsert, Assert.Single(rig.Target.Written).Kind);
+    }
+
+    /// <summary>The target ignores the first of the keys 0, 1 and 0 for a version.</summary>
+    [Theory]
+    [InlineData(2, null)]
+    [InlineData(1, "set version.epoch=1, and then reset")]
+    [InlineData(5000, "set version.epoch=1")]
+    public async Task AVersionConflictNeedsALaterRecordOfItsKey(long version, string? remedy)
+    {
+        await using var rig = await StartAsync(target: new MemorySink { IsVersioned = true });
+        rig.Target.BeforeWrite = (_, batch) =>
+        {
+            if (batch.Records is [{ Offset: 0 } first])
+                batch.Conflicts.Add((first, version));
+            return Task.CompletedTask;
+        };
+        await rig.ProduceAsync([.. Rows(0, 2), .. Rows(0, 1)]);
+        await rig.PutAsync("batch.size=1");
+        await rig.WrittenAsync(1);
+        if (remedy is null)
+            await rig.CaughtUpAsync();
+        else
+            Assert.Contains(remedy, await rig.FailureAsync(), Ordinal);
+    }
+
+    private static string Event(string op, string table, string after = "null") =>
+        $$"""{"before":null,"after":{{after}},"source":{"table":"{{table}}"},"op":"{{op}}"}""";
+}
