@@ -109,15 +109,21 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
     {
         var (dataset, name) = topic.Split(':') is [var first, var second] ? (first, second)
             : (config.String("defaultDataset"), topic);
-        var table = config.List("topic2TableMap").Select(entry => entry.Split(':', StringSplitOptions.TrimEntries))
-            .FirstOrDefault(entry => entry[0] == name)?[1] ?? (config.Bool("sanitizeTopics") ? Sanitized(name) : name);
+        var table = Mapped(name) ?? (config.Bool("sanitizeTopics") ? Sanitized(name) : name);
         return IsPlain(dataset) && table.Length is > 0 and <= 1024
             && table.All(c => char.IsLetterOrDigit(c) || c is '_' or '-' or ' ')
             ? new TableName(config.String("project"), dataset, table)
             : throw new FormatException($"topic {topic} is no valid table name; set sanitizeTopics or topic2TableMap");
     }
 
+    /// <summary>The name of a topic's table before it is sanitised.</summary>
+    public string GivenTableOf(string topic) => Mapped(topic.Split(':')[^1]) ?? topic.Split(':')[^1];
+
     public string ColumnOf(string field) => config.Bool("sanitizeFieldNames") ? Sanitized(field) : field;
+
+    private string? Mapped(string topic) => config.List("topic2TableMap")
+        .Select(entry => entry.Split(':', StringSplitOptions.TrimEntries))
+        .FirstOrDefault(entry => entry[0] == topic)?[1];
 
     private static bool IsPlain(string text) =>
         text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');

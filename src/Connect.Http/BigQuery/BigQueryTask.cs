@@ -56,6 +56,9 @@ internal sealed class BigQueryTask : ISinkTask
         return _durable;
     }
 
+    public SinkTargetName TargetOf(string topic, Struct? source) =>
+        new($"{_settings.TableOf(topic)}", _settings.GivenTableOf(topic)) { AppliesTruncates = _settings.Deletes };
+
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
         _batch = batch;

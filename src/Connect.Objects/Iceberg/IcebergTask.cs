@@ -3,6 +3,7 @@ using Millrace.Client;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -21,8 +22,27 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     private long _bytes;
     private bool _hasNotedTombstone;
 
+    /// <summary>Of several tables, one that does not depend on the topic is the one that topics share.</summary>
+    public SinkTargetName? TargetOf(string topic, Struct? source)
+    {
+        const string Topic = "${topic}";
+        var formats = context.Config.List(TableSettings.Tables);
+        if (_settings.IsRouted || formats.Count == 0)
+            return null;
+        var names = formats.FirstOrDefault(format => !format.Contains(Topic, StringComparison.Ordinal)) is { } shared
+            ? new SinkTargetName(shared, shared)
+            : new(_settings.OfTopic(topic)[0], formats[0].Replace(Topic, topic, StringComparison.Ordinal));
+        return names with { AppliesTruncates = _settings.Upserts };
+    }
+
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
+        foreach (var delete in batch.Records.Where(record => _settings.Upserts && record.IsOfDeletedRow))
+        {
+            if (!_settings.IsRouted && _settings.OfTopic(delete.Topic).SelectMany(_settings.IdColumns).ToList()
+                is [_, ..] ids)
+                Fillers.RefuseAsKey(delete, ids);
+        }
         foreach (var record in batch.Records)
         {
             try
