@@ -70,6 +70,7 @@ internal static class TransformDocs
         ["sanitize.field.names"] = "Former setting; use field.name.adjustment.mode=avro",
         ["schema.name"] = "The schema's new name",
         ["schema.version"] = "The schema's new version",
+        ["overflow"] = "Whether a number that its new type cannot hold fails, or wraps as in Java",
         ["spec"] = "The new types, each as field:type, or one type for the whole key or value",
         ["static.field"] = "The field that receives static.value",
         ["static.value"] = "The value of static.field",

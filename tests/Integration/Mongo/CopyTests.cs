@@ -73,6 +73,7 @@ public sealed class CopyTests(SharedMongo mongo)
         Assert.SkipWhen(folder is null, "MILLRACE_BSON_CORPUS is not set");
         var corpus = Directory.GetFiles(folder, "*.json").Order(StringComparer.Ordinal)
             .SelectMany(file => JsonNode.Parse(File.ReadAllText(file))!["valid"]?.AsArray() ?? [])
+            .Where(valid => (string?)valid!["description"] != "subtype 0x07") // MongoDB refuses to store it
             .Select(valid => Convert.FromHexString((string)valid!["canonical_bson"]!)).ToList();
 
         // A document that has its own _id becomes the field v.

@@ -72,7 +72,7 @@ public sealed class RowGuardTests
     /// <summary>The target ignores the first of the keys 0, 1 and 0 for a version.</summary>
     [Theory]
     [InlineData(2, null)]
-    [InlineData(1, "set version.epoch=1, and then reset")]
+    [InlineData(3, "set version.epoch=1, and then reset")]
     [InlineData(5000, "set version.epoch=1")]
     public async Task AVersionConflictNeedsALaterRecordOfItsKey(long version, string? remedy)
     {

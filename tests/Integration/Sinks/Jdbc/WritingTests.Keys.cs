@@ -70,7 +70,8 @@ public sealed partial class WritingTests
         await rig.RefusedAsync(Link("Ab3X", 2));
         await rig.WriteAsync(Link("aB3x", 3), rig.Record("other", null), Link("OTHER", 4));
         await rig.WriteAsync(rig.Record("Ab3X", null));
-        Assert.Equal(["aB3x|3", "OTHER|4"], await target.LinesAsync($"SELECT * FROM {rig.Table} ORDER BY n"));
+        Assert.Equal(["aB3x|3", "OTHER|4"],
+            await target.LinesAsync($"SELECT CONCAT(id, '|', n) FROM {rig.Table} ORDER BY n"));
     }
 
     [Fact]

@@ -19,14 +19,23 @@ public sealed class KafkaTransformTests
     public void ResultsAreKafkas()
     {
         var records = JsonElement.Parse(File.ReadAllText(Data("records.json")));
-        Assert.All(File.ReadLines(Data("cases.jsonl")).Select(line => JsonElement.Parse(line)), test => Assert.Equal(
-            test.GetProperty("result").GetString(),
-            Run(records.GetProperty(test.GetProperty("record").GetString()!),
-                AsInJava(test.GetProperty("config").Deserialize<Dictionary<string, string>>()!))));
+        Assert.All(File.ReadLines(Data("cases.jsonl")).Select(line => JsonElement.Parse(line)), test =>
+        {
+            var record = records.GetProperty(test.GetProperty("record").GetString()!);
+            var config = test.GetProperty("config").Deserialize<Dictionary<string, string>>()!;
+            var expected = test.GetProperty("result").GetString()!;
 
-        static Dictionary<string, string> AsInJava(Dictionary<string, string> config) =>
-            config.GetValueOrDefault("transforms.a.spec", "").StartsWith("big:int", StringComparison.Ordinal)
-                ? new(config) { ["transforms.a.overflow"] = "wrap" } : config;
+            // Kafka wraps numbers, and reads microseconds as milliseconds. Both fail here.
+            if (config.GetValueOrDefault("transforms.a.spec", "").StartsWith("big:int", StringComparison.Ordinal))
+                config["transforms.a.overflow"] = "wrap";
+            if (expected.Contains("55967-01-02", StringComparison.Ordinal))
+            {
+                Assert.Equal("error", Run(record, config));
+                config["transforms.c.unix.precision"] = "microseconds";
+                expected = expected.Replace("55967-01-02", "2023-12-31", StringComparison.Ordinal);
+            }
+            Assert.Equal(expected, Run(record, config));
+        });
     }
 
     [Fact]
