@@ -65,7 +65,7 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : SourceKi
             { Number: 18452 or 18456 or 18470 or 18486 or 18487 or 18488 } =>
                 "correct database.user and database.password; the server must allow SQL Server authentication",
             { Number: 916 } => $"in each database of database.names: CREATE USER {user} FOR LOGIN {user};",
-            { Number: 229 or 230 } => $"ALTER ROLE db_datareader ADD MEMBER {user};",
+            { IsDenied: true } => $"ALTER ROLE db_datareader ADD MEMBER {user};",
             { Number: 207 } e when e.Message.Contains("__$command_id", StringComparison.Ordinal) =>
                 "update to SQL Server 2016 SP1 or later, then: EXEC sys.sp_cdc_vupgrade;",
             { IsLost: true } e when e.Message.Contains("certificate", StringComparison.OrdinalIgnoreCase) =>

@@ -109,7 +109,9 @@ internal sealed partial class SqlServerDatabase(JdbcSettings settings, ISqlServe
         : new Failure(
             response.Number switch
             {
-                4060 or 18452 or 18456 or 18486 or 18487 or 18488 => FailureKind.Login,
+                // The database is recovering, being restored, offline, or on a replica that does not serve yet.
+                922 or 927 or 942 or 976 or 978 or 983 or 4060 => FailureKind.Transient,
+                18452 or 18456 or 18486 or 18487 or 18488 => FailureKind.Login,
                 _ when response.IsLost => error.Message.Contains("certificate", StringComparison.OrdinalIgnoreCase)
                     ? FailureKind.Login : FailureKind.Transient,
                 229 or 230 or 262 or 1088 or 2760 => FailureKind.Privilege,

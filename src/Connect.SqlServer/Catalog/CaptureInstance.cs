@@ -17,6 +17,9 @@ internal sealed record CaptureInstance(
 
     /// <summary>Where the table's next instance takes over; null for the newest.</summary>
     public Lsn? End { get; init; }
+
+    /// <summary>Whether the table is partitioned and allows ALTER TABLE SWITCH, which CDC does not capture.</summary>
+    public bool CanSwitchPartitions { get; init; }
 }
 
 /// <summary>A column of a change table.</summary>
@@ -60,7 +63,7 @@ internal sealed record CapturedColumn(string Name, string Type, int Ordinal)
     public string Selected(string name) => Type switch
     {
         "geometry" or "geography" or "hierarchyid" or "assembly" => $"CAST({TSql.Name(name)} AS varbinary(max))",
-        "sql_variant" => $"CAST({TSql.Name(name)} AS nvarchar(4000))",
+        "sql_variant" => VariantText(TSql.Name(name)),
         _ => TSql.Name(name),
     };
 
@@ -80,4 +83,21 @@ internal sealed record CapturedColumn(string Name, string Type, int Ordinal)
             string.Create(CultureInfo.InvariantCulture, $"CAST({TSql.Text(text)} AS decimal({Precision}, {Scale}))"),
         _ => $"CAST({TSql.Text(text)} AS {TSql.Name(Type)})",
     };
+
+    /// <summary>
+    /// A plain cast keeps six digits of a float, two decimals of money, the minutes of a datetime and 4,000 characters,
+    /// and takes bytes for text.
+    /// </summary>
+    private static string VariantText(string column)
+    {
+        var type = $"CAST(SQL_VARIANT_PROPERTY({column}, 'BaseType') AS nvarchar(128))";
+        return $"CASE WHEN {type} IN ('float', 'real') THEN {Text("float", 3)} "
+            + $"WHEN {type} IN ('money', 'smallmoney') THEN {Text("money", 2)} "
+            + $"WHEN {type} IN ('datetime', 'smalldatetime') THEN {Text("datetime", 121)} "
+            + $"WHEN {type} IN ('binary', 'varbinary') THEN {Text("varbinary(8000)", 1)} "
+            + $"WHEN {type} IN ('char', 'varchar') AND DATALENGTH({column}) > 4000 THEN {Text("varchar(8000)", 0)} "
+            + $"ELSE CAST({column} AS nvarchar(4000)) END";
+
+        string Text(string baseType, int style) => $"CONVERT(nvarchar(max), CAST({column} AS {baseType}), {style})";
+    }
 }

@@ -121,8 +121,8 @@ internal sealed class ColumnTypes(ValueModes modes)
         "datetimeoffset" => Iso("ZonedTimestamp", "1970-01-01T00:00:00Z", Zoned),
         "binary" or "varbinary" or "image" or "timestamp" or "geometry" or "geography" or "hierarchyid"
             or "assembly" => Binary(),
-        _ => new(column.Type == "xml" ? Schema.String.Named("io.debezium.data.Xml", 1) : Schema.String,
-            (text, output) => output.String(text), "\"\"", Json(output => output.String(modes.Placeholder))),
+        _ => new(Schema.String, (text, output) => output.String(text), "\"\"",
+            Json(output => output.String(modes.Placeholder))),
     };
 
     private ColumnType Temporal(string kind, int digits, Func<ReadOnlySpan<byte>, long> ticks) =>

@@ -7,8 +7,9 @@ namespace Millrace.Connect.SqlServer.Catalog;
 /// <summary>Reads one database's tables, capture instances and range of LSNs. Owned by one task.</summary>
 internal sealed class DatabaseCatalog(Session session, string database)
 {
+    /// <summary>On Azure SQL Database, DB_ID() can differ from the database_id of sys.databases.</summary>
     private const string StateSql = "SELECT is_cdc_enabled, snapshot_isolation_state, USER_NAME(), "
-        + "HAS_PERMS_BY_NAME('cdc', 'SCHEMA', 'SELECT'), name FROM sys.databases WHERE database_id = DB_ID()";
+        + "HAS_PERMS_BY_NAME('cdc', 'SCHEMA', 'SELECT'), name FROM sys.databases WHERE name = DB_NAME()";
 
     private const string TablesSql = """
         SELECT t.object_id, SCHEMA_NAME(t.schema_id), t.name, t.is_tracked_by_cdc,
@@ -31,11 +32,15 @@ internal sealed class DatabaseCatalog(Session session, string database)
         ORDER BY i.object_id, i.is_primary_key DESC, i.index_id, k.key_ordinal
         """;
 
-    /// <summary>The dates change with any DDL, so the same rows mean the same columns.</summary>
+    /// <summary>
+    /// The dates change with any DDL, so the same rows mean the same columns. sys.tables lacks the tables on which the
+    /// user has no permission.
+    /// </summary>
     private const string InstancesSql = """
         SELECT i.object_id, i.start_lsn, i.capture_instance, i.source_object_id, SCHEMA_NAME(s.schema_id), s.name,
-          s.modify_date, c.modify_date
-        FROM cdc.change_tables AS i JOIN sys.tables AS s ON s.object_id = i.source_object_id
+          s.modify_date, c.modify_date, CASE WHEN i.partition_switch = 1 AND EXISTS (SELECT 1 FROM sys.partitions AS p
+            WHERE p.object_id = i.source_object_id AND p.partition_number > 1) THEN 1 ELSE 0 END
+        FROM cdc.change_tables AS i LEFT JOIN sys.tables AS s ON s.object_id = i.source_object_id
         LEFT JOIN sys.tables AS c ON c.object_id = i.object_id
         WHERE i.start_lsn IS NOT NULL ORDER BY i.source_object_id, i.create_date, i.object_id
         """;
@@ -66,6 +71,9 @@ internal sealed class DatabaseCatalog(Session session, string database)
     private IReadOnlyList<CaptureInstance> _instances = [];
 
     public string Name => database;
+
+    /// <summary>The capture instances whose tables the user may not see, as of <see cref="InstancesAsync"/>.</summary>
+    public IReadOnlyList<string> HiddenInstances { get; private set; } = [];
 
     public async Task<DatabaseState> StateAsync(CancellationToken cancellation)
     {
@@ -109,6 +117,8 @@ internal sealed class DatabaseCatalog(Session session, string database)
     public async Task<IReadOnlyList<CaptureInstance>> InstancesAsync(CancellationToken cancellation)
     {
         var rows = await QueryAsync(InstancesSql, cancellation);
+        HiddenInstances = [.. rows.Where(row => row[5] is null).Select(row => row[2]!)];
+        rows.RemoveAll(row => row[5] is null);
         if (rows.Count == _described.Count && rows.Zip(_described).All(pair => pair.First.SequenceEqual(pair.Second)))
             return _instances;
         var columns = (await QueryAsync(ColumnsSql, cancellation)).ToLookup(row => row[0]);
@@ -127,12 +137,27 @@ internal sealed class DatabaseCatalog(Session session, string database)
             return new CaptureInstance(row[0]!, row[2]!, table, Lsn.Parse(row[1]), own.ConvertAll(ColumnOf))
             {
                 End = rows.ElementAtOrDefault(index + 1) is { } next && next[3] == row[3] ? Lsn.Parse(next[1]) : null,
+                CanSwitchPartitions = row[8] == "1",
             };
         }).ToList();
         if (instances.Find(instance => instance.Columns.Count == 0) is { } dropped)
             throw new IOException($"capture instance {dropped.Name} was disabled while its columns were read");
         (_described, _instances) = (rows, instances);
         return instances;
+    }
+
+    /// <summary>Whether a table exists that the user may not read. Only a query tells it from a dropped one.</summary>
+    public async Task<bool> IsForbiddenAsync(SourceTable table, CancellationToken cancellation)
+    {
+        try
+        {
+            await QueryAsync($"SELECT TOP (0) 1 FROM {TSql.Name(table.Schema, table.Name)}", cancellation);
+            return false;
+        }
+        catch (SqlServerException error) when (error.IsStale || error.IsDenied)
+        {
+            return error.IsDenied;
+        }
     }
 
     /// <summary>The start of each capture instance, by its ID.</summary>

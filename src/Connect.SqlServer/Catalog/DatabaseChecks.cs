@@ -25,6 +25,7 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
             return [new("select_privilege", $"user {state.User} may not read the change tables of {catalog.Name}",
                 $"{_use} GRANT SELECT ON SCHEMA::cdc TO {user};")];
         List<Finding> found = [.. chosen.SelectMany(listed => OfTable(listed, user))];
+        found.AddRange(HiddenTables.Findings(catalog));
         found.AddRange(await catalog.LogAsync(cancellation) is { } log ? CaptureJob.Stalled(catalog.Name, log)
             : [CaptureJob.NeverRan(catalog.Name)]);
         if (context.Config.String("snapshot.isolation.mode") == "snapshot" && !state.AllowsSnapshots)
@@ -58,7 +59,8 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
             yield break;
         }
 
-        var second = Enable(table, $", @capture_instance = {TSql.Text(instance.Name + "_2")}");
+        var secondName = $", @capture_instance = {TSql.Text(instance.Name + "_2")}";
+        var second = Enable(table, secondName);
         if (!listed.MayRead)
             yield return new("select_privilege", $"the user may not read {table.FullName}, so no snapshot can",
                 $"{_use} GRANT SELECT ON {TSql.Name(table.Schema, table.Name)} TO {user};")
@@ -70,6 +72,11 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
             yield return new("key_not_captured", $"the key of {table.FullName} has {NameList.Of(lacking)}, which is "
                 + $"computed, a sql_variant or not in capture instance {instance.Name}",
                 $"give the table a key of plain columns, or capture all of them: {second}");
+        if (instance.CanSwitchPartitions)
+            yield return new("partition_switch", $"rows that ALTER TABLE SWITCH moves into or out of {table.FullName} "
+                + "get no events", "request a snapshot after a switch, or forbid switches with another capture "
+                + $"instance: {Enable(table, $"{secondName}, @allow_partition_switch = 0")}")
+            { Severity = Severity.Hint };
         var missed = listed.Uncaptured
             .Where(name => context.Tables.Columns.Includes(RuleColumn.Of(table, name))).ToList();
         if (missed.Count > 0)

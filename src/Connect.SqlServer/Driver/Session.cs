@@ -56,4 +56,7 @@ internal sealed class SqlServerException(DriverResponse response) : DbException(
 
     /// <summary>A table or column has gone since the catalog was read.</summary>
     public bool IsStale => Number is 207 or 208;
+
+    /// <summary>The user lacks a permission on a table or column.</summary>
+    public bool IsDenied => Number is 229 or 230;
 }

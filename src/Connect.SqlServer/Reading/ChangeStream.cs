@@ -25,6 +25,8 @@ internal sealed class ChangeStream(
     private readonly HashSet<UInt128> _deletes = [];
     private readonly Dictionary<DatabaseCatalog, IReadOnlyList<CaptureInstance>> _instances = [];
     private SqlServerPosition _position = (SqlServerPosition)start.Position;
+    private (Lsn Change, long Serial) _skipped;
+    private bool _hasPassedPartial;
     private Coverage _coverage = start.State is null ? Coverage.Empty : Coverage.Parse(start.State);
 
     /// <summary>The gaps that the stream would meet now.</summary>
@@ -63,6 +65,8 @@ internal sealed class ChangeStream(
         context.Findings.Replace(finding => CaptureJob.IsOf(finding, catalog.Name),
             CaptureJob.Stalled(catalog.Name, log), context.Log);
         var plan = await PlanAsync(catalog, log, cancellation);
+        context.Findings.Replace(
+            finding => HiddenTables.IsOf(finding, catalog), HiddenTables.Findings(catalog), context.Log);
         if (plan.Gap is { } gap)
             throw new LogGapException(gap);
         if (!ReferenceEquals(_instances.GetValueOrDefault(catalog), plan.All))
@@ -96,6 +100,7 @@ internal sealed class ChangeStream(
                 .Select(table => KeyValuePair.Create(table.Key, default(Lsn))));
         var gone = _coverage.Tables.Where(table => SqlServerSourceBlock.DatabaseOf(table, _databases) == catalog.Name)
             .Except(starts.Keys).ToList();
+        await HiddenTables.ThrowIfAmongAsync(context, catalog, gone, cancellation);
         var disabled = gone.Count == 0 ? [] : (await catalog.TablesAsync(cancellation)).Select(listed => listed.Table)
             .Where(table => context.Tables.Includes(table with { IsUnlogged = false }))
             .Select(table => table.FullName).Intersect(gone).ToList();
@@ -165,9 +170,17 @@ internal sealed class ChangeStream(
         source.Change = new Lsn(change);
         source.Serial = operation == ChangeCursor.AfterUpdate
             || (operation == ChangeCursor.Insert && _deletes.Remove(change)) ? 2 : 1;
-        return KeyOf(catalog) is not null || _position.Partial is not var (last, serial)
-            || commit != _position.Commit.Value || source.Change > last
-            || (source.Change == last && source.Serial > serial);
+        if (KeyOf(catalog) is not null || _position.Partial is not { } last || commit != _position.Commit.Value)
+            return true;
+
+        // Within an update of keys __$seqval goes back. From there on it does not show what Debezium has published.
+        var place = (Change: new Lsn(change), source.Serial);
+        _hasPassedPartial |= IsAfter(place, last) || IsAfter(_skipped, place);
+        _skipped = place;
+        return _hasPassedPartial;
+
+        static bool IsAfter((Lsn Change, long Serial) a, (Lsn Change, long Serial) b) =>
+            a.Change > b.Change || (a.Change == b.Change && a.Serial > b.Serial);
     }
 
     /// <summary>Finds the change tables with rows in their range, with one query for many.</summary>

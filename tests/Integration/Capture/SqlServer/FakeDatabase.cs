@@ -114,6 +114,11 @@ internal sealed class FakeDatabase(string name)
         public int Version { get; set; }
 
         public bool HasKey { get; set; } = true;
+
+        /// <summary>Without any permission on a table, the catalog does not show it.</summary>
+        public bool IsGranted { get; set; } = true;
+
+        public bool CanSwitchPartitions { get; set; }
     }
 
     public sealed record Instance(int Id, string Name, Table Table, List<Column> Columns)

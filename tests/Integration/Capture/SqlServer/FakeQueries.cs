@@ -18,17 +18,21 @@ internal sealed class FakeQueries(FakeDatabase database)
             ?.MultiPartIdentifier.Identifiers[^1].Value ?? "")];
 
     /// <exception cref="KeyNotFoundException">There is no such table.</exception>
+    /// <exception cref="UnauthorizedAccessException">The user may not read it.</exception>
     public IEnumerable<object?[]> Run(QuerySpecification query)
     {
         var source = query.FromClause?.TableReferences[0];
         if (source is QueryDerivedTable numbered)
             return Bounds(query, (QuerySpecification)numbered.QueryExpression);
-        while (source is QualifiedJoin join)
-            source = join.FirstTableReference;
+        var isOuterJoin = false;
+        for (; source is QualifiedJoin join; source = join.FirstTableReference)
+            isOuterJoin = join.QualifiedJoinType == QualifiedJoinType.LeftOuter;
         var name = (source as NamedTableReference)?.SchemaObject;
         var (schema, table) = (name?.SchemaIdentifier.Value, name?.BaseIdentifier.Value);
         if (schema == "sys" || (schema == "cdc" && !table!.EndsWith("_CT", StringComparison.Ordinal)))
-            return Catalog(table!, query.SelectElements.Count);
+            return Catalog(table!, query.SelectElements.Count, isOuterJoin);
+        if (schema == "dbo" && !database.Tables[table!].IsGranted)
+            throw new UnauthorizedAccessException();
         IEnumerable<Values> rows = table is null ? [[]] : schema == "dbo" ? database.Tables[table].Rows.Values
             : (database.Instances.Find(it => it.Name + "_CT" == table) ?? throw new KeyNotFoundException()).Changes;
         rows = rows.Where(row => query.WhereClause is null || Test(query.WhereClause.SearchCondition, row));
@@ -86,9 +90,10 @@ internal sealed class FakeQueries(FakeDatabase database)
     };
 
     /// <summary>Each answer must have as many columns as the query selects.</summary>
-    private List<object?[]> Catalog(string view, int columns)
+    private List<object?[]> Catalog(string view, int columns, bool isOuterJoin)
     {
-        var (tables, instances) = (database.Tables.Values, database.Instances.OrderBy(it => it.Table.Id));
+        var tables = database.Tables.Values.Where(table => table.IsGranted);
+        var instances = database.Instances.OrderBy(it => it.Table.Id);
         List<object?[]> rows = view switch
         {
             "databases" => [[database.IsEnabled, false, "cdc_user", database.MayReadChanges, database.Name]],
@@ -98,8 +103,11 @@ internal sealed class FakeQueries(FakeDatabase database)
                 t => new object?[] { t.Id, 1, t.Columns[0].Id, t.Columns[0].Name })],
             "columns" => [.. tables.SelectMany(t => t.Columns, (t, column) => new object?[] { t.Id, column.Name })],
             "change_tables" when columns == 2 => [.. instances.Select(it => new object?[] { it.Id, it.Start })],
-            "change_tables" => [.. instances.Select(it => new object?[]
-                { it.Id, it.Start, it.Name, it.Table.Id, "dbo", it.Table.Name, it.Table.Version, 0 })],
+            "change_tables" => [.. instances.Where(it => it.Table.IsGranted || isOuterJoin).Select(it => new object?[]
+            {
+                it.Id, it.Start, it.Name, it.Table.Id, it.Table.IsGranted ? "dbo" : null,
+                it.Table.IsGranted ? it.Table.Name : null, it.Table.Version, 0, it.Table.CanSwitchPartitions,
+            })],
             "captured_columns" => [.. instances.SelectMany(it => it.Columns.Select((c, index) => new object?[]
             {
                 it.Id, c.Name, c.Type, index + 1, it.Table.Columns.Contains(c) ? c.Name : null, c.Bytes, 0, 0,

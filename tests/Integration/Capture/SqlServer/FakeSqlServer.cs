@@ -143,6 +143,10 @@ internal sealed class FakeSqlServer : TestSource
             {
                 return new DriverResponse(null, "Invalid object name", 208);
             }
+            catch (UnauthorizedAccessException)
+            {
+                return new DriverResponse(null, "The SELECT permission was denied on the object", 229);
+            }
 
             var count = request.IsPaged ? Math.Min(PageRows, _rest.Count) : _rest.Count;
             return new DriverResponse([.. Enumerable.Range(0, count).Select(_ => _rest.Dequeue())])

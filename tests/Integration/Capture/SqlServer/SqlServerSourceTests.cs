@@ -164,6 +164,59 @@ public sealed class SqlServerSourceTests(Servers servers) : IAsyncDisposable
         Assert.Equal("snapshot_not_continued", Assert.Single(rig.Status.Findings).Name);
     }
 
+    /// <summary>The first insert has a lower __$seqval than the second delete, after which Debezium has stopped.
+    /// </summary>
+    [Fact]
+    public async Task DebeziumsPositionWithinAnUpdateOfKeysLosesNoInsert()
+    {
+        await _server.CreateAsync("t");
+        await _server.ApplyAsync([new("t", 1, "one"), new("t", 2, "two")]);
+        var commit = Lsn.Parse(Shop.Commit(t => t.Move("t", (1, 11), (2, 12))));
+        await using var rig = Rig();
+        var offset = new JsonObject
+        {
+            ["commit_lsn"] = $"{commit}",
+            ["change_lsn"] = $"{new Lsn(commit.Value - 0x100000 + 2)}",
+            ["event_serial_no"] = 1L,
+        };
+        await _server.Plugin.AlterOffsetsAsync(_server.Plugin.Validate(rig.Properties), servers.Bootstrap,
+            [new(new JsonObject { ["server"] = rig.Name, ["database"] = "shop" }, offset)], Cancellation);
+        await rig.StartAsync();
+        await _server.ApplyAsync([new("t", 4, "v")]);
+
+        Assert.Equal(["c  11,one", "c  12,two"], (await EventsAsync(rig, "t", 2)).Take(2).Select(Summary));
+    }
+
+    [Fact]
+    public async Task TableThatTheUserMayNotSeeIsReportedAndStopsItsCapture()
+    {
+        foreach (var table in (string[])["t", "dropped", "hidden"])
+            await _server.CreateAsync(table);
+        Shop.Tables["hidden"].IsGranted = false;
+        Shop.Tables["t"].CanSwitchPartitions = true;
+        await using var rig = Rig();
+        Assert.Equal(["partition_switch", "select_privilege"], (await rig.PreflightAsync()).Select(it => it.Name));
+        await rig.StartAsync();
+        Shop.Commit(_ =>
+        {
+            Shop.Instances.RemoveAll(instance => instance.Table.Name == "dropped");
+            Shop.Tables.Remove("dropped");
+        });
+        await rig.UntilAsync(() => rig.Log.Any(line => line.Contains("was dropped", StringComparison.Ordinal)));
+
+        Shop.Commit(t =>
+        {
+            Shop.Tables["t"].IsGranted = false;
+            t.Put("t", 1L, "unseen");
+        });
+        await rig.UntilAsync(() => rig.Run.IsCompleted);
+        var stop = await Assert.ThrowsAnyAsync<ConnectorException>(() => rig.Run);
+        Assert.Contains("GRANT SELECT ON [dbo].[t] TO [cdc_user]", stop.Remedy, StringComparison.Ordinal);
+        Shop.Tables["t"].IsGranted = true;
+        await rig.StartAsync();
+        Assert.Equal(["c  1,unseen"], (await EventsAsync(rig, "t", 1)).Select(Summary));
+    }
+
     [Fact]
     public async Task SecondDatabaseJoinsWithItsRows()
     {

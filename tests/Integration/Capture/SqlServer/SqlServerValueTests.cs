@@ -36,7 +36,8 @@ public sealed class SqlServerValueTests
     [InlineData("datetimeoffset", 0, "2018-06-20T15:13:00.0000000+00:00", "ZonedTimestamp", "\"2018-06-20T15:13:00Z\"")]
     [InlineData("varbinary", 0, "00ff", "bytes", "\"AP8=\"")]
     [InlineData("hierarchyid", 0, "58", "bytes", "\"WA==\"")]
-    [InlineData("xml", 0, "<a b=\"é\"/>", "Xml", "\"<a b=\\\"é\\\"/>\"")]
+    [InlineData("xml", 0, "<a b=\"é\"/>", "string", "\"<a b=\\\"é\\\"/>\"")]
+    [InlineData("sql_variant", 0, "1.2345678901234567e+000", "string", "\"1.2345678901234567e+000\"")]
     [InlineData("varchar", 0, "it's", "string", "\"it's\"")]
     [InlineData("uniqueidentifier", 0, "0E984725-C51C-4BF4-9960-E1C80E27ABA0", "string",
         "\"0E984725-C51C-4BF4-9960-E1C80E27ABA0\"")]

@@ -86,6 +86,7 @@ public sealed class SqlServerTests
     [InlineData(SqlServerDialect.Fenced, false, typeof(SinkUnavailableException))]
     [InlineData(1205, false, typeof(SinkUnavailableException))]
     [InlineData(104, true, typeof(SinkUnavailableException))]
+    [InlineData(4060, true, typeof(SinkUnavailableException))]
     [InlineData(515, false, typeof(SinkRecordException))]
     [InlineData(229, false, typeof(ConnectorException))]
     public async Task ErrorsRollBackAndGetTheirKind(int number, bool isLost, Type kind)
