@@ -39,7 +39,8 @@ internal sealed class EtcdStore : IQuorumStore
     {
         _log = log;
         _isExternal = settings.EtcdEndpoints.Count > 0;
-        settings.Known.Start(StoredVoters(dataDirectory));
+        var membership = MembershipOf(dataDirectory);
+        settings.Known.Start(membership?.Voters);
         if (_isExternal)
         {
             var addresses = settings.EtcdEndpoints.Select(ParseEndpoint).ToList();
@@ -59,7 +60,10 @@ internal sealed class EtcdStore : IQuorumStore
             var discovery = new VoterDiscovery(settings);
             if (settings.IsController)
                 Member = new Member(settings, dataDirectory, Plain, discovery, security, log);
-            var survey = new VoterSurvey(settings, discovery, Own, security);
+            var survey = new VoterSurvey(settings, discovery, Own, security)
+            {
+                FormerVoters = membership?.IsRedirectedBy(settings.Seed) == true ? membership.Voters : null,
+            };
             _voters = new VoterEndpoints(settings, discovery, Own, security);
             _keys = new EtcdKeyValues($"{Prefix}:");
             _client = new EtcdClient(() => Member is not null && settings.Known.Newest.IsVoter(settings.NodeId)
@@ -166,12 +170,12 @@ internal sealed class EtcdStore : IQuorumStore
         Member?.Dispose();
     }
 
-    private static VoterList? StoredVoters(string dataDirectory)
+    private static Membership? MembershipOf(string dataDirectory)
     {
         var disk = new FileDisk(dataDirectory);
-        var voters = Membership.Read(disk)?.Voters;
+        var membership = Membership.Read(disk);
         disk.CloseIdle();
-        return voters;
+        return membership;
     }
 
     /// <summary>An endpoint is HOST:PORT or a URL. The URL's path separates clusters that share an etcd.</summary>

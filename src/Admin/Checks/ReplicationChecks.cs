@@ -17,7 +17,7 @@ internal static class ReplicationChecks
         {
             yield return new Finding("quorum_unavailable",
                 "The metadata quorum has no leader: failed leaders are not replaced, and topics can't be changed.",
-                "Start a majority of the nodes in controller.quorum.voters, and check that they reach each other. "
+                "Start a majority of the voters, and check that they reach each other. "
                     + "If their disks are lost, run 'millrace cluster recover'.");
             yield break;
         }
@@ -27,7 +27,8 @@ internal static class ReplicationChecks
             yield return new Finding("quorum_voter_down",
                 $"Voter {voter.Id} is missing from the metadata quorum, which needs {(quorum.Voters.Count / 2) + 1} "
                     + $"of its {quorum.Voters.Count} voters.",
-                $"Start node {voter.Id}. If its disk is lost, start it with the same settings on an empty one.");
+                $"Start node {voter.Id}. If its disk is lost, start it with the same settings on an empty one. "
+                    + $"If it is gone for good, run 'millrace cluster voter remove {voter.Id}'.");
         }
 
         if (quorum.Voters.Count == 2)

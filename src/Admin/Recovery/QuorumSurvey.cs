@@ -80,7 +80,8 @@ public sealed record QuorumSurvey(string ClusterId, IReadOnlyList<SurveyedVoter>
         if (absent.Count > 0)
         {
             return ByOperator("voters_down", Problem, $"Start {Nodes(absent)}. A voter whose disk is lost starts with "
-                + "the same settings on a new disk. If there is still no quorum then, run this command again.");
+                + "the same settings on a new disk. If it needs another address, give all nodes the new "
+                + "controller.quorum.voters. If there is still no quorum then, run this command again.");
         }
 
         var step = new RecoveryStep("majority_lost", $"{Problem} All run, so a majority has lost etcd's data, or they "

@@ -24,6 +24,9 @@ internal sealed class VoterSurvey(
     /// <summary>Null unless the controller listeners use TLS or SASL.</summary>
     public TunnelSecurity? Security => security;
 
+    /// <summary>The data directory's voters, if the settings have changed to name others; null otherwise.</summary>
+    public VoterList? FormerVoters { get; init; }
+
     /// <summary>
     /// Asks all members of the list at once, this node's own address included, and again if they have a better list. A
     /// response has a problem unless it is from the expected node and that node has the same list.
@@ -36,6 +39,7 @@ internal sealed class VoterSurvey(
             var mine = own();
             var list = mine.KnownList;
             var responses = await Task.WhenAll(list.Members.Select(voter => AskAsync(voter, stop)));
+            RefuseAsCopy(list, responses);
             var isConfirmed = responses.Count(it => it.Confirms(list)) * 2 > responses.Length;
             var others = isConfirmed ? [] : settings.Seed.Except(list.Members)
                 .Concat(settings.BootstrapServers.Where(contact => !list.Members.Any(contact.HasAddressOf)));
@@ -92,5 +96,17 @@ internal sealed class VoterSurvey(
         return new VoterResponse(voter, theirs, theirs.Node == voter.Id || voter.Id == Voter.AnyId
             ? mine.Disagreement(theirs)
             : $"the list of voters names {voter}, but that node has node.id {theirs.Node}. Correct the list");
+    }
+
+    /// <summary>A restored copy of a node must not join the cluster that it was taken from.</summary>
+    private void RefuseAsCopy(VoterList asked, VoterResponse[] responses)
+    {
+        var running = responses.Count(it => it is { Problem: null, Greeting.HasData: true });
+        if (ReferenceEquals(asked, FormerVoters) && running * 2 > responses.Length)
+        {
+            throw new RefusedNodeException("controller.quorum.voters names none of the voters of this data directory's "
+                + $"cluster, which runs at {asked.Setting}. Correct the setting. To start a copy of that cluster, "
+                + "delete the line voters.changed from quorum.properties on each of the copy's nodes.");
+        }
     }
 }

@@ -58,7 +58,7 @@ public sealed class VoterChangeTests
     }
 
     [Fact(Explicit = true)]
-    public async Task ADeadVoterIsReplacedAndALostMajorityIsRebuiltWithTheOldSettings()
+    public async Task ADeadVoterIsReplacedAndALostMajorityIsRebuiltAtNewAddresses()
     {
         await using var cluster = await MillraceCluster.Start();
         await Run(cluster[1], 0, "topic", "create", "t", "-p", "2");
@@ -81,9 +81,16 @@ public sealed class VoterChangeTests
         await Task.WhenAll(cluster[1].Kill(), cluster[2].Kill());
         cluster[1].Wipe();
         cluster[2].Wipe();
-        var started = Task.WhenAll(cluster[1].Start(), cluster[2].Start());
-        await Until(cluster, added, "majority_lost", "cluster", "recover", "-o", "json");
-        await Run(added, null, "cluster", "recover", "--execute");
+
+        // The lost voters return on other machines.
+        await added.Terminate();
+        ClusterNode[] voters = [cluster[1], cluster[2], added];
+        Array.ForEach(voters[..2], Move);
+        Array.ForEach(voters, node => node.Settings[VotersKey] = Entries(voters));
+        var started = Task.WhenAll(voters.Select(node => node.Start()));
+        string[] recover = ["cluster", "recover", "--bootstrap-controller", Address(added)];
+        await Until(cluster, added, "majority_lost", [.. recover, "-o", "json"]);
+        await Run(added, null, [.. recover, "--execute"]);
         await started;
 
         await Healthy(added);
@@ -123,7 +130,14 @@ public sealed class VoterChangeTests
         await cluster[1].Start();
         await Healthy(cluster[1]);
 
-        await Task.WhenAll(cluster.Nodes.Select(node => node.Terminate()));
+        // Its directory is like a copy now, with the settings of another cluster.
+        await cluster[1].Terminate();
+        Move(cluster[1]);
+        cluster[1].Settings[VotersKey] = $"{Entries(cluster[1])},2@127.0.0.1:{FreePort.Next()}";
+        Assert.False(await cluster[1].TryStart());
+        Assert.Contains("To start a copy of that cluster", cluster[1].Process.Errors, Ordinal);
+
+        await Task.WhenAll(cluster[2].Terminate(), cluster[3].Terminate());
         cluster.Nodes.ForEach(Move);
         cluster.Nodes.ForEach(node => node.Settings[VotersKey] = Entries([.. cluster.Nodes]));
         await cluster.StartAll();

@@ -72,9 +72,12 @@ internal sealed class VoterWatch(
         var node = settings.NodeId;
         if (settings.Seed.Count > 0 && !list.HasVotersOf(settings.Seed))
         {
+            var role = settings.IsController && list.Find(node) is null
+                ? " and take controller from process.roles"
+                : "";
             yield return new Problem("voters_setting_outdated", ProblemSeverity.Warning,
                 $"controller.quorum.voters differs from the cluster's voters, {list.Setting}, which this node follows.",
-                "Before the next start, set it to those, or replace it by controller.quorum.bootstrap.servers.");
+                $"Before the next start, set it to those{role}, or replace it by controller.quorum.bootstrap.servers.");
         }
 
         if (settings.IsController && list.Find(node) is null)

@@ -125,13 +125,15 @@ internal sealed class MemberDirectory(
         return hasFollowed && hasSameVoters ? Standing.Ahead : throw new IOException(refusal);
     }
 
+    private string Setting => new VoterList(0, settings.Seed).Setting;
+
     /// <summary>Records the voters of the cluster that the node has joined.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public void Remember(VoterList voters)
     {
-        if ($"{voters}" == $"{Voters}")
+        if ($"{voters}" == $"{Voters}" && _membership!.Setting == Setting)
             return;
-        var membership = _membership! with { Voters = voters };
+        var membership = _membership! with { Voters = voters, Setting = Setting };
         membership.Write(Disk);
         _membership = membership;
     }
@@ -206,7 +208,10 @@ internal sealed class MemberDirectory(
 
     private void Store(ClusterRecord cluster, string generation)
     {
-        _membership = new Membership(cluster.ClusterId, cluster.Lineage, generation, settings.Known.InForce);
+        _membership = new Membership(cluster.ClusterId, cluster.Lineage, generation, settings.Known.InForce)
+        {
+            Setting = Setting,
+        };
         _membership.Write(Disk);
     }
 

@@ -15,6 +15,10 @@ internal sealed record Membership(string ClusterId, string Lineage, string Gener
     public const string Path = "quorum.properties";
 
     private const string Changed = "voters.changed";
+    private const string LastSetting = "voters.setting";
+
+    /// <summary>controller.quorum.voters in the node's last run; empty if it had none.</summary>
+    public string Setting { get; init; } = "";
 
     /// <summary>Returns null if the directory is not a member's.</summary>
     /// <exception cref="IOException">The file is damaged.</exception>
@@ -26,7 +30,10 @@ internal sealed record Membership(string ClusterId, string Lineage, string Gener
         var voters = VoterList.Parse(values.GetValueOrDefault(Changed) ?? "")
             ?? VoterList.Parse($"0 {Value("voters")}");
         return new Membership(
-            Value("cluster.id"), Value("lineage"), Value("generation"), voters ?? new VoterList(0, []));
+            Value("cluster.id"), Value("lineage"), Value("generation"), voters ?? new VoterList(0, []))
+        {
+            Setting = values.GetValueOrDefault(LastSetting, ""),
+        };
 
         string Value(string key) => values.GetValueOrDefault(key) ?? throw new IOException(
             $"{Path} has no {key}. Copy the file from another node of the cluster, or see "
@@ -45,7 +52,12 @@ internal sealed record Membership(string ClusterId, string Lineage, string Gener
         }
     }
 
+    /// <summary>Whether the setting has changed to addresses of which none is a voter's, as on a copy of a cluster.
+    /// </summary>
+    public bool IsRedirectedBy(IReadOnlyList<Voter> seed) => Voters.Epoch > 0 && seed.Count > 0
+        && new VoterList(0, seed).Setting != Setting && !seed.Any(voter => Voters.Members.Any(voter.HasAddressOf));
+
     public void Write(IDisk disk) => DiskFiles.WriteAtomically(
         disk, Path, $"cluster.id={ClusterId}\nlineage={Lineage}\ngeneration={Generation}\nvoters={Voters.Setting}\n"
-            + (Voters.Epoch > 0 ? $"{Changed}={Voters}\n" : ""));
+            + $"{LastSetting}={Setting}\n" + (Voters.Epoch > 0 ? $"{Changed}={Voters}\n" : ""));
 }

@@ -8,6 +8,8 @@ namespace Millrace.Commands.Clusters;
 /// <summary><c>millrace cluster voter list|add|remove</c>.</summary>
 internal static class VoterCommands
 {
+    private const int FewestThatSurviveAFailure = 3;
+
     public static Command Create() => new("voter", "The voters of the metadata quorum.") { List(), Add(), Remove() };
 
     private static ClusterCommand List() =>
@@ -40,9 +42,12 @@ internal static class VoterCommands
         .Runs(async run =>
         {
             var id = run.Get(node);
+            var voters = (await run.Cluster.Voters.ListAsync(run.Cancelled)).Count(it => it.Role != "observer");
             await run.Cluster.Voters.RemoveAsync(id, run.Cancelled);
             Console.Error.WriteLine($"Node {id} is no longer a voter. A broker keeps its replicas; to remove it too, "
                 + $"run 'millrace cluster decommission {id}'.");
+            if (voters <= FewestThatSurviveAFailure)
+                Console.Error.WriteLine("The quorum now stops if any voter fails. Add voters until there are three.");
         });
     }
 
