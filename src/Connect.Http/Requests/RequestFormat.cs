@@ -180,14 +180,19 @@ internal sealed partial class RequestFormat
             throw new ConfigException("regex.replacements", null, "must have one entry for each of regex.patterns");
         try
         {
-            return text.Length == 0 ? [] : [.. patterns.Select(
-                pattern => new Regex(pattern, RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5)))
-                .Zip(replacements)];
+            return text.Length == 0 ? [] : [.. patterns.Zip(replacements, RuleOf)];
         }
         catch (RegexParseException wrong)
         {
             throw new ConfigException("regex.patterns", text, $"is not a regular expression: {wrong.Message}");
         }
+    }
+
+    private static (Regex, string) RuleOf(string pattern, string replacement)
+    {
+        var regex = new Regex(
+            JavaRegex.Pattern(pattern, isAscii: true), RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5));
+        return (regex, JavaRegex.Replacement(replacement, regex.GetGroupNumbers().Length - 1));
     }
 
     [GeneratedRegex(@"\$\{([^}\n]+)\}")]

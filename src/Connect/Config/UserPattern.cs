@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Protocol;
+using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Config;
 
@@ -43,7 +44,7 @@ public sealed class UserPattern
     /// <summary>The number of capturing groups.</summary>
     public int Groups => _regex.GetGroupNumbers().Length - 1;
 
-    private string Anchored => $@"\A(?:{_expression})\z";
+    private string Anchored => $@"\A(?:{JavaRegex.Pattern(_expression, isAscii: false)})\z";
 
     /// <exception cref="PatternTimeoutException">The match takes too long.</exception>
     public bool IsMatch(string text) => Run(text, "", static (regex, text, _) => regex.IsMatch(text));

@@ -26,7 +26,7 @@ internal static partial class JsonPatterns
         """.Split(' ', '\n').Select(pair => pair.Trim().Split('=')).ToDictionary(pair => pair[0], pair => pair[1]);
 
     /// <summary>Java's POSIX classes, which Confluent's validators take, and classes of several categories.</summary>
-    private static readonly Dictionary<string, string> Ranges = new()
+    public static readonly Dictionary<string, string> Ranges = new()
     {
         ["Alpha"] = "a-zA-Z",
         ["Alnum"] = "a-zA-Z0-9",

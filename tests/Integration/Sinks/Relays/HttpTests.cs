@@ -37,7 +37,7 @@ public sealed class HttpTests
     {
         await using var api = await new HttpTarget().StartAsync();
         await using var task = await OpenAsync(Sink, Config(Sink, $"http.api.url={api.Url}", "batch.max.size=4",
-            "batch.prefix=<", "batch.suffix=>", @"batch.separator=\n", "regex.patterns=a", "regex.replacements=A"));
+            "batch.prefix=<", "batch.suffix=>", @"batch.separator=\n", "regex.patterns=a", @"regex.replacements=\A"));
         var refused = new List<SinkRecordException>();
         await task.WriteAsync(Batch(refused, Record(0, null, "\"a\""), Record(2, null, "\"b\""),
             Record(3, null, "\"refuse me\""), Record(4, null, "\"c\"")), Cancellation);
