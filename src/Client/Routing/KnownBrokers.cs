@@ -26,7 +26,7 @@ internal sealed class KnownBrokers : IDisposable
     public KnownBrokers(ClientSettings settings)
     {
         _settings = settings;
-        var addresses = HostPort.ParseList(settings.BootstrapServers) is [_, ..] parsed ? parsed
+        var addresses = HostPort.ParseBootstrap(settings.BootstrapServers) is [_, ..] parsed ? parsed
             : throw new ClientSettingException("bootstrap.servers", settings.BootstrapServers, "must be HOST:PORT");
         _bootstrap = [.. addresses.Select(address => _links.GetOrAdd(address, new BrokerLink(new(address, settings))))];
     }

@@ -8,7 +8,20 @@ namespace Millrace.Connect.Config;
 /// <summary>The parts of a configuration that decide how records are serialized.</summary>
 internal static class ConverterConfig
 {
+    private const string Delegate = "delegate.converter.type";
+    private const string Serializers = "io.confluent.kafka.serializers.";
+    private const string PrefixedId = Serializers + "schema.id.PrefixSchemaIdSerializer";
+
     private static readonly string[] Parts = ["key", "value", "header"];
+
+    /// <summary>The settings of Confluent's serializers that would change what a source writes.</summary>
+    private static readonly OriginalProperties OfSerializers = OriginalProperties.None
+        .Unsupported("subjects are in the default context",
+            $"context.name.strategy={Serializers}context.NullContextNameStrategy")
+        .Unsupported("use use.schema.id", "use.schema.guid")
+        .Unsupported("rules are not run", "rule.executors", "rule.actions")
+        .Unsupported("the id is written before the payload",
+            $"key.schema.id.serializer={PrefixedId}", $"value.schema.id.serializer={PrefixedId}");
 
     /// <summary>Whether transforms or converters make the records differ from the change events.</summary>
     public static bool ChangesRecords(this ConnectorConfig config) => config.List("transforms").Count > 0
@@ -46,7 +59,7 @@ internal static class ConverterConfig
     public static string? SettingThatKeepsNull(this ConnectorConfig config)
     {
         var plugin = PluginOf(config, "value");
-        var options = OptionsOf(config, "value", plugin).Values;
+        var options = OptionsOf(config, "value", plugin, "value.converter.").Values;
         return options.GetValueOrDefault("replace.null.with.default") != "true"
             || options.GetValueOrDefault("ignore.default.for.nullables") == "true" ? null
             : plugin.UsesRegistry ? "value.converter.ignore.default.for.nullables=true"
@@ -57,7 +70,8 @@ internal static class ConverterConfig
     public static bool IsSetting(IReadOnlyDictionary<string, string> properties, string key) =>
         key.Split('.', 3) is [var part, "converter", var name] && Parts.Contains(part)
         && ConverterPlugins.Named(properties.GetValueOrDefault($"{part}.converter", "").Trim()) is { } plugin
-        && plugin.Properties.Any(property => property.Name == name || property.Aliases.Contains(name));
+        && (Has(plugin, name) || (name.StartsWith($"{Delegate}.", StringComparison.Ordinal)
+            && DelegateOf(properties, part, plugin) is { } inner && Has(inner, name[(Delegate.Length + 1)..])));
 
     /// <summary>Checks the converters' classes and settings, and warns of settings that they do not have.</summary>
     public static void Check(ConnectorConfig config, ConfigReport report)
@@ -92,14 +106,17 @@ internal static class ConverterConfig
 
     private static void CheckRegistry(ConnectorConfig config, string part, ConfigReport report)
     {
-        if (PluginOf(config, part) is not { UsesRegistry: true } plugin)
+        var (plugin, prefix) = EncoderOf(config, part);
+        if (!plugin.UsesRegistry)
             return;
-        var (options, prefix) = (OptionsOf(config, part, plugin), $"{part}.converter.");
+        var options = OptionsOf(config, part, plugin, prefix);
         if (config.Given.ContainsKey(prefix + "schemas.enable"))
             report.Warn(prefix + "schemas.enable", "the chosen converter has no such setting");
         var writes = config.All.ContainsKey("topic.prefix"); // A sink reads with the latest version in any case.
         if (writes && options["auto.register.schemas"] == "true" && options["use.latest.version"] == "true")
             report.Warn(prefix + "use.latest.version", "it needs auto.register.schemas=false");
+        if (writes && options["auto.register.schemas"] == "true" && options["use.latest.with.metadata"].Length > 0)
+            report.Warn(prefix + "use.latest.with.metadata", "it needs auto.register.schemas=false");
         if (options["auto.register.schemas"] == "true" && options["use.schema.id"] != "-1")
             report.Warn(prefix + "use.schema.id", "it needs auto.register.schemas=false");
         foreach (var key in config.Given.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)))
@@ -107,6 +124,8 @@ internal static class ConverterConfig
             var name = key[prefix.Length..].Replace(RegistryHttp.Prefix, "", StringComparison.Ordinal);
             if (RegistryHttp.Settings.Contains(name) && RegistryHttp.WhyIdle(name, options.Values) is { } reason)
                 report.Warn(key, reason);
+            if (writes)
+                OfSerializers.Under(prefix).Check(key, config.Given[key], report);
         }
         try
         {
@@ -139,14 +158,36 @@ internal static class ConverterConfig
 
     private static IRecordConverter Converter(ConnectorConfig config, string part)
     {
-        var plugin = PluginOf(config, part);
-        return plugin.Create(OptionsOf(config, part, plugin));
+        var (plugin, prefix) = EncoderOf(config, part);
+        var converter = plugin.Create(OptionsOf(config, part, plugin, prefix));
+        return ReferenceEquals(plugin, PluginOf(config, part)) ? converter : new BytesConverter(converter);
     }
 
-    private static ConverterOptions OptionsOf(ConnectorConfig config, string part, ConverterPlugin plugin) => new(part,
-        plugin.Properties.ToDictionary(it => it.Name, it => ValueOf(config, $"{part}.converter.", it)))
+    private static bool Has(ConverterPlugin plugin, string name) =>
+        plugin.Properties.Any(property => property.Name == name || property.Aliases.Contains(name));
+
+    /// <summary>The converter to which BinaryDataConverter passes other values; null for its own default, JSON.
+    /// </summary>
+    private static ConverterPlugin? DelegateOf(
+        IReadOnlyDictionary<string, string> properties, string part, ConverterPlugin outer) =>
+        outer.Class == ConverterPlugins.Bytes
+        && ConverterPlugins.Named(properties.GetValueOrDefault($"{part}.converter.{Delegate}", "").Trim())
+            is { Class: not (ConverterPlugins.Json or ConverterPlugins.Bytes) } inner ? inner : null;
+
+    /// <summary>The chosen converter or its delegate, and the prefix of its settings.</summary>
+    private static (ConverterPlugin Plugin, string Prefix) EncoderOf(ConnectorConfig config, string part)
     {
-        OpenRegistry = settings => SchemaRegistries.Open(
-            settings, config.Given.GetValueOrDefault(ConnectorLogin.Property), AllowedHosts.Current.CreateHttpHandler),
-    };
+        var chosen = PluginOf(config, part);
+        return DelegateOf(config.All, part, chosen) is { } inner
+            ? (inner, $"{part}.converter.{Delegate}.")
+            : (chosen, $"{part}.converter.");
+    }
+
+    private static ConverterOptions OptionsOf(
+        ConnectorConfig config, string part, ConverterPlugin plugin, string prefix) =>
+        new(part, plugin.Properties.ToDictionary(it => it.Name, it => ValueOf(config, prefix, it)))
+        {
+            OpenRegistry = settings => SchemaRegistries.Open(settings,
+                config.Given.GetValueOrDefault(ConnectorLogin.Property), AllowedHosts.Current.CreateHttpHandler),
+        };
 }

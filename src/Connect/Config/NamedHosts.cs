@@ -12,8 +12,9 @@ internal static partial class NamedHosts
         from property in config.All
         from address in property.Value.Split(
             ',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-        where property.Key.EndsWith("bootstrap.servers", StringComparison.Ordinal) || SharedUrl().IsMatch(property.Key)
-        select (property.Key, HostOf(address));
+        let isBroker = property.Key.EndsWith("bootstrap.servers", StringComparison.Ordinal)
+        where isBroker || SharedUrl().IsMatch(property.Key)
+        select (property.Key, isBroker && HostPort.ParseBootstrap(address) is [var it] ? it.Host : HostOf(address));
 
     private static string HostOf(string address) => address.Contains("://", StringComparison.Ordinal)
         ? Uri.TryCreate(address, UriKind.Absolute, out var url) ? url.IdnHost : address

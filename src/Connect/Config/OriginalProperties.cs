@@ -31,6 +31,10 @@ public sealed class OriginalProperties
     public OriginalProperties Unsupported(string remedy, params string[] properties) =>
         With(properties, remedy, isHarmless: false);
 
+    /// <summary>The same properties with a prefix, such as a converter's.</summary>
+    public OriginalProperties Under(string prefix) =>
+        new([.. _entries.Select(entry => entry with { Name = prefix + entry.Name })]);
+
     /// <summary>Reports the warning or the refusal of a property. Returns false if it is not one of these.</summary>
     public bool Check(string key, string value, ConfigReport report)
     {

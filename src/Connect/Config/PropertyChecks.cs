@@ -19,7 +19,7 @@ internal static class PropertyChecks
 
     public static void CheckAddresses(string servers)
     {
-        if (servers.Length > 0 && HostPort.ParseList(servers) is null)
+        if (servers.Length > 0 && HostPort.ParseBootstrap(servers) is null)
             throw new ConfigException("bootstrap.servers", servers,
                 "must be a list of host:port, such as kafka1:9092,kafka2:9092");
     }

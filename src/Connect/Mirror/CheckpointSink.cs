@@ -29,16 +29,16 @@ public sealed class CheckpointSink : ISink
         },
     ];
 
+    public OriginalProperties Original { get; } = MirrorClusters.Original.Harmless(
+        "it belongs to MirrorSourceConnector",
+        ["sync.topic.configs.*", "replication.factor", "config.properties.*", .. MirrorClusters.Codecs]);
+
     public IReadOnlyDictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
         var properties = MirrorClusters.Translate(given, MirrorClusters.Target, report);
         properties["topics"] = PositionLog.TopicOf(given.GetValueOrDefault(MirrorClusters.Source + "alias", "").Trim());
         return properties;
     }
-
-    public string? WhyIgnored(string key) =>
-        key.Split('.') is ["sync", "topic", "configs", ..] or ["replication", "factor"] or ["config", "properties", _]
-            ? "it belongs to MirrorSourceConnector" : MirrorClusters.WhyIgnored(key);
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {

@@ -13,14 +13,19 @@ internal static class MirrorClusters
     public const string Source = "source.cluster.";
     public const string Target = "target.cluster.";
     private const string Servers = "bootstrap.servers";
+    private const string Package = "org.apache.kafka.connect.mirror.";
     private static readonly string[] Converters = ["key.converter", "value.converter", "header.converter"];
 
+    /// <summary>The names under which MirrorMaker 2 takes the codec of the copies.</summary>
+    public static IReadOnlyList<string> Codecs { get; } =
+        ["producer.override.compression.type", "producer.compression.type", "target.producer.compression.type"];
+
     public static ConfigRule NamePart { get; } = new("must consist of letters, digits, '.', '_' and '-'",
-        text => text.Length is > 0 and < 200 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'));
+        text => text.Length < 200 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'));
 
     public static IEnumerable<ConfigDefinition> Properties =>
     [
-        new(Source + "alias", ConfigType.String, null, "Name of the source cluster", NamePart) { Required = true },
+        new(Source + "alias", ConfigType.String, null, "Name of the source cluster; required, may be empty", NamePart),
         new(Target + "alias", ConfigType.String, "target", "Name of the target cluster", NamePart),
         new(Source + Servers, ConfigType.String, "", "Cluster to copy from; the worker's if empty"),
         new(Target + Servers, ConfigType.String, "", "Cluster to copy to; the worker's if empty"),
@@ -38,6 +43,26 @@ internal static class MirrorClusters
             Aliases = [.. property.Aliases.Select(alias => side + alias)],
         }),
     ];
+
+    /// <summary>MirrorMaker 2's properties that neither connector implements.</summary>
+    public static OriginalProperties Original { get; } = OriginalProperties.None
+        .Harmless("ACLs are not copied", "sync.topic.acls.*")
+        .Harmless("of the source's defaults, retention, cleanup policy and record size are copied", "use.defaults.from")
+        .Harmless("new topics and groups are always found", "refresh.topics.*", "refresh.groups.*")
+        .Harmless("every transaction stores its offsets in the target",
+            "offset-syncs.*", "offset.lag.max", "emit.offset-syncs.*", "transaction.boundary*")
+        .Harmless("there are no checkpoint and heartbeat topics", "checkpoints.*", "heartbeats.*", "emit.checkpoints.*",
+            "emit.heartbeats.*", "replication.policy.internal.topic.separator.enabled")
+        .Harmless("a copy gets the source's partitions and settings, and replication.factor", "topic.creation.*")
+        .Harmless("settings are always changed one by one", "use.incremental.alter.configs")
+        .Harmless("the metrics are those of a sink", "add.source.alias.to.metrics", "metrics.*",
+            "auto.include.jmx.reporter")
+        .Unsupported("pause or stop the connector instead", "enabled=true")
+        .Unsupported("choose with topics, groups, config.properties.exclude and their like",
+            $"topic.filter.class={Package}DefaultTopicFilter", $"group.filter.class={Package}DefaultGroupFilter",
+            $"config.property.filter.class={Package}DefaultConfigPropertyFilter")
+        .Unsupported("create the copies in advance",
+            "forwarding.admin.class=org.apache.kafka.clients.admin.ForwardingAdmin");
 
     /// <summary>Gives every client property its cluster's prefix, and points the runtime's consumer at one.</summary>
     /// <param name="read">The prefix of the cluster that the runtime reads.</param>
@@ -57,6 +82,10 @@ internal static class MirrorClusters
             }
             else if (name is "auto.offset.reset" or "isolation.level" && sides.Contains(read))
                 properties.TryAdd(SinkProperties.Consumer + name, value);
+            else if (IsOfDedicatedMode(key, given))
+                report.Warn(key, "it is for the file of connect-mirror-maker.sh, and a connector ignores it");
+            else if (IsOfJavaClient(key))
+                report.Warn(key, "it is for Kafka's Java client");
             else if (!Converters.Contains(key))
                 properties[key] = value;
             else if (ConverterPlugins.Named(value.Trim())?.Class != ConverterPlugins.Bytes)
@@ -65,29 +94,13 @@ internal static class MirrorClusters
         foreach (var (key, value) in properties.Where(p => p.Key.StartsWith(read, StringComparison.Ordinal)
             && IsOfClient(p.Key[read.Length..])).ToList())
             properties[SinkProperties.Consumer + key[read.Length..]] = value;
+        if (!given.ContainsKey(Source + "alias"))
+            report.Add(Source + "alias", null, "is required: Name of the source cluster");
         if (given.GetValueOrDefault("transforms", "").Trim().Length > 0)
             report.Add("transforms", null, "are not supported: a mirror copies records unchanged. To keep the topics' "
                 + "names, set replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy");
         return properties;
     }
-
-    public static string? WhyIgnored(string key) => key switch
-    {
-        "sync.topic.acls.enabled" or "sync.topic.acls.interval.seconds" => "ACLs are not copied",
-        "use.defaults.from" => "of the source's defaults, retention, cleanup policy and record size are copied",
-        _ => key.Split('.') switch
-        {
-            ["refresh", "topics" or "groups", ..] => "new topics and groups are always found",
-            ["offset-syncs", ..] or ["offset", "lag", "max"] or ["emit", "offset-syncs", ..] =>
-                "every transaction stores its offsets in the target",
-            ["checkpoints" or "heartbeats", ..] or ["emit", "checkpoints" or "heartbeats", ..] =>
-                "there are no checkpoint and heartbeat topics",
-            ["source" or "target" or "consumer" or "producer" or "admin" or "metric", ..]
-                when Split(key).Name is var name && !KafkaProperties.IsAboutSecurity(name)
-                && !Spelling.IsTypo(name, [Servers, "alias"]) => "it is for Kafka's Java client",
-            _ => null,
-        },
-    };
 
     public static void Check(ConnectorConfig config, ConfigReport report)
     {
@@ -133,6 +146,18 @@ internal static class MirrorClusters
 
     private static bool IsOfClient(string name) =>
         SinkProperties.Client.Any(property => property.Name == name || property.Aliases.Contains(name));
+
+    private static bool IsOfDedicatedMode(string key, IReadOnlyDictionary<string, string> given) =>
+        key == "clusters" || key.Contains("->", StringComparison.Ordinal)
+        || (key.Split('.', 2) is [var alias, Servers]
+            && ConnectorConfig.Split(given.GetValueOrDefault("clusters", "")).Contains(alias));
+
+    /// <summary>The runtime reads Kafka Connect's overrides, and the source connector the producer's codec.</summary>
+    private static bool IsOfJavaClient(string key) =>
+        key.Split('.') is ["source" or "target" or "consumer" or "producer" or "admin" or "metric", _, ..] parts
+        && parts is not [_, "override", ..] && !Codecs.Contains(key)
+        && Split(key).Name is var name && name != "alias" && !KafkaProperties.IsAboutSecurity(name)
+        && !Spelling.IsTypo(name, [Servers, "alias"]);
 
     /// <summary>A client property without a cluster's prefix is for both clusters, as in MirrorMaker 2.</summary>
     private static (string[] Sides, string Name) Split(string key) => key.Split('.', 3) switch

@@ -40,14 +40,14 @@ public sealed class MirrorSink : ISink
         new("compression.type", ConfigType.String, "none", "Compression codec of the copied batches",
             Among("none", "gzip", "snappy", "lz4", "zstd"))
         {
-            Aliases =
-            [
-                "producer.override.compression.type", "producer.compression.type", "target.producer.compression.type",
-            ],
+            Aliases = MirrorClusters.Codecs,
         },
         new("exactly.once.support", ConfigType.String, "required", "Always exactly once",
             Among("required", "requested")),
     ];
+
+    public OriginalProperties Original { get; } = MirrorClusters.Original
+        .Harmless("it belongs to MirrorCheckpointConnector", "groups", "groups.*", "sync.group.*");
 
     public IReadOnlyDictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
@@ -60,7 +60,7 @@ public sealed class MirrorSink : ISink
         // A topic that came from the target is not copied back.
         var (alias, separator) = (Regex.Escape(Text(MirrorClusters.Target + "alias")),
             Regex.Escape(Text("replication.policy.separator")));
-        if (Text("replication.policy.class") != Identity)
+        if (Text("replication.policy.class") != Identity && separator.Length > 0)
             excluded += $"|(?:.*{separator})?{alias}{separator}.*";
         properties["topics.regex"] = $@"(?!(?:{excluded}|{Regex.Escape(PositionLog.Prefix)}.*)\z)(?:{included})";
         properties["topics"] = "";
@@ -74,9 +74,6 @@ public sealed class MirrorSink : ISink
             return known?.Normalize(text) ?? text;
         }
     }
-
-    public string? WhyIgnored(string key) => key.Split('.') is ["groups", ..] or ["sync", "group", ..]
-        ? "it belongs to MirrorCheckpointConnector" : MirrorClusters.WhyIgnored(key);
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {

@@ -31,7 +31,7 @@ internal sealed class ComparableRecords(ConnectorConfig config)
     {
         try
         {
-            return converter is not RegistryConverter registry ? converter.Write(schema, value)
+            return converter is not RegistryConverter registry ? converter.Write(topic, schema, value)
                 : value.IsNull ? null : registry.AsRead(topic, schema, value).ToJson();
         }
         catch (SubjectException refused)

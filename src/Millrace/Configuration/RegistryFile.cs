@@ -5,11 +5,21 @@ namespace Millrace.Configuration;
 
 /// <summary>
 /// Reads the schema-registry.properties of Confluent's registry as settings of the server. A setting that restricts
-/// access is refused, so that an operator does not rely on a protection that is missing.
+/// access or checks schemas is refused, so that an operator does not rely on a protection that is missing.
 /// </summary>
 internal static class RegistryFile
 {
     private const string NoLeader = "there is no leader: every node writes";
+    private const string NoLimit = "a request's own limit parameter applies";
+    private const string NoExtensions = "there are no extensions, and no registry of encryption keys";
+    private const string KeyRegistry = "io.confluent.dekregistry.DekRegistryResourceExtension";
+
+    /// <summary>Settings that would change which schemas are stored, or their text, unless they are off.</summary>
+    private static readonly string[] Unsupported =
+    [
+        "schema.validate.fields", "schema.reject.empty.subject", "schema.providers.reference.versions.strict",
+        "schema.canonicalize.on.consume", "kafkastore.update.handlers", "init.resource.extension.class", "enable.fips",
+    ];
 
     private static readonly Dictionary<string, string> Renamed = new()
     {
@@ -23,6 +33,12 @@ internal static class RegistryFile
         ("host.", NoLeader), ("leader.", NoLeader), ("master.", NoLeader), ("kafkagroup.", NoLeader),
         ("kafkastore.group.id", NoLeader), ("inter.instance.", NoLeader), ("schema.registry.inter.", NoLeader),
         ("kafkastore.connection.url", "there is no ZooKeeper"), ("kafkastore.zk.", "there is no ZooKeeper"),
+        ("metadata.encoder.", "sensitive metadata is stored and returned as it is"),
+        ("schema.search.", NoLimit), ("subject.", NoLimit), ("context.search.", NoLimit),
+        ("size.limit.", "requests have a fixed limit"), ("associations.", "there are no associations"),
+        ("resource.", NoExtensions), ("schema.registry.resource.", NoExtensions),
+        ("enable.store.health.check", "GET /readyz reports the server's health"),
+        ("enable.fips.mode", "the operating system's libraries do the cryptography"),
         ("kafkastore.init.", "the topic is read at the first request"),
         ("kafkastore.", "the registry's Kafka client has no such setting"),
         ("ssl.", "listener.name.https.ssl.* configures TLS for the HTTP port and the registry's"),
@@ -40,11 +56,19 @@ internal static class RegistryFile
             var (key, text) = value.Key == "port" ? ("listeners", $"0.0.0.0:{value.Text}")
                 : (Renamed.GetValueOrDefault(value.Key, value.Key), value.Text);
             var setting = value with { Key = RegistryConfigs.Prefix + key, Text = text };
-            if (key == "kafkastore.timeout.ms")
+            var isOff = text.Trim().ToUpperInvariant() is "" or "NONE" or "FALSE";
+            if (value.Key == "avro.compatibility.level" && text.Trim().Length == 0)
+                continue;
+            if (Unsupported.Contains(key))
+            {
+                if (!isOff)
+                    report.Refuse(value, "is not supported, so the registry would not do what it asks. Remove it");
+            }
+            else if (key == "kafkastore.timeout.ms")
                 report.Warn(value, $"no effect, {setting.Key} limits a whole request, and not one write");
             else if (RegistryConfigs.All.Any(config => config.Name == setting.Key))
                 values.Add(setting);
-            else if (RestrictsAccess(key, text.Trim().ToUpperInvariant()))
+            else if (!isOff && RestrictsAccess(key) && text.Trim() != KeyRegistry)
                 report.Refuse(value, "would not be enforced. Remove it, and protect subjects with logins and ACLs");
             else
                 report.Warn(value, $"no effect, {WhyIgnored(key)}");
@@ -57,11 +81,10 @@ internal static class RegistryFile
         return listeners.Count > 0 ? values : [.. values, new(RegistryConfigs.Listeners, "0.0.0.0:8081", path)];
     }
 
-    private static bool RestrictsAccess(string key, string text) => text is not ("" or "NONE" or "FALSE")
-        && (key is "authentication.method" or "ssl.client.auth" or "ssl.client.authentication"
-                or "resource.extension.class" or "schema.registry.resource.extension.class"
-                or "rest.servlet.initializor.classes"
-            || key.StartsWith("confluent.schema.registry.auth", StringComparison.Ordinal));
+    private static bool RestrictsAccess(string key) =>
+        key is "authentication.method" or "ssl.client.auth" or "ssl.client.authentication" or "resource.extension.class"
+            or "schema.registry.resource.extension.class" or "rest.servlet.initializor.classes"
+        || key.StartsWith("confluent.schema.registry.auth", StringComparison.Ordinal);
 
     private static string WhyIgnored(string key) =>
         Array.Find(Ignored, it => key.StartsWith(it.Prefix, StringComparison.Ordinal)).Reason

@@ -40,5 +40,11 @@ public readonly record struct HostPort(string Host, int Port)
         return addresses;
     }
 
+    /// <summary>Parses bootstrap.servers. Like Kafka's client, it ignores a prefix such as PLAINTEXT://.</summary>
+    public static List<HostPort>? ParseBootstrap(string text) => ParseList(string.Join(',', ConfigText.Parts(text)
+        .Select(entry => entry.Split("://", 2) is [var name, var address] && name.All(IsOfName) ? address : entry)));
+
     public override string ToString() => Host.Contains(':') ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
+
+    private static bool IsOfName(char c) => char.IsAsciiLetterOrDigit(c) || c is '-' or '%' or '.' or '_';
 }

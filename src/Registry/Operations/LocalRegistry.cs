@@ -59,5 +59,8 @@ public sealed class LocalRegistry(RegistrySession session) : ISchemaRegistry
     public void Dispose() => _owned?.Dispose();
 
     private static RegistrySchema Of(SchemaVersion version) => new(version.Id, version.Content.Guid, version.Subject,
-        version.Version, new SchemaText(version.Content.Type, version.Content.Text, version.Content.References));
+        version.Version, new SchemaText(version.Content.Type, version.Content.Text, version.Content.References))
+    {
+        Metadata = version.Content.Metadata?.Json,
+    };
 }

@@ -6,11 +6,14 @@ namespace Millrace.Schemas.Converters;
 /// Debezium's ByteArrayConverter and BinaryDataConverter: passes bytes through and delegates all other types to another
 /// converter.
 /// </summary>
-internal sealed class BytesConverter(IRecordConverter others) : IRecordConverter
+public sealed class BytesConverter(IRecordConverter others) : IRecordConverter
 {
     private static readonly Schema Optional = Schema.Bytes.AsOptional();
 
-    public byte[]? Write(Schema? schema, Value value) => schema is not { Type: "bytes" } ? others.Write(schema, value)
+    public byte[]? Write(Schema? schema, Value value) => Write("", schema, value);
+
+    public byte[]? Write(string topic, Schema? schema, Value value) =>
+        schema is not { Type: "bytes" } ? others.Write(topic, schema, value)
         : value.IsNull ? null : value.AsBytes.ToArray();
 
     public (Schema? Schema, Value Value) Read(string topic, byte[]? bytes) =>

@@ -11,7 +11,7 @@ internal static class RegistryProperties
     private const string Strategies = "io.confluent.kafka.serializers.subject.";
 
     private static readonly string[] StrategyNames =
-        ["TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy"];
+        ["TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy", "AssociatedNameStrategy"];
 
     private static readonly ConfigDefinition Scrub =
         Switch("scrub.invalid.names", false, "Adjust field names that the format does not allow");
@@ -47,6 +47,9 @@ internal static class RegistryProperties
         Switch("normalize.schemas", false, "Normalize schemas when they are registered or looked up"),
         Switch("use.latest.version", false, "Read with the subject's latest version, and write with it if "
             + "auto.register.schemas is false"),
+        new("use.latest.with.metadata", ConfigType.String, "",
+            "Like use.latest.version, for the latest version whose metadata has these properties",
+            new ConfigRule("must be a list of name=value", text => Subjects.MetadataOf(text) is not null)),
         Switch("latest.compatibility.strict", true, "Stop at a field that the latest version lacks; else leave it out"),
         new("use.schema.id", ConfigType.Int, "-1", "Without auto.register.schemas: write with this schema",
             AtLeast(-1)),

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Millrace.Protocol.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
 using Millrace.Schemas.Lookup;
@@ -21,7 +22,7 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     private readonly Dictionary<(string Subject, string Schema), SubjectWriter> _writers = [];
 
     /// <summary>Whether the registered schemas are generated from the records' own.</summary>
-    public bool IsGenerated => Registers || !(Is("use.latest.version") || options["use.schema.id"] != "-1");
+    public bool IsGenerated => Registers || !(UsesLatest || options["use.schema.id"] != "-1");
 
     public bool Registers => Is("auto.register.schemas");
 
@@ -29,7 +30,19 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
 
     private string Strategy => options[$"{Part}.subject.name.strategy"];
 
-    private bool IsByTopic => Strategy.EndsWith("TopicNameStrategy", StringComparison.Ordinal);
+    /// <summary>Without associations, Confluent's AssociatedNameStrategy names subjects after topics too.</summary>
+    private bool IsByTopic => !Strategy.EndsWith("RecordNameStrategy", StringComparison.Ordinal);
+
+    private string Metadata => options.Values.GetValueOrDefault("use.latest.with.metadata", "");
+
+    private bool UsesLatest => Is("use.latest.version") || Metadata.Length > 0;
+
+    /// <summary>Parses use.latest.with.metadata; null if an entry is not name=value.</summary>
+    public static List<(string Name, string Value)>? MetadataOf(string text)
+    {
+        var pairs = ConfigText.Items(text).Select(it => it.Split('=', 2, StringSplitOptions.TrimEntries)).ToList();
+        return pairs.TrueForAll(pair => pair is [[_, ..], _]) ? pairs.ConvertAll(pair => (pair[0], pair[1])) : null;
+    }
 
     /// <exception cref="SubjectException">The registry refuses the schema or does not have it.</exception>
     /// <exception cref="IOException">The registry is unavailable.</exception>
@@ -58,10 +71,10 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     /// <summary>Returns the version with which use.latest.version reads a record; null if that is its own.</summary>
     public ParsedSchema? LatestFor(string topic, RegistrySchema written)
     {
-        if (!Is("use.latest.version") || (OfTopic(topic) ?? written.Subject) is not { } name)
+        if (!UsesLatest || (OfTopic(topic) ?? written.Subject) is not { } name)
             return null;
         var subject = SubjectNames.InContextOf(written.Subject, name);
-        var (latest, parsed) = registry.Version(subject) ?? throw new SubjectException(
+        var (latest, parsed) = Latest(subject) ?? throw new SubjectException(
             $"the subject {subject} does not exist", "register it, or set use.latest.version=false");
         return latest.Id == written.Id ? null : parsed;
     }
@@ -82,6 +95,22 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     private static partial Regex OldVersion();
 
     private bool Is(string setting) => options.Values.GetValueOrDefault(setting) == "true";
+
+    /// <summary>The latest version with the wanted metadata, soft-deleted ones included; null without a subject.
+    /// </summary>
+    private (RegistrySchema Found, ParsedSchema Parsed)? Latest(string subject)
+    {
+        if (registry.Version(subject) is not { } latest)
+            return null;
+        var wanted = MetadataOf(Metadata)!;
+        for (var version = latest.Found.Version - 1; version > 0 && !HasAll(latest.Found); version--)
+            latest = registry.Version(subject, version) ?? latest;
+        return HasAll(latest.Found) ? latest : throw new SubjectException(
+            $"no version of the subject {subject} has the metadata {Metadata}",
+            "register one, or correct use.latest.with.metadata");
+
+        bool HasAll(RegistrySchema found) => wanted.TrueForAll(it => found.HasProperty(it.Name, it.Value));
+    }
 
     private string SubjectOf(string topic, Schema schema)
     {
@@ -187,7 +216,7 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     {
         var id = int.Parse(options["use.schema.id"], CultureInfo.InvariantCulture);
         var name = id < 0 ? $"the latest version of the subject {subject}" : $"schema {id}";
-        var (found, parsed) = (id < 0 ? registry.Version(subject)
+        var (found, parsed) = (id < 0 ? Latest(subject)
             : registry.Load(name, (it, stop) => it.GetByIdAsync(id, subject, stop)))
             ?? throw new SubjectException($"{name} does not exist", "register it, or set auto.register.schemas=true");
         if (parsed.Format != format)

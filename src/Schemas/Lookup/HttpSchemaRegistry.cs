@@ -67,7 +67,10 @@ public sealed class HttpSchemaRegistry(
                 : (response["id"] is null ? null : sent) ?? throw new FormatException("it has no schema");
             var guid = Guid.TryParse((string?)response["guid"], out var parsed) ? parsed : default(Guid?);
             return new RegistrySchema((int?)response["id"] ?? 0, guid, (string?)response["subject"],
-                (int?)response["version"] ?? 0, schema);
+                (int?)response["version"] ?? 0, schema)
+            {
+                Metadata = response["metadata"]?.ToJsonString(),
+            };
         }
         catch (Exception malformed) when (malformed is FormatException or InvalidOperationException)
         {

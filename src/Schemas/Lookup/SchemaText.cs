@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace Millrace.Schemas.Lookup;
 
 /// <summary>A schema as the registry's API carries it.</summary>
@@ -22,4 +24,12 @@ public sealed record SubjectReference(string Name, string Subject, int Version);
 /// <param name="Subject">After a lookup by id or guid, any one of the schema's subjects, or null.</param>
 /// <param name="Version">The version in that subject; 0 if unknown.</param>
 /// <param name="Schema">The text as the registry stores it.</param>
-public sealed record RegistrySchema(int Id, Guid? Guid, string? Subject, int Version, SchemaText Schema);
+public sealed record RegistrySchema(int Id, Guid? Guid, string? Subject, int Version, SchemaText Schema)
+{
+    /// <summary>The version's metadata as JSON; null if it has none.</summary>
+    public string? Metadata { get; init; }
+
+    public bool HasProperty(string name, string value) => Metadata is not null
+        && JsonNode.Parse(Metadata) is JsonObject metadata && metadata["properties"] is JsonObject properties
+        && properties[name]?.ToString() == value;
+}

@@ -1,5 +1,6 @@
 using Millrace.Commands.Subjects;
 using Millrace.Configuration;
+using Millrace.Shared;
 
 namespace Millrace.Unit.Configuration;
 
@@ -29,6 +30,21 @@ public sealed class RegistrySettingsTests
     }
 
     [Theory]
+    [InlineData("")]
+    [InlineData("kafkastore.bootstrap.servers=PLAINTEXT://a:9092")]
+    [InlineData("resource.extension.class=io.confluent.dekregistry.DekRegistryResourceExtension")]
+    public void EverySettingIsKnownAndAcceptedAtItsDefault(string line)
+    {
+        var defaults = File.ReadAllText(Checkout.File("tests", "Data", "schema-registry-defaults.properties"));
+        var settings = Read(defaults + line);
+
+        Assert.Equal(("_schemas", "BACKWARD"), (settings.Registry.Topic, settings.Registry.Level));
+        Assert.DoesNotContain(settings.Notices, it => it.Contains("registry has no such") || it.Contains("you mean"));
+    }
+
+    [Theory]
+    [InlineData("resource.extension.class=com.example.Security", "would not be enforced")]
+    [InlineData("schema.validate.fields=true", "is not supported")]
     [InlineData("authentication.method=BASIC", "would not be enforced")]
     [InlineData("ssl.client.authentication=REQUIRED", "would not be enforced")]
     [InlineData("listeners=https://0.0.0.0:8081", "must start with http://")]

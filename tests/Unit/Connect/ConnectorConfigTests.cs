@@ -58,7 +58,7 @@ public sealed class ConnectorConfigTests
     [InlineData("bootstrap.servers", "kafka1")]
     [InlineData("bootstrap.servers", "kafka1:9092,")]
     [InlineData("bootstrap.servers", "kafka1:90920")]
-    [InlineData("bootstrap.servers", "PLAINTEXT://kafka1:9092")]
+    [InlineData("bootstrap.servers", "PLAINTEXT://kafka1:9092/path")]
     public void WrongValueNamesItsKey(string key, string value)
     {
         var error = Assert.Throws<ConfigException>(() => Of((key, value)));

@@ -1,5 +1,6 @@
 using System.Text;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 
 namespace Millrace.Unit.Converters;
 
@@ -38,6 +39,26 @@ public sealed class LatestVersionTests
     public void ProtobufIsReadByNumberFromTheMessageOfTheSameName() => Assert.Equal("""{"email":"a","plan":""}""",
         ReadAsLatest("PROTOBUF", "syntax = 'proto3'; message P { string mail = 1; }",
             "syntax = 'proto3'; message O {} message P { string email = 1; string plan = 2; }", """{"mail":"a"}"""));
+
+    [Fact]
+    public void TheLatestVersionWithTheMetadataIsWritten()
+    {
+        foreach (var (index, major) in "112".Index())
+        {
+            _registry.Add("t-value", "AVRO", "\"string\"");
+            _registry.Versions[index] = _registry.Versions[index] with
+            {
+                Metadata = $$$"""{"properties":{"major":"{{{major}}}"}}""",
+            };
+        }
+
+        Assert.Equal([0, 0, 0, 0, 2, 2, (byte)'a'], Write("1"));
+        Assert.Contains("has the metadata major=3", Assert.Throws<SubjectException>(() => Write("3")).Problem);
+
+        byte[] Write(string major) => _registry
+            .Converter("avro", "auto.register.schemas=false", $"use.latest.with.metadata=major={major}")
+            .Write("t", Schema.String, Value.Of("a"))!;
+    }
 
     private string? ReadAsLatest(string type, string old, string latest, string json)
     {

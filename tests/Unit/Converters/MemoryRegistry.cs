@@ -22,7 +22,7 @@ internal sealed class MemoryRegistry : ISchemaRegistry
     public RegistryConverter Converter(string name, params string[] settings)
     {
         var plugin = ConverterPlugins.Named(name)!;
-        var given = settings.Select(setting => setting.Split('=')).ToDictionary(pair => pair[0], pair => pair[1]);
+        var given = settings.Select(setting => setting.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]);
         return (RegistryConverter)plugin.Create(plugin.Options("value", given) with { OpenRegistry = _ => this });
     }
 

@@ -44,5 +44,6 @@ public sealed class HostPortTests
         Assert.Equal([new("a", 1), new HostPort("b", 2)], HostPort.ParseList("a:1, b:2"));
         Assert.Null(HostPort.ParseList("a:1,,b:2"));
         Assert.Null(HostPort.ParseList("PLAINTEXT://a:1"));
+        Assert.Equal([new("a", 1), new HostPort("::1", 2)], HostPort.ParseBootstrap("a:1, SASL_SSL://[::1]:2"));
     }
 }

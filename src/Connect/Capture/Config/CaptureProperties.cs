@@ -127,6 +127,9 @@ internal static class CaptureProperties
             ConfigType.String, "BASE64", "Decimals as Base64 bytes or as JSON numbers", Among("BASE64", "NUMERIC"))),
         .. new[] { "key", "value", "header" }.Select(part => new ConfigDefinition($"{part}.converter.encoding",
             ConfigType.String, "UTF-8", "Encoding of the StringConverter", Among("UTF-8", "UTF8"))),
+        .. new[] { "key", "value" }.Select(part => new ConfigDefinition($"{part}.converter.delegate.converter.type",
+            ConfigType.String, Converters[0], "With BinaryDataConverter: the converter for all that is not bytes",
+            Among(Converters))),
         new("transforms", ConfigType.List, "", "Names of transforms, in their order; see transforms.NAME.type"),
         new("predicates", ConfigType.List, "", "Names of predicates for transforms; see predicates.NAME.type"),
     ];
@@ -159,8 +162,6 @@ internal static class CaptureProperties
             "change the records of the transaction topic with transforms"),
         Class("converters", "", "no Java class can run here: choose the form of values with decimal.handling.mode, "
             + "time.precision.mode, binary.handling.mode and the like, or change them with transforms"),
-        Class("key.converter.delegate.converter.type", Converters[0], "events are JSON"),
-        Class("value.converter.delegate.converter.type", Converters[0], "events are JSON"),
         Class("snapshot.query.mode", "select_all", "choose rows with snapshot.select.statement.overrides"),
     ];
 

@@ -18,7 +18,9 @@ internal static class ForeignProperties
         max.schemas.per.subject latest.cache.* generalized.sum.type.support allow.optional.map.keys generate.*
         wrapper.for.raw.primitives flatten.* avro.* json.* use.optional.for.nonrequired discard.type.doc.default
         optional.for.nullables wrapper.for.nullables object.additional.properties use.schema.id
-        id.compatibility.strict skip.known.types max.retries retries.* http.* ssl.*
+        id.compatibility.strict skip.known.types max.retries retries.* http.* ssl.* context.name.strategy
+        use.latest.with.metadata propagate.schema.tags schema.format execution.environment rule.* validation.rules.*
+        use.schema.guid key.schema.id.* value.schema.id.* schema.reflection proxy.*
         """);
 
     private static readonly (string Reason, string[] Names)[] Groups =

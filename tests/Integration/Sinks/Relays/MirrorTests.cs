@@ -104,6 +104,17 @@ public sealed class MirrorTests(Servers servers)
             .String("topics.regex")).IsMatch(topic));
 
     [Fact]
+    public void EmptyAliasesAndSeparatorKeepTheNames()
+    {
+        var config = Config(Sink, [.. East, "source.cluster.alias=", "target.cluster.alias=", "clusters=a,b",
+            "replication.policy.separator=", "a.bootstrap.servers=a:1", "topic.creation.default.partitions=-1"]);
+
+        Assert.True(new UserPattern("", config.String("topics.regex")).IsMatch("orders"));
+        Assert.Equal("orders", MirrorSink.CopyOf(config, "orders"));
+        Assert.Contains("a.bootstrap.servers, clusters", Assert.Single(config.Ignored), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void EachClusterGetsItsOwnLogin()
     {
         var config = Config(Sink, [.. East, "security.protocol=SASL_PLAINTEXT", "source.consumer.sasl.username=reader",
@@ -120,6 +131,8 @@ public sealed class MirrorTests(Servers servers)
     [Theory]
     [InlineData("topics=(")]
     [InlineData("transforms=route")]
+    [InlineData("enabled=false")]
+    [InlineData("topic.filter.class=com.example.Filter")]
     [InlineData("source.cluster.bootstrap.servers=")]
     [InlineData("target.cluster.bootstrap.server=127.0.0.1:2")]
     [InlineData("target.cluster.sasl.jaas.configs=x")]
