@@ -29,6 +29,8 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
     private readonly IMongoCollection<BsonDocument> _offsets =
         mongo.Collection(context.Config.String("offsets.collection"));
 
+    public IOriginStore? Origins => mongo.HasTransactions ? new MongoOrigins(_offsets, context.Name) : null;
+
     private BsonDocument Owner => session.ServerSession.Id;
 
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)

@@ -23,6 +23,8 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
     private readonly Stopwatch _sinceCheck = Stopwatch.StartNew();
     private bool _hasReportedPartial;
 
+    public IOriginStore Origins => new RedisOrigins(redis);
+
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)
     {
         foreach (var (partition, offset) in await ReadOffsetsAsync().WaitAsync(cancellation))

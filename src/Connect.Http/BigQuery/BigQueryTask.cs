@@ -47,6 +47,8 @@ internal sealed class BigQueryTask : ISinkTask
         _threshold = context.Config.Long("mergeRecordsThreshold") is var count and > 0 ? count : long.MaxValue;
     }
 
+    public IOriginStore Origins => _offsets;
+
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)
     {
         if (_context.Partitions.Count > 0)

@@ -2,16 +2,17 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Client;
+using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Http.BigQuery;
 
 /// <summary>
-/// The offsets that a connector keeps in BigQuery, one row for each partition.
+/// The offsets that a connector keeps in BigQuery, one row for each partition, and one with each topic's origin.
 /// 1. A task that starts writes a new random owner into its rows, which fences the earlier task.
 /// 2. A transaction requires the owner and replaces it, so it takes effect once even if its request is repeated.
 /// 3. Two tasks that start at once can each insert a row. Then neither owns the partition until it starts again.
 /// </summary>
-internal sealed class OffsetTable(BigQueryApi api, TableName name)
+internal sealed class OffsetTable(BigQueryApi api, TableName name) : IOriginStore
 {
     private const string Schema = """
         {"fields":[{"name":"source","type":"STRING"},{"name":"owner","type":"STRING"},
@@ -48,6 +49,28 @@ internal sealed class OffsetTable(BigQueryApi api, TableName name)
         await api.QueryAsync(script.Add("COMMIT TRANSACTION"), cancellation);
         _owner = owner;
     }
+
+    public async Task<Dictionary<string, string>> ReadOriginsAsync(
+        IReadOnlyList<string> topics, CancellationToken cancellation)
+    {
+        if (await api.TableAsync(name, cancellation) is null)
+            return [];
+        var script = new Script().Add($"SELECT source, MAX(owner) FROM {Script.Quote(name)} GROUP BY source");
+        var stored = (await api.QueryAsync(script, cancellation)).Where(row => row is [not null, not null])
+            .ToDictionary(row => row[0]!, row => row[1]!);
+        return topics.Where(topic => stored.ContainsKey(OriginRow(topic)))
+            .ToDictionary(topic => topic, topic => stored[OriginRow(topic)]);
+    }
+
+    public async Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation)
+    {
+        var row = new JsonArray("u", "", new JsonArray(OriginRow(topic), origin, null));
+        await api.QueryAsync(
+            new Script().Merge(name, Columns, "source", [JsonSerializer.SerializeToUtf8Bytes(row)]), cancellation);
+    }
+
+    /// <summary>No partition's name has a space.</summary>
+    private static string OriginRow(string topic) => $"{topic} origin";
 
     private static IEnumerable<byte[]> Rows(
         IEnumerable<(TopicPartition Id, long? Next)> offsets, string owner, bool keeps) =>

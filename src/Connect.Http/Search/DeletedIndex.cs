@@ -12,9 +12,12 @@ internal readonly record struct DocumentChange(SinkRecord Record, string Id);
 /// empty document whose version is that of the delete. Markers belong to the index's UUID, so a new index has none.
 /// 1. A document's marker is durable before the document is deleted.
 /// 2. A partition's marker is at least as high as all its others, so newer records need no further look-up.
+/// 3. One more document for each topic has its origin, which is checked before the topic's first write.
 /// </summary>
 internal sealed class DeletedIndex(SearchClient client, string name, string uuid)
 {
+    private const string OriginField = "origin";
+
     private static readonly object Definition = new
     {
         settings = new { number_of_shards = 1, auto_expand_replicas = "0-1", hidden = true },
@@ -28,9 +31,7 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
     {
         if (deletes.Count == 0)
             return;
-        if (!_exists)
-            await client.EnsureAsync(name, Definition, cancellation);
-        _exists = true;
+        await EnsureAsync(cancellation);
         var bulk = new BulkRequest(client);
 
         // Both kinds are in one shard, which applies the actions of a request in order.
@@ -42,6 +43,21 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
             bulk.Lines.Raw("{}\n"u8);
         }
         await bulk.SendAsync(cancellation);
+    }
+
+    /// <summary>The origin of the topic that the index was written from; null if none is stored.</summary>
+    public async Task<string?> ReadOriginAsync(string topic, CancellationToken cancellation)
+    {
+        var found = await client.GetAsync(name, [OriginId(topic)], cancellation);
+        return found[0]?.Members?.GetValueOrDefault(OriginField).Text;
+    }
+
+    public async Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation)
+    {
+        await EnsureAsync(cancellation);
+        var path = $"{Uri.EscapeDataString(name)}/_doc/{Uri.EscapeDataString(OriginId(topic))}";
+        await client.SendAsync(
+            HttpMethod.Put, path, new Dictionary<string, string> { [OriginField] = origin }, cancellation);
     }
 
     public async Task<bool> IsCompleteAsync(SinkRecord truncate, CancellationToken cancellation) =>
@@ -66,6 +82,15 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
         }
         return outdated;
     }
+
+    private async Task EnsureAsync(CancellationToken cancellation)
+    {
+        if (!_exists)
+            await client.EnsureAsync(name, Definition, cancellation);
+        _exists = true;
+    }
+
+    private string OriginId(string topic) => $"{uuid}+{topic}+origin";
 
     private string PartitionId(SinkRecord record) => $"{uuid}/{record.Partition}";
 

@@ -14,6 +14,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
     private static readonly TimeSpan AliasCheckInterval = TimeSpan.FromSeconds(10);
     private readonly Dictionary<string, (DeletedIndex Deleted, string Topic)> _indices = [];
     private readonly Dictionary<string, IndexMapping> _mappings = [];
+    private readonly HashSet<(string Index, string Topic)> _checked = [];
     private readonly Dictionary<string, long> _aliasCheckedAt = [];
     private readonly BulkRequest _bulk = new(client);
     private readonly int _bulkBytes = settings.Config.Int("bulk.size.bytes");
@@ -29,6 +30,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
             .GroupBy(record => (Index: settings.IndexOf(record.Topic), record.Partition.Topic)))
         {
             var (index, deleted) = (topic.Key.Index, await OpenAsync(topic.Key.Index, topic.Key.Topic, cancellation));
+            await CheckOriginAsync(index, deleted, topic.First(), cancellation);
             if (topic.First() is { Kind: ChangeKind.Truncate } truncate)
             {
                 await TruncateAsync(index, deleted, truncate, cancellation);
@@ -68,6 +70,29 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
         _aliasCheckedAt[index] = Stopwatch.GetTimestamp();
         if (await client.UuidsAsync(index, cancellation) is { Count: > 1 and var count })
             context.Found?.Invoke(SearchSink.AliasFinding(index, count));
+    }
+
+    private async Task CheckOriginAsync(
+        string index, DeletedIndex deleted, SinkRecord record, CancellationToken cancellation)
+    {
+        var topic = record.Partition.Topic;
+        if (context.Origins is not { } origins || !_checked.Add((index, topic)))
+            return;
+        var stored = await deleted.ReadOriginAsync(topic, cancellation);
+        if (!settings.HasKeys(record.Topic))
+            origins.RequireForIds(topic, stored, $"index {index}");
+        origins.RequireForVersions(topic, stored, $"index {index}");
+        try
+        {
+            if (stored != origins.Of(topic))
+                await deleted.WriteOriginAsync(topic, origins.Of(topic), cancellation);
+        }
+        catch (ConnectorException refusal)
+        {
+            // A sink without deletes needs no other write to that index.
+            context.Log($"the sink may not notice that another cluster writes index {index.As("index")}, because it "
+                + $"cannot write deleted.index: {refusal.Problem.As("reason")}");
+        }
     }
 
     /// <summary>Returns lists in which each document occurs once: one list of last changes, unless they are merged.

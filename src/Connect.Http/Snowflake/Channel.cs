@@ -6,10 +6,10 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Http.Snowflake;
 
 /// <summary>
-/// The rows of one partition for one table. The offset token is the version of the last record, and Snowflake commits
-/// it with the rows.
+/// The rows of one partition for one table. The offset token is the version of the last record and, after a space,
+/// its topic's origin. Snowflake commits it with the rows.
 /// </summary>
-internal sealed class Channel(string table, string name, SinkContext context)
+internal sealed class Channel(string table, string name, string topic, SinkContext context)
 {
     private long _errors;
 
@@ -22,6 +22,8 @@ internal sealed class Channel(string table, string name, SinkContext context)
     /// <summary>The token of the last row that was taken for sending, or that was committed at the opening.</summary>
     public long Last { get; set; } = -1;
 
+    public string OffsetToken => context.Origins is { } origins ? $"{Last} {origins.Of(topic)}" : $"{Last}";
+
     public long Committed { get; private set; } = -1;
 
     /// <summary>The rows that are not sent yet, as NDJSON.</summary>
@@ -33,7 +35,9 @@ internal sealed class Channel(string table, string name, SinkContext context)
     {
         var status = response["channel_status"];
         (Continuation, _errors) = ($"{response["next_continuation_token"]}", ErrorsOf(status));
-        Last = Committed = Number(status?["last_committed_offset_token"]) ?? -1;
+        var token = status?["last_committed_offset_token"];
+        context.Origins?.RequireForVersions(topic, $"{token}".Split(' ', 2).ElementAtOrDefault(1), $"table {table}");
+        Last = Committed = Number(token) ?? -1;
 
         // The consumer group has not passed this error, so the task that caused it may not have seen it.
         if (_errors > 0 && Number(status?["last_error_offset_upper_bound"]) >= first)
@@ -51,7 +55,7 @@ internal sealed class Channel(string table, string name, SinkContext context)
     }
 
     private static long? Number(JsonNode? node) =>
-        long.TryParse(node?.ToString(), CultureInfo.InvariantCulture, out var number) ? number : null;
+        long.TryParse(node?.ToString().Split(' ')[0], CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static long ErrorsOf(JsonNode? status) =>
         Number(status?["rows_errors"] ?? status?["rows_error_count"]) ?? 0;

@@ -49,11 +49,12 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
 
     /// <summary>Sends rows, which are not yet durable on return. Returns the next continuation token.</summary>
     public async Task<string> AppendAsync(
-        string table, string channel, string continuation, long offsetToken, byte[] rows,
+        string table, string channel, string continuation, string offsetToken, byte[] rows,
             CancellationToken cancellation)
     {
         var reply = await IngestAsync(HttpMethod.Post, $"data/{PipeOf(table)}/channels/{channel}/rows"
-            + $"?continuationToken={Uri.EscapeDataString(continuation)}&offsetToken={offsetToken}",
+            + $"?continuationToken={Uri.EscapeDataString(continuation)}"
+            + $"&offsetToken={Uri.EscapeDataString(offsetToken)}",
             WarehouseHttp.Body(rows, "application/x-ndjson"), cancellation);
         return reply.Status == 404 ? throw new SinkUnavailableException($"channel {channel} was dropped")
             : $"{Checked(reply, $"append rows to table {table}")["next_continuation_token"]}";

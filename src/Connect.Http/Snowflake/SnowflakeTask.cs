@@ -114,7 +114,8 @@ internal sealed class SnowflakeTask : ISinkTask
             _tables[name] = table = await PrepareAsync(name, cells, record, cancellation);
         if (!_channels.TryGetValue((name, record.Partition), out var channel))
         {
-            channel = new Channel(name, _settings.ChannelOf(record.Partition) + _replay, _context);
+            var partition = record.Partition;
+            channel = new Channel(name, _settings.ChannelOf(partition) + _replay, partition.Topic, _context);
             channel.Opened(await _api.OpenAsync(name, channel.Name, cancellation), record.Version);
             _channels[(name, record.Partition)] = channel;
         }
@@ -187,7 +188,8 @@ internal sealed class SnowflakeTask : ISinkTask
         foreach (var channel in channels.Where(channel => channel.Unsent.Count > 0))
         {
             channel.Continuation = await _api.AppendAsync(
-                channel.Table, channel.Name, channel.Continuation, channel.Last, [.. channel.Unsent], cancellation);
+                channel.Table, channel.Name, channel.Continuation, channel.OffsetToken, [.. channel.Unsent],
+                cancellation);
             channel.Unsent.Clear();
             channel.Unsent.TrimExcess();
         }

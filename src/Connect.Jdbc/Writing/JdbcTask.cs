@@ -28,6 +28,8 @@ internal sealed class JdbcTask : ISinkTask
         _offsets = database.Settings.OffsetsTable.Length > 0 ? new OffsetTable(database, _tables) : null;
     }
 
+    public IOriginStore? Origins => _offsets;
+
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation) =>
         _offsets is null ? [] : await _offsets.ClaimAsync(_partitions, cancellation);
 

@@ -12,9 +12,12 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// A batch's transaction begins by advancing the offsets on condition of both, so:
 /// - a row is written exactly when its offset is, and
 /// - a task whose successor has claimed the partition writes nothing.
+/// A topic's origin is the session of its partition -1, so a table that an earlier release created needs no new column.
 /// </summary>
-internal sealed class OffsetTable(Database database, Tables tables)
+internal sealed class OffsetTable(Database database, Tables tables) : IOriginStore
 {
+    private const int OriginPartition = -1;
+
     /// <summary>Keeps statements short for a task with thousands of partitions.</summary>
     private const int PartitionsAtOnce = 200;
     private static readonly TimeSpan ClaimTimeout = TimeSpan.FromSeconds(30);
@@ -43,8 +46,7 @@ internal sealed class OffsetTable(Database database, Tables tables)
     public async Task<Dictionary<TopicPartition, long>> ClaimAsync(
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {
-        if (await database.DescribeAsync(tables.OffsetsName, cancellation) is null)
-            await tables.ChangeAsync(tables.OffsetsName, CreateStatement(), _ => true, cancellation);
+        await EnsureTableAsync(cancellation);
         var offsets = new Dictionary<TopicPartition, long>();
         foreach (var some in partitions.Chunk(PartitionsAtOnce))
         {
@@ -77,6 +79,33 @@ internal sealed class OffsetTable(Database database, Tables tables)
             .SelectMany(same => same.Chunk(PartitionsAtOnce).Select(chunk => (Next: same.Key, Partitions: chunk))))
             await database.QueryAsync($"UPDATE {Name} SET next_offset = {(some.Next is { } next ? $"{next}" : "NULL")} "
                 + $"WHERE {Among(some.Partitions)}", cancellation);
+    }
+
+    public async Task<Dictionary<string, string>> ReadOriginsAsync(
+        IReadOnlyList<string> topics, CancellationToken cancellation)
+    {
+        await EnsureTableAsync(cancellation);
+        var origins = new Dictionary<string, string>();
+        foreach (var some in topics.Select(topic => new TopicPartition(topic, OriginPartition)).Chunk(PartitionsAtOnce))
+        {
+            foreach (var (id, row) in await ReadAsync(some, cancellation))
+                origins[id.Topic] = row.Owner;
+        }
+        return origins;
+    }
+
+    public async Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation)
+    {
+        List<TopicPartition> row = [new(topic, OriginPartition)];
+        await InsertAsync(row, cancellation);
+        await database.QueryAsync(
+            $"UPDATE {Name} SET task_session = {Dialect.Literal(origin)} WHERE {Among(row)}", cancellation);
+    }
+
+    private async Task EnsureTableAsync(CancellationToken cancellation)
+    {
+        if (await database.DescribeAsync(tables.OffsetsName, cancellation) is null)
+            await tables.ChangeAsync(tables.OffsetsName, CreateStatement(), _ => true, cancellation);
     }
 
     /// <summary>

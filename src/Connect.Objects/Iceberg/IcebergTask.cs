@@ -82,7 +82,8 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             names = names.Union(await _catalog.ListAsync(cancellation));
         foreach (var name in names.Where(TableSettings.IsName).ToList())
         {
-            var keys = offsets.Keys.Select(id => TableOffsets.KeyOf(context.Name, id));
+            var keys = offsets.Keys.Select(id => TableOffsets.KeyOf(context.Name, id))
+                .Concat(offsets.Keys.Select(id => TableOffsets.OriginKeyOf(context.Name, id)));
             await _catalog.RemovePropertiesAsync(name, keys, cancellation);
         }
     }
@@ -111,5 +112,6 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
 
     private async ValueTask<TableWriter> WriterOfAsync(string name, CancellationToken cancellation) =>
         _writers.TryGetValue(name, out var writer) ? writer : _writers[name] = new TableWriter(name,
-            await _catalog.LoadAsync(name, _settings.Branch(name), cancellation), _catalog, _settings, context.Log);
+            await _catalog.LoadAsync(name, _settings.Branch(name), cancellation), _catalog, _settings, context.Origins,
+            context.Log);
 }

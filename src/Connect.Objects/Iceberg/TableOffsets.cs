@@ -7,20 +7,27 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// <summary>
 /// How far a table has each partition of one connector. That is a table property, which changes in the same commit as
 /// the rows and survives the expiry of snapshots. Its value is the next version and the newest timestamp before it.
+/// A second property has the topic's origin.
 /// </summary>
-internal sealed class TableOffsets(string connector, Table? table)
+internal sealed class TableOffsets(string connector, Table? table, OriginCheck? origins)
 {
     private readonly Dictionary<TopicPartition, Mark> _marks = [];
 
     public static string KeyOf(string connector, TopicPartition id) => $"millrace.offset.{connector}.{id}";
+
+    public static string OriginKeyOf(string connector, TopicPartition id) => $"millrace.origin.{connector}.{id}";
 
     /// <summary>Whether the table already has a record.</summary>
     /// <exception cref="ConnectorException">The stored offset is a position in another topic of that name.</exception>
     public bool Has(SinkRecord record)
     {
         if (!_marks.TryGetValue(record.Partition, out var mark))
+        {
+            var origin = table?.Properties.GetValueOrDefault(OriginKeyOf(connector, record.Partition));
+            origins?.RequireForVersions(record.Partition.Topic, origin, $"table {table?.Name}");
             _marks[record.Partition] = mark =
                 new(table?.Properties.GetValueOrDefault(KeyOf(connector, record.Partition)));
+        }
         if (record.Version < mark.Next && record.Raw.Timestamp.ToUnixTimeMilliseconds() > mark.Time)
             throw new ConnectorException(
                 $"table {table?.Name} has a later offset than {record.Id}, but cannot have that record, which is newer",
@@ -42,9 +49,13 @@ internal sealed class TableOffsets(string connector, Table? table)
     {
         var changes = new JsonObject();
         foreach (var (id, mark) in _marks.Where(pair => pair.Value.IsChanged))
+        {
             changes[KeyOf(connector, id)] = current.Properties.GetValueOrDefault(KeyOf(connector, id)) == mark.Stored
                 ? mark.ToString()
                 : throw new SinkUnavailableException($"another task has written {id} to table {current.Name}");
+            if (origins is not null)
+                changes[OriginKeyOf(connector, id)] = origins.Of(id.Topic);
+        }
         return changes;
     }
 

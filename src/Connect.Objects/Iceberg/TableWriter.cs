@@ -16,13 +16,13 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// </summary>
 /// <param name="table">Null until the table exists.</param>
 internal sealed class TableWriter(
-    string name, Table? table, RestCatalog catalog, TableSettings settings, Action<Notice> log)
+    string name, Table? table, RestCatalog catalog, TableSettings settings, OriginCheck? origins, Action<Notice> log)
 {
     private const int MaxAttempts = 10;
 
     /// <summary>More schemas and names than this are data, and are forgotten.</summary>
     private const int MaxRemembered = 1000;
-    private readonly TableOffsets _offsets = new(settings.Connector, table);
+    private readonly TableOffsets _offsets = new(settings.Connector, table, origins);
     private readonly Maintenance _maintenance = new(name, settings.Branch(name), catalog, log);
 
     /// <summary>The records' schemas that need no change of the table's.</summary>

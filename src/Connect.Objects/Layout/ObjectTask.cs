@@ -14,6 +14,10 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
     private readonly int _maxBytes = context.Config.Int("max.buffer.bytes");
     private bool _hasNotedTombstone;
 
+    public IOriginStore Origins => Writers;
+
+    private TopicWriters Writers => new(store, context.Name, topic => _partitioner.WritersKeyOf(topic, format.Suffix));
+
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)
@@ -23,6 +27,8 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
             // Writing the state back gives it a new version, which fences the partition's earlier task.
             var key = _partitioner.StateKeyOf(id);
             var state = await StateOfAsync(id, cancellation);
+            if (state.Version is null)
+                await Writers.RequireFreeAsync(id.Topic, cancellation);
             _writers[id] = WriterOf(key, await state.WriteAsync(store, key, cancellation));
         }
         return Durable();
@@ -85,6 +91,11 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
             var key = _partitioner.StateKeyOf(id);
             var old = await StateOfAsync(id, cancellation);
             var resets = old.Resets + (old.Next is null ? 0 : 1);
+            foreach (var other in await Writers.OthersAsync(id.Topic, cancellation))
+            {
+                var theirs = await PartitionState.ReadAsync(store, _partitioner.StateKeyOf(id, other), cancellation);
+                resets = Math.Max(resets, theirs.Resets + 1);
+            }
             await (old with { Next = offset, Resets = resets, Cuts = [], Objects = [] })
                 .WriteAsync(store, key, cancellation);
         }

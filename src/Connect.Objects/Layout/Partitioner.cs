@@ -101,7 +101,11 @@ internal sealed class Partitioner
     }
 
     /// <summary>Readers of a lake skip directories that begin with an underscore.</summary>
-    public string StateKeyOf(TopicPartition id) => $"{Root}_millrace/{Escape(_config.Name)}/{id.Topic}+{id.Partition}";
+    public string StateKeyOf(TopicPartition id, string? connector = null) =>
+        $"{Root}_millrace/{Escape(connector ?? _config.Name)}/{id.Topic}+{id.Partition}";
+
+    /// <summary>The key of <see cref="TopicWriters"/>. It does not end in the suffix, which readers look for.</summary>
+    public string WritersKeyOf(string topic, string suffix) => $"{Root}_millrace/{topic}+{suffix}+writers";
 
     /// <summary>
     /// Joda's Y is the year, which is y in Java's own patterns. Their weeks differ, so those are refused.

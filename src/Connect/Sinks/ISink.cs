@@ -87,6 +87,9 @@ public sealed record SinkContext(
     /// <summary>Receives what the task finds out about its target, for the connector's status and the log.</summary>
     public Action<Finding>? Found { get; init; }
 
+    /// <summary>What the task's offsets are positions in; null for a replay or a change of offsets.</summary>
+    public OriginCheck? Origins { get; init; }
+
     /// <summary>How the task reaches the cluster that it reads.</summary>
     public required ClientSettings Cluster { get; init; }
 

@@ -10,6 +10,10 @@ namespace Millrace.Connect.Sinks;
 /// </summary>
 public interface ISinkTask : IAsyncDisposable
 {
+    /// <summary>Required if <see cref="StoredOffsetsAsync"/> can return offsets whose topic it does not check.
+    /// </summary>
+    IOriginStore? Origins => null;
+
     /// <summary>
     /// Fences earlier tasks of the partitions, and returns the next offset of each that the target keeps. They take
     /// precedence over the consumer group's. Called once, before the first write.

@@ -17,6 +17,7 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
     private readonly List<Task<DeliveryResult<byte[]?, byte[]?>>> _pending = [];
     private readonly string _oddField = JsonSerializer.Serialize(oddField);
     private readonly Dictionary<bool, string> _valueSchemas = [];
+    private IProducer<byte[]?, byte[]?> _producer = producer;
     private long _seq = (1L << 53) + 1;
 
     public string Name => name;
@@ -37,6 +38,17 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
 
     /// <summary>The offset after the last acknowledged record, by partition.</summary>
     public long[] Ends { get; private set; } = new long[partitions];
+
+    /// <summary>Rows with a higher sequence number are of a later topic of this name.</summary>
+    public long LastOfFormerTopic { get; private set; }
+
+    /// <summary>Continues in a topic that was created again, with a producer that has not known the former.</summary>
+    public void ContinueIn(IProducer<byte[]?, byte[]?> fresh)
+    {
+        _producer = fresh;
+        LastOfFormerTopic = _seq;
+        Array.Clear(Ends);
+    }
 
     public ContractRow NewRow(string id, string? text, string? body) =>
         new(id, ++_seq, text, body, text, HasExtra ? long.MaxValue - _seq % 1000 : null);
@@ -96,7 +108,7 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
     private Task<DeliveryResult<byte[]?, byte[]?>> Send(string? id, byte[]? value)
     {
         var key = id is null ? null : Wrapped(KeySchema, $$"""{"id":{{JsonSerializer.Serialize(id)}}}""");
-        _pending.Add(producer.ProduceAsync(
+        _pending.Add(_producer.ProduceAsync(
             new TopicPartition(name, PartitionOf(id)), new Message<byte[]?, byte[]?> { Key = key, Value = value }));
         return _pending[^1];
     }

@@ -54,6 +54,7 @@ public abstract class SinkContract(Servers servers)
         await FaultRun.Each(Math.Max(1, round / 10), r => FreezeAsync(scene, orders, r));
         await PoisonAsync(scene, orders);
         await ReplayAsync(scene);
+        await ReplaceTopicAsync(scene, notes, random);
         if (target.Delivery != Delivery.Keyed)
             return;
         await VerifyAsync(scene, orders);
@@ -165,6 +166,38 @@ public abstract class SinkContract(Servers servers)
         await CheckAsync(scene, "a replay from the start");
     }
 
+    /// <summary>
+    /// The new topic is longer than the former one, so that the target's offsets or versions look valid in it. A sink
+    /// that keeps either must stop, and the fix that it names must work.
+    /// </summary>
+    private static async Task ReplaceTopicAsync(SinkScene scene, ChangeTopic topic, Random random)
+    {
+        await scene.StopAsync();
+        var formerEnd = (int)topic.Ends[0];
+        await scene.ReplaceTopicAsync(topic);
+        topic.Truncate();
+        Change(topic, random, formerEnd);
+        await topic.FlushAsync();
+        await scene.SendAsync(HttpMethod.Put, "/resume");
+        if (scene.Target.Delivery != Delivery.AtLeastOnce)
+        {
+            var trace = await scene.FailureAsync("created again");
+            if (trace.Contains("version.epoch", StringComparison.Ordinal))
+            {
+                await scene.RaiseEpochAsync();
+            }
+            else
+            {
+                Assert.Contains("reset its offsets", trace, StringComparison.Ordinal);
+                await scene.StopAsync();
+                await scene.ResetOffsetsAsync(topic);
+                await scene.SendAsync(HttpMethod.Put, "/resume");
+            }
+        }
+
+        await CheckAsync(scene, "another topic of the same name");
+    }
+
     private static async Task VerifyAsync(SinkScene scene, ChangeTopic topic)
     {
         // The row that the target refused is a difference until its key is deleted.
@@ -191,11 +224,8 @@ public abstract class SinkContract(Servers servers)
             topic.Upsert(topic.NewRow(id, "third", null));
         await topic.FlushAsync();
         await scene.SendAsync(HttpMethod.Put, "/resume");
-        for (var epoch = 1; epoch <= 2 && scene.Target.UsesVersions; epoch++)
-        {
-            await scene.FailureAsync($"set version.epoch={epoch}");
-            await scene.ConfigureAsync(("version.epoch", $"{epoch}"));
-        }
+        for (var stage = 1; stage <= 2 && scene.Target.UsesVersions; stage++)
+            await scene.RaiseEpochAsync();
         await CheckAsync(scene, "a new partition");
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Text;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
@@ -13,16 +14,19 @@ namespace Millrace.Integration.Sinks;
 internal sealed class SinkScene : IAsyncDisposable
 {
     private readonly IProducer<byte[]?, byte[]?> _producer;
+    private readonly Lazy<IProducer<byte[]?, byte[]?>> _laterProducer;
     private readonly IAdminClient _admin;
     private readonly HttpClient _http = new();
     private readonly List<SinkWorker> _workers = [];
     private readonly Dictionary<string, string> _properties = [];
+    private int _epoch;
 
     public SinkScene(string bootstrap, SinkTarget target)
     {
         (Bootstrap, Target) = (bootstrap, target);
         var config = new ProducerConfig { BootstrapServers = bootstrap, EnableIdempotence = true, LingerMs = 1 };
         _producer = new ProducerBuilder<byte[]?, byte[]?>(config).Build();
+        _laterProducer = new(() => new ProducerBuilder<byte[]?, byte[]?>(config).Build());
         _admin = new DependentAdminClientBuilder(_producer.Handle).Build();
     }
 
@@ -62,6 +66,16 @@ internal sealed class SinkScene : IAsyncDisposable
             () => _admin.GetMetadata(topic.Name, TimeSpan.FromMinutes(1)).Topics[0].Partitions.Count
                 == topic.Ends.Length,
             () => $"the producer does not see the new partition of {topic.Name}");
+    }
+
+    /// <summary>Creates a topic again, and leaves no trace that the sink has read it, as in a new cluster.</summary>
+    public async Task ReplaceTopicAsync(ChangeTopic topic)
+    {
+        await _admin.DeleteTopicsAsync([topic.Name]);
+        await _admin.CreateTopicsAsync([new() { Name = topic.Name, NumPartitions = topic.Ends.Length }]);
+        await _producer.ProduceAsync(
+            "millrace-sink-topics", new() { Key = Encoding.UTF8.GetBytes($"{topic.Name} {Group}") }, Cancellation);
+        topic.ContinueIn(_laterProducer.Value);
     }
 
     /// <summary>Starts a worker and creates the connector for the topics.</summary>
@@ -137,6 +151,13 @@ internal sealed class SinkScene : IAsyncDisposable
         return trace!;
     }
 
+    /// <summary>Waits until a task asks for the next version.epoch, and sets it.</summary>
+    public async Task RaiseEpochAsync()
+    {
+        await FailureAsync($"set version.epoch={++_epoch}");
+        await ConfigureAsync(("version.epoch", $"{_epoch}"));
+    }
+
     public async Task StopAsync()
     {
         await SendAsync(HttpMethod.Put, "/stop");
@@ -148,6 +169,12 @@ internal sealed class SinkScene : IAsyncDisposable
     }
 
     public Task ResetOffsetsAsync() => SendAsync(HttpMethod.Delete, "/offsets");
+
+    public Task ResetOffsetsAsync(ChangeTopic topic) => SendAsync(HttpMethod.Patch, "/offsets", new
+    {
+        offsets = topic.Ends.Select((_, partition) =>
+            new { partition = new { kafka_topic = topic.Name, kafka_partition = partition }, offset = (object?)null }),
+    });
 
     public Task RewindGroupAsync() => _admin.AlterConsumerGroupOffsetsAsync(
         [new(Group, [.. Ends().Select(end => new TopicPartitionOffset(end.TopicPartition, 0))])]);
@@ -167,6 +194,8 @@ internal sealed class SinkScene : IAsyncDisposable
             await worker.Process.DisposeAsync();
         _admin.Dispose();
         _producer.Dispose();
+        if (_laterProducer.IsValueCreated)
+            _laterProducer.Value.Dispose();
         _http.Dispose();
     }
 

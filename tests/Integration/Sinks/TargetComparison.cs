@@ -21,8 +21,9 @@ internal static class TargetComparison
         return
         [
             .. Compare(expected, distinct.Select(r => r.Row), row => row.Seq),
-            .. distinct.GroupBy(r => r.Mark).Where(same => same.Key is null || same.Count() > 1)
-                .Select(same => $"the mark '{same.Key}' does not identify one event: {same.First().Row}"),
+            .. distinct.GroupBy(r => (r.Mark, IsOfFormerTopic: r.Row.Seq <= topic.LastOfFormerTopic))
+                .Where(same => same.Key.Mark is null || same.Count() > 1)
+                .Select(same => $"the mark '{same.Key.Mark}' does not identify one event: {same.First().Row}"),
         ];
     }
 

@@ -45,21 +45,41 @@ internal sealed class SinkOffsets(ISink sink, SinkContext context, RequestRouter
         if (offsets is null)
             changes = existing.Union((await _group.FetchAsync(cancellation)).Keys)
                 .ToDictionary(id => id, _ => (long?)null);
-        await using (var task = await sink.OpenAsync(context, cancellation))
-            await task.SetOffsetsAsync(changes, cancellation);
+
+        // A topic whose offsets are all new may be another one.
+        var renewed = existing.GroupBy(id => id.Topic).Where(topic => topic.All(changes.ContainsKey))
+            .Select(topic => topic.Key).ToList();
+        await ChangeTargetAsync(changes, renewed, cancellation);
         await _group.DeleteAsync(
             changes.Where(change => change.Value is null).Select(change => change.Key), cancellation);
         await _group.CommitAsync(changes.Where(change => change.Value is not null)
             .ToDictionary(change => change.Key, change => new GroupOffset(change.Value!.Value)), cancellation);
 
-        // A topic whose offsets are all new may be another one. Versions stay in the target, whatever the offsets are.
+        // Versions stay in the target, whatever the offsets are.
         if (sink.UsesVersions(context.Config))
             return;
         var history = new TopicHistory(router, context.Config, context.Log);
         var known = await history.ReadAsync(cancellation);
-        await history.WriteAsync(existing.GroupBy(id => id.Topic)
-            .Where(topic => known.GetValueOrDefault(topic.Key) is not null && topic.All(changes.ContainsKey))
-            .ToDictionary(topic => topic.Key, _ => default(TopicIdentity)), cancellation);
+        await history.WriteAsync(renewed.Where(topic => known.GetValueOrDefault(topic) is not null)
+            .ToDictionary(topic => topic, _ => default(TopicIdentity)), cancellation);
+    }
+
+    /// <summary>An origin is removed last, and also takes the offsets of partitions that only its topic had.</summary>
+    private async Task ChangeTargetAsync(
+        Dictionary<TopicPartition, long?> changes, List<string> renewed, CancellationToken cancellation)
+    {
+        await using var task = await sink.OpenAsync(context, cancellation);
+        var store = renewed.Count > 0 ? task.Origins : null;
+        var origins = store is null ? [] : await store.ReadOriginsAsync(renewed, cancellation);
+        var inTarget = new Dictionary<TopicPartition, long?>(changes);
+        foreach (var (topic, origin) in origins)
+        {
+            for (var partition = 0; partition < TopicOrigin.Parse(origin)?.Partitions; partition++)
+                inTarget.TryAdd(new TopicPartition(topic, partition), null);
+        }
+        await task.SetOffsetsAsync(inTarget, cancellation);
+        foreach (var topic in origins.Keys)
+            await store!.WriteOriginAsync(topic, "", cancellation);
     }
 
     private static long Number(JsonObject owner, string name) =>

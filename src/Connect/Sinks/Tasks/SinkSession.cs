@@ -49,14 +49,14 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         using var abort = new CancellationTokenSource();
         await using var grace = stop.Register(() => abort.CancelAfter(StopGrace));
         await ConfirmAsync(ended);
-        var task = await sink.OpenAsync(context, ended);
+        var origins = Starts.OriginsOf(Topics);
+        var task = await sink.OpenAsync(context with { Origins = origins }, ended);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(ended);
         var feeding = Task.CompletedTask;
         try
         {
-            var stored = await task.StoredOffsetsAsync(ended);
             var grown = Guards.Grown is null ? [] : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
-            var starts = await Starts.FindAsync(context.Partitions, Topics, stored, ended);
+            var starts = await Starts.FindAsync(task, origins, context.Partitions, Topics, ended);
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
             await CommitAsync(ended);

@@ -23,15 +23,24 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
     /// <summary>The text beside each committed offset: what the offset is a position in.</summary>
     public string MetadataOf(SubscribedTopic topic) => $"{IdentityOf(topic)}";
 
+    public OriginCheck OriginsOf(IReadOnlyList<SubscribedTopic> topics) => new(
+        config.Name, topics.ToDictionary(it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, _epoch)));
+
     /// <summary>
-    /// Returns each partition's offset, and where reading starts, which is later if records are gone.
+    /// Takes the partitions over in the target. Returns each one's offset, and where reading starts, which is later if
+    /// records are gone.
     /// </summary>
-    /// <param name="stored">The offsets that the target keeps.</param>
-    public async Task<Dictionary<TopicPartition, (long Offset, long Start)>> FindAsync(
-        IReadOnlyList<TopicPartition> partitions, IReadOnlyList<SubscribedTopic> topics,
-        IReadOnlyDictionary<TopicPartition, long> stored, CancellationToken cancellation)
+    public async Task<Dictionary<TopicPartition, (long Offset, long Start)>> FindAsync(ISinkTask task,
+        OriginCheck origins, IReadOnlyList<TopicPartition> partitions, IReadOnlyList<SubscribedTopic> topics,
+        CancellationToken cancellation)
     {
+        var named = await CheckOriginsAsync(task, origins, partitions, cancellation);
+        var stored = await task.StoredOffsetsAsync(cancellation);
         var committed = await new GroupOffsets(router, config.GroupId).FetchAsync(cancellation);
+        var unproven = stored
+            .Where(it => it.Value > 0 && !committed.ContainsKey(it.Key) && !named.ContainsKey(it.Key.Topic)).ToList();
+        if (unproven.Count > 0)
+            await CheckUnprovenAsync(unproven, mayStop: task.Origins is not null, cancellation);
         await CheckIdentitiesAsync(topics, committed, stored, cancellation);
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
@@ -47,12 +56,57 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
                     + $"{ends[id]}: its topic was probably created again", ResetRemedy);
             if (offset < firsts[id])
                 AcceptGap($"offsets {offset} to {firsts[id] - 1} of {id} were deleted before the sink read them");
-            if (inTarget > 0 && !committed.ContainsKey(id))
-                log($"the target has offset {inTarget.As("offset")} of {id.ToString().As("partition")}, but the "
-                    + $"consumer group has none. If the topic was created again, {ResetRemedy.As("cure")}");
             found[id] = (offset, Math.Max(offset, firsts[id]));
         }
+
+        // Only the task that has a topic's first partition writes its origin, so that tasks do not race.
+        foreach (var (topic, _) in partitions.Where(id => id.Partition == 0))
+        {
+            if (task.Origins is { } store && named.GetValueOrDefault(topic) != origins.Of(topic))
+                await store.WriteOriginAsync(topic, origins.Of(topic), cancellation);
+        }
         return found;
+    }
+
+    /// <summary>Returns the origins that the target has, if they allow the task to continue.</summary>
+    private async Task<Dictionary<string, string>> CheckOriginsAsync(
+        ISinkTask task, OriginCheck origins, IReadOnlyList<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        if (task.Origins is not { } store || partitions.Count == 0)
+            return [];
+        var named = await store.ReadOriginsAsync([.. partitions.Select(id => id.Topic).Distinct()], cancellation);
+        foreach (var (topic, origin) in named)
+        {
+            if (usesVersions)
+                origins.RequireForVersions(topic, origin, "the target");
+            else
+                origins.RequireForOffsets(topic, origin);
+        }
+        return named.Where(it => TopicOrigin.Parse(it.Value) is not null).ToDictionary();
+    }
+
+    /// <summary>
+    /// Judges offsets that have no origin, as those of release 0.2.0, and that the group lacks. They are another
+    /// cluster's if this one has no record that the connector has ever read their topic.
+    /// </summary>
+    private async Task CheckUnprovenAsync(
+        List<KeyValuePair<TopicPartition, long>> offsets, bool mayStop, CancellationToken cancellation)
+    {
+        var history = await _history.ReadAsync(cancellation);
+        foreach (var (id, offset) in offsets)
+        {
+            if (mayStop && _history.IsKept && !history.ContainsKey(id.Topic))
+            {
+                throw new ConnectorException(
+                    $"the target has offset {offset} of {id}, but connector {config.Name} has never read that topic in "
+                    + "this cluster, so it would skip records",
+                    "if a connector of this name runs in another cluster, give this one another name. Otherwise "
+                    + $"{ResetRemedy}, or set them there to continue");
+            }
+
+            log($"the target has offset {offset.As("offset")} of {id.ToString().As("partition")}, but the "
+                + $"consumer group has none. If the topic was created again, {ResetRemedy.As("cure")}");
+        }
     }
 
     private void AcceptGap(string problem)

@@ -7,7 +7,7 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>A topic as a sink knows it. A topic that is deleted and created again has another id.</summary>
-internal readonly record struct SubscribedTopic(string Name, string Id, int Count)
+internal readonly record struct SubscribedTopic(string Name, string Id, int Count, string Cluster)
 {
     public IEnumerable<TopicPartition> Partitions =>
         Enumerable.Repeat(Name, Count).Select((name, i) => new TopicPartition(name, i));
@@ -38,7 +38,8 @@ internal sealed class Subscription(RequestRouter router, ConnectorConfig config)
             ClusterException.Check(topic.ErrorCode, $"topic {topic.Name}");
         return
         [
-            .. topics.Select(topic => new SubscribedTopic(topic.Name!, $"{topic.TopicId}", topic.Partitions.Count))
+            .. topics.Select(topic => new SubscribedTopic(
+                    topic.Name!, $"{topic.TopicId}", topic.Partitions.Count, metadata.ClusterId ?? ""))
                 .OrderBy(topic => topic.Name, StringComparer.Ordinal),
         ];
     }

@@ -35,6 +35,13 @@ internal sealed class TopicHistory(RequestRouter router, ConnectorConfig config,
     private bool _exists;
     private bool _isRefused;
 
+    /// <summary>
+    /// Whether identities are stored, as of the last <see cref="ReadAsync"/>. The topic is not created in a cluster
+    /// other than the worker's, which may be one that the user only means to read.
+    /// </summary>
+    public bool IsKept =>
+        !_isRefused && (_exists || config.String(SinkProperties.Consumer + "bootstrap.servers").Length == 0);
+
     /// <summary>Returns the identities by topic; none if the cluster refuses access.</summary>
     public async Task<Dictionary<string, TopicIdentity?>> ReadAsync(CancellationToken cancellation)
     {
@@ -59,8 +66,7 @@ internal sealed class TopicHistory(RequestRouter router, ConnectorConfig config,
     public Task WriteAsync(Dictionary<string, TopicIdentity?> identities, CancellationToken cancellation) =>
         identities.Count == 0 ? Task.CompletedTask : TryAsync(async () =>
         {
-            // A cluster other than the worker's may be one that the user only means to read.
-            if (!_exists && config.String(SinkProperties.Consumer + "bootstrap.servers").Length > 0)
+            if (!IsKept)
                 return;
             if (!_exists)
             {

@@ -19,6 +19,7 @@ internal sealed class MemorySink : ISink
     private readonly List<SinkRecord> _written = [];
     private readonly List<int> _batches = [];
     private readonly Dictionary<TopicPartition, long> _offsets = [];
+    private readonly Dictionary<string, string> _origins = [];
     private readonly Dictionary<string, Dictionary<string, string?>> _rows = [];
 
     /// <summary>Runs before each write, and may throw or wait.</summary>
@@ -28,6 +29,9 @@ internal sealed class MemorySink : ISink
     public Action AfterWrite { get; set; } = () => { };
 
     public bool IsVersioned { get; init; }
+
+    /// <summary>False leaves the target as release 0.2.0 left it.</summary>
+    public bool KeepsOrigins { get; set; }
 
     public IReadOnlyList<SinkRecord> Written => Locked(() => _written.ToList());
 
@@ -85,8 +89,17 @@ internal sealed class MemorySink : ISink
         }
     }
 
-    private sealed class Connection(MemorySink target, SinkContext? context) : ISinkTask, ISinkReader
+    private sealed class Connection(MemorySink target, SinkContext? context) : ISinkTask, ISinkReader, IOriginStore
     {
+        public IOriginStore? Origins => target.KeepsOrigins ? this : null;
+
+        public Task<Dictionary<string, string>> ReadOriginsAsync(
+            IReadOnlyList<string> topics, CancellationToken cancellation) =>
+            Task.FromResult(target.Locked(() => target._origins.Where(it => topics.Contains(it.Key)).ToDictionary()));
+
+        public Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation) =>
+            Task.FromResult(target.Locked(() => target._origins[topic] = origin));
+
         public Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation) =>
             Task.FromResult<IReadOnlyDictionary<TopicPartition, long>>(
                 target.Locked(() => target._offsets.ToDictionary()));

@@ -54,6 +54,13 @@ internal sealed class DirectSink
         return (task, (await task.StoredOffsetsAsync(Cancellation)).GetValueOrDefault(Partition));
     }
 
+    public async Task ResetAsync()
+    {
+        var context = new SinkContext(Config, 0, [], Notices.Add) { Cluster = null!, WorkerBootstrapServers = "" };
+        await using var task = await _sink.OpenAsync(context, Cancellation);
+        await task.SetOffsetsAsync(new Dictionary<TopicPartition, long?> { [Partition] = null }, Cancellation);
+    }
+
     /// <param name="records">Each is a JSON value, or a key, a tab and a value, which is empty in a tombstone.
     /// Headers may follow after further tabs, as name=value.</param>
     public Task WriteAsync(ISinkTask task, long from, params string[] records)

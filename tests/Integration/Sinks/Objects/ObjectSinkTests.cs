@@ -86,6 +86,23 @@ public sealed class ObjectSinkTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task ARenamedConnectorStopsAndOverwritesNothingAfterAReset()
+    {
+        await Sink().RunAsync(0, "1");
+        await using (var task = (await Sink().OpenAsync()).Task)
+            await task.Origins!.WriteOriginAsync("t", "any", Cancellation);
+        var renamed = Sink("name=other");
+
+        var refusal = await Assert.ThrowsAsync<ConnectorException>(() => renamed.RunAsync(0, "2"));
+
+        Assert.StartsWith("connector lake has written", refusal.Problem, StringComparison.Ordinal);
+        await renamed.ResetAsync();
+        await renamed.RunAsync(0, "2");
+        Assert.Equal(["partition=0/t+0+0000000000+r1.json 2", "partition=0/t+0+0000000000.json 1"],
+            await ListAsync(_files));
+    }
+
+    [Fact]
     public async Task ValuesStayDataInPaths()
     {
         var sink = Sink("partitioner.class=io.confluent.connect.storage.partitioner.FieldPartitioner",

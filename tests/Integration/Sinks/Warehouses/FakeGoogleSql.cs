@@ -112,6 +112,9 @@ internal sealed class FakeGoogleSql
                 return table.Rows.GroupBy(row => $"{row["source"]}", row => (string?)row["next_offset"])
                     .Select(same =>
                         new[] { same.Key, same.MaxBy(n => long.Parse(n ?? "-1", CultureInfo.InvariantCulture)) });
+            case ["SELECT", "source,", "MAX(owner)", ..]:
+                return table.Rows.GroupBy(row => $"{row["source"]}", row => (string?)row["owner"])
+                    .Select(same => new[] { same.Key, same.Max(StringComparer.Ordinal) });
             case ["SELECT", "_s.op," or "_s.op", ..]:
                 return Lookup(table, sql, parameters);
             case ["SELECT", "COUNT(*)", ..]:
