@@ -27,6 +27,10 @@ public sealed record S3Settings(string Bucket, string Region, string Endpoint, s
             "Sends a checksum with every upload. Some compatible stores refuse it."),
     ];
 
+    /// <summary>The region that the worker's environment names, or else the first of AWS.</summary>
+    public static string WorkerRegion =>
+        Environment.GetEnvironmentVariable("AWS_REGION") is { Length: > 0 } region ? region : "us-east-1";
+
     public bool SendsChecksums { get; init; } = true;
 
     /// <summary>The token of a temporary access key; empty for a permanent one.</summary>
@@ -36,6 +40,16 @@ public sealed record S3Settings(string Bucket, string Region, string Endpoint, s
     public string Encryption { get; init; } = "";
 
     public string KmsKey { get; init; } = "";
+
+    /// <summary>The canned ACL of uploads; empty for none.</summary>
+    public string Acl { get; init; } = "";
+
+    /// <summary>Whether the region is only a first guess, which the store's response may correct.</summary>
+    public bool FindsRegion { get; init; }
+
+    /// <summary>The advice after a refused request.</summary>
+    public string Remedy { get; init; } =
+        "check s3.bucket.name, s3.region, the access key and its permissions on the bucket";
 
     public string Host => Endpoint.Length > 0 ? new Uri(Endpoint).IdnHost : $"{Bucket}.s3.{Region}.amazonaws.com";
 

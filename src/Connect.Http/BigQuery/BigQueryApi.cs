@@ -15,6 +15,8 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
         "jobRateLimitExceeded", "quotaExceeded", "tableUnavailable",
     ];
 
+    /// <summary>What Google advises after an exhausted quota.</summary>
+    private static readonly TimeSpan QuotaBackoff = TimeSpan.FromMinutes(10);
     private static readonly string[] TransientTexts = ["concurrent update", "outstanding against table", Script.Fenced];
     private readonly WarehouseHttp _http = new("BigQuery");
     private readonly GoogleLogin _login = new(config);
@@ -24,9 +26,12 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
     private string? _location;
 
     /// <summary>Returns where the default dataset is stored, which is where queries must run.</summary>
-    public async Task<string> LocationAsync(CancellationToken cancellation) => _location ??= (string?)Checked(
+    public async Task<string> LocationAsync(CancellationToken cancellation) =>
+        _location ??= (string?)(await DatasetAsync(cancellation))["location"] ?? "US";
+
+    public async Task<JsonObject> DatasetAsync(CancellationToken cancellation) => Checked(
         await SendAsync(HttpMethod.Get, $"/datasets/{config.String("defaultDataset")}", null, cancellation),
-        $"read dataset {config.String("defaultDataset")}")["location"] ?? "US";
+        $"read dataset {config.String("defaultDataset")}");
 
     /// <summary>Returns a table's resource; null if there is no such table.</summary>
     public async Task<JsonObject?> TableAsync(TableName name, CancellationToken cancellation) =>
@@ -53,6 +58,11 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
         return reply.Status == 400 ? throw new FormatException($"BigQuery refused the new columns: {reply.Problem}")
             : Checked(reply, $"add columns to table {name}");
     }
+
+    public async Task ClearExpirationAsync(TableName name, CancellationToken cancellation) => Checked(
+        await SendAsync(HttpMethod.Patch, PathOf(name),
+            WarehouseHttp.Body(new JsonObject { ["expirationTime"] = null }), cancellation),
+        $"clear the expiration of table {name}");
 
     /// <summary>Runs a script to its end, and returns the rows of its last statement.</summary>
     public async Task<List<string?[]>> QueryAsync(Script script, CancellationToken cancellation, bool isDryRun = false)
@@ -125,6 +135,9 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
         TransientReasons.Contains(reason)
             || TransientTexts.Any(text => problem.Contains(text, StringComparison.Ordinal))
             ? new SinkUnavailableException($"BigQuery could not {action}: {problem}")
+            {
+                RetryAfter = reason == "quotaExceeded" ? QuotaBackoff : null,
+            }
             : new ConnectorException($"BigQuery refused to {action}: {problem}", "check project, defaultDataset, the "
                 + "table's columns, and that the account has the roles BigQuery Data Editor and BigQuery Job User");
 

@@ -13,6 +13,8 @@ internal sealed record TableName(string Project, string Dataset, string Table)
 /// <summary>The properties of the BigQuery sink, and the names that follow from them.</summary>
 internal sealed class BigQuerySettings(ConnectorConfig config)
 {
+    public const string DefaultLogin = "APPLICATION_DEFAULT";
+    private const string GoogleEndpoint = "https://bigquery.googleapis.com";
     private static readonly ConfigRule Plain = new("must consist of letters, digits and underscores", IsPlain);
 
     private static readonly ConfigRule PlainOrEmpty =
@@ -25,9 +27,9 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
                 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or ':'))) { Required = true },
         new("defaultDataset", ConfigType.String, null, "The dataset of the tables.", Plain) { Required = true },
         new("keySource", ConfigType.String, "FILE", "Whether keyfile is a path or the key itself, or Application "
-            + "Default Credentials are used.", ConfigRule.Among("FILE", "JSON", "APPLICATION_DEFAULT")),
+            + "Default Credentials are used.", ConfigRule.Among("FILE", "JSON", DefaultLogin)),
         new("keyfile", ConfigType.Password, "", "A service account's JSON key, or the path of its file."),
-        new("bigquery.endpoint", ConfigType.String, "https://bigquery.googleapis.com",
+        new("bigquery.endpoint", ConfigType.String, GoogleEndpoint,
             "The API's address, for a regional or private endpoint.", WarehouseHttp.Endpoint),
         new("topic2TableMap", ConfigType.List, "", "Tables that are not named as their topics: topic:table, ..."),
         new("sanitizeTopics", ConfigType.Boolean, "false", "Replaces all but letters and digits in a table's name."),
@@ -40,6 +42,8 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
         new("ignoreUnknownFields", ConfigType.Boolean, "false", "Leaves out fields that have no column."),
         new("kafkaKeyFieldName", ConfigType.String, "", "The column for the record's key.", PlainOrEmpty),
         new("kafkaDataFieldName", ConfigType.String, "", "The column for topic, partition and offset.", PlainOrEmpty),
+        new("preserveKafkaTopicPartitionOffset", ConfigType.Boolean, "false",
+            "Whether that column has the topic that was read, and not the one that a transform names."),
         new("upsertEnabled", ConfigType.Boolean, "false", "Keeps the last row of each key instead of every record."),
         new("deleteEnabled", ConfigType.Boolean, "false", "Applies deletes, tombstones and truncates."),
         new("mergeIntervalMs", ConfigType.Long, "60000", "How long records are gathered for one transaction; -1 for no "
@@ -50,12 +54,34 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
             ConfigRule.Among("HOUR", "DAY", "MONTH", "YEAR", "NONE")),
         new("timestampPartitionFieldName", ConfigType.String, "",
             "The column that partitions a new table, in place of the time of ingestion."),
-        new("partitionExpirationMs", ConfigType.Long, "0", "How long a new table keeps a partition; 0 for ever.",
-            ConfigRule.AtLeast(0)),
+        new("partitionExpirationMs", ConfigType.Long, "0",
+            "How long a new table keeps a partition; 0 for the dataset's default.", ConfigRule.AtLeast(0)),
         new("clusteringPartitionFieldNames", ConfigType.List, "", "Up to four columns that cluster a new table."),
     ];
 
+    public static OriginalProperties Original { get; } = OriginalProperties.None
+        .Harmless("rows are written by SQL transactions; see mergeIntervalMs", "enableBatchLoad", "gcsBucketName",
+            "gcsFolderName", "batchLoadIntervalSec", "autoCreateBucket", "useStorageWriteApi", "enableBatchMode",
+            "commitInterval", "intermediateTableSuffix", "threadPoolSize", "queueSize")
+        .Harmless("see errors.retry.timeout", "bigQueryRetry", "bigQueryRetryWait", "max.retries", "enableRetries",
+            "mediateConcurrentSchemaUpdates", "concurrentSchemaUpdate*")
+        .Harmless("new columns are always nullable, and none is removed",
+            "allBQFieldsNullable", "allowSchemaUnionization")
+        .Harmless("see timestampPartitionFieldName", "bigQueryPartitionDecorator", "bigQueryMessageTimePartitioning")
+        .Harmless("the converter supplies the schemas",
+            "schemaRetriever", "schemaRegistryLocation", "avroDataCacheSize")
+        .Harmless("NaN and the infinities are stored as they are", "convertDoubleSpecialValues")
+        .Harmless("the column's type decides", "convertDebeziumTimestampToInteger", "decimalHandlingMode",
+            "variableScaleDecimalHandlingMode", "convertDebeziumVariableScaleDecimal")
+        .Unsupported("queries run in the project of the tables", "useCredentialsProjectId=false")
+        .Unsupported("each row is written once", "trackPutAttempts=false");
+
     public ConnectorConfig Config => config;
+
+    /// <summary>Without a key, the server's own credentials are used.</summary>
+    public string KeySource => config.String("keyfile").Length == 0 ? DefaultLogin : config.String("keySource");
+
+    public bool KeepsReadTopic { get; } = config.Bool("preserveKafkaTopicPartitionOffset");
 
     public string KeyColumn { get; } = config.String("kafkaKeyFieldName");
 
@@ -71,24 +97,10 @@ internal sealed class BigQuerySettings(ConnectorConfig config)
     public TableName OffsetsTable => new(config.String("project"), config.String("defaultDataset"), "_millrace_offsets_"
         + string.Concat(config.Name.Select(c => char.IsAsciiLetterOrDigit(c) ? $"{c}" : $"_{(int)c:x}_")));
 
-    public static string? WhyIgnored(string key) => key switch
-    {
-        "enableBatchLoad" or "gcsBucketName" or "gcsFolderName" or "batchLoadIntervalSec" or "autoCreateBucket"
-            or "useStorageWriteApi" or "enableBatchMode" or "commitInterval" or "intermediateTableSuffix"
-            or "threadPoolSize" or "queueSize" => "rows are written by SQL transactions; see mergeIntervalMs",
-        "bigQueryRetry" or "bigQueryRetryWait" or "max.retries" or "enableRetries" => "see errors.retry.timeout",
-        "allBQFieldsNullable" or "allowSchemaUnionization" => "new columns are always nullable, and none is removed",
-        "bigQueryPartitionDecorator" or "bigQueryMessageTimePartitioning" => "see timestampPartitionFieldName",
-        "schemaRetriever" or "schemaRegistryLocation" or "avroDataCacheSize" => "the converter supplies the schemas",
-        "convertDoubleSpecialValues" => "NaN and the infinities are stored as they are",
-        "convertDebeziumTimestampToInteger" => "the column's type decides",
-        _ => null,
-    };
-
     public void Check(ConfigReport report)
     {
-        if (config.String("keySource") != "APPLICATION_DEFAULT" && config.String("keyfile").Length == 0)
-            report.Add("keyfile", null, "is required, unless keySource is APPLICATION_DEFAULT");
+        if (config.String("keySource") != KeySource && config.String("bigquery.endpoint") != GoogleEndpoint)
+            report.Add("keyfile", null, $"is required with bigquery.endpoint, unless keySource is {DefaultLogin}");
         if (Upserts && KeyColumn.Length == 0)
             report.Add("kafkaKeyFieldName", null, "is required with upsertEnabled: it names the key's column");
         if (Deletes && !Upserts)

@@ -7,9 +7,12 @@ namespace Millrace.Connect.Http.BigQuery;
 /// <summary>The sink for Google BigQuery, under the names of the connector that WePay began.</summary>
 public sealed class BigQuerySink : ISink
 {
+    private static readonly (string Member, string What)[] Expirations =
+        [("defaultTableExpirationMs", "tables"), ("defaultPartitionExpirationMs", "tables' partitions")];
+
     public IEnumerable<ConfigDefinition> Properties => BigQuerySettings.Properties;
 
-    public string? WhyIgnored(string key) => BigQuerySettings.WhyIgnored(key);
+    public OriginalProperties Original => BigQuerySettings.Original;
 
     public void Check(ConnectorConfig config, ConfigReport report) => new BigQuerySettings(config).Check(report);
 
@@ -25,6 +28,13 @@ public sealed class BigQuerySink : ISink
         var (settings, findings) = (new BigQuerySettings(config), new List<Finding>());
         using var api = new BigQueryApi(config);
         await api.QueryAsync(new Script().Add("SELECT 1"), cancellation, isDryRun: true);
+        var dataset = await api.DatasetAsync(cancellation);
+        foreach (var (member, what) in Expirations.Where(it => $"{dataset[it.Member]}" is not ("" or "0")))
+            findings.Add(new Finding("dataset_expiration", $"the dataset has {member}, so new {what} expire with "
+                + "their rows, also with rows that upserts keep current", "remove it, or change each new table's own")
+            {
+                Severity = Severity.Hint,
+            });
 
         // A transform may rename the topics.
         foreach (var topic in config.List("transforms").Count == 0 ? config.List("topics") : [])

@@ -14,16 +14,16 @@ namespace Millrace.Connect.Http.BigQuery;
 /// </summary>
 internal sealed class BigQueryTask : ISinkTask
 {
-    private const string NoStoredRow = "the record lacks this unchanged TOAST value, and the table has no row to keep "
-        + "it from. Set REPLICA IDENTITY FULL on the source table, and have the source send the row again with an "
-        + "incremental snapshot";
-
     /// <summary>A request may have 10 MB, and escaping can double the rows.</summary>
     private const int MaxBytes = 4 << 20;
 
     /// <summary>A transaction may change 100 tables, and its text may have 1 MB.</summary>
     private const int MaxTables = 20;
 
+    /// <summary>A job may change 4,000 partitions, and an update may move its row from one to another.</summary>
+    private const int MaxPartitions = 2000;
+
+    private readonly HashSet<(TableName Table, string Partition)> _partitions = [];
     private readonly SinkContext _context;
     private readonly BigQuerySettings _settings;
     private readonly BigQueryApi _api;
@@ -164,11 +164,13 @@ internal sealed class BigQueryTask : ISinkTask
 
         // A keyed row keeps its record in memory, so the record's size counts too.
         var size = key is null ? row.Length : Math.Max(row.Length, (record.Raw.Value?.Length ?? 0) / 4);
-        if (_bytes + size > MaxBytes)
+        if (_bytes + size > MaxBytes || _partitions.Count >= MaxPartitions)
             await CommitAsync(cancellation);
         if (!_pending.TryGetValue(name, out var pending))
             _pending[name] = pending = new Pending(encoder.Table);
         _bytes += size;
+        if (encoder.Partition is { } partition)
+            _partitions.Add((name, partition));
         if (key is null)
             pending.Appended.Add(row);
         else
@@ -179,7 +181,7 @@ internal sealed class BigQueryTask : ISinkTask
     private static void RequireWhole(SinkRecord record)
     {
         if (FirstUnchanged(record) is { } field)
-            throw new FieldException(field, NoStoredRow);
+            throw new FieldException(field, TypedTargets.NoStoredRow);
     }
 
     private static string? FirstUnchanged(SinkRecord record) =>
@@ -199,7 +201,7 @@ internal sealed class BigQueryTask : ISinkTask
         var stored = (await _api.QueryAsync(script, cancellation)).Select(row => row[0]).ToHashSet();
         foreach (var (key, last) in partial.Where((_, i) => !stored.Contains($"{i}")))
         {
-            await _batch!.RejectAsync(last.Record, FirstUnchanged(last.Record), NoStoredRow);
+            await _batch!.RejectAsync(last.Record, FirstUnchanged(last.Record), TypedTargets.NoStoredRow);
             pending.Keyed.Remove(key);
         }
     }
@@ -235,6 +237,7 @@ internal sealed class BigQueryTask : ISinkTask
             [.. _context.Partitions.Select(id => (id, _next.TryGetValue(id, out var next) ? next : (long?)null))],
             Write, cancellation);
         _pending.Clear();
+        _partitions.Clear();
         (_durable, _bytes, _count, _since) = (new(_next), 0, 0, null);
     }
 

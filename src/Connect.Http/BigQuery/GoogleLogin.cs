@@ -44,10 +44,10 @@ internal sealed class GoogleLogin(ConnectorConfig config) : IDisposable
         _handler.AllowAutoRedirect = false;
         var http = new HttpClientFromMessageHandlerFactory(
             _ => new(_handler, performsAutomaticDecompression: false, handlesRedirect: false));
-        var source = config.String("keySource");
+        var source = new BigQuerySettings(config).KeySource;
         try
         {
-            if (source == "APPLICATION_DEFAULT")
+            if (source == BigQuerySettings.DefaultLogin)
                 return (await GoogleCredential.GetApplicationDefaultAsync(cancellation)).CreateScoped(Scope);
             var key = JsonNode.Parse(source == "JSON" ? config.String("keyfile") : await ReadAsync(cancellation));
             var url = (string?)key?["token_uri"] ?? GoogleAuthConsts.OidcTokenUrl;
@@ -66,7 +66,7 @@ internal sealed class GoogleLogin(ConnectorConfig config) : IDisposable
         {
             // The exception is left out, because its message can quote the key.
             throw new ConnectorException(
-                source == "APPLICATION_DEFAULT" ? "there are no Application Default Credentials"
+                source == BigQuerySettings.DefaultLogin ? "there are no Application Default Credentials"
                 : e is IOException or UnauthorizedAccessException ? "the file that keyfile names cannot be read"
                 : e is JsonException ? "the key is not JSON" : "the key is not that of a service account", Remedy);
         }

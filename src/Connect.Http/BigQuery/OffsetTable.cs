@@ -80,8 +80,12 @@ internal sealed class OffsetTable(BigQueryApi api, TableName name) : IOriginStor
     private async Task<Script> StoreAsync(
         IEnumerable<(TopicPartition Id, long? Next)> offsets, bool keeps, CancellationToken cancellation)
     {
-        if (await api.TableAsync(name, cancellation) is null)
-            await api.CreateAsync(name, new JsonObject { ["schema"] = JsonNode.Parse(Schema) }, cancellation);
+        var table = await api.TableAsync(name, cancellation)
+            ?? await api.CreateAsync(name, new JsonObject { ["schema"] = JsonNode.Parse(Schema) }, cancellation);
+
+        // A new table inherits its dataset's default expiration.
+        if (table["expirationTime"] is not null)
+            await api.ClearExpirationAsync(name, cancellation);
         return new Script().Merge(name, Columns, "source", Rows(offsets, _owner = $"{Guid.NewGuid()}", keeps));
     }
 }

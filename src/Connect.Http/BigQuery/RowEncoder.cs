@@ -15,7 +15,7 @@ namespace Millrace.Connect.Http.BigQuery;
 /// each column whose stored value stays. A RECORD is the array of its fields, and every scalar is a string, so that no
 /// number passes through a double.
 /// </summary>
-internal sealed class RowEncoder(BigQuerySettings settings, Column table)
+internal sealed class RowEncoder(BigQuerySettings settings, Column table, Partitioning? partitioning = null)
 {
     private static readonly Schema KafkaData = Schema.Struct("KafkaData", null, new Field("topic", Schema.String),
         new Field("partition", Schema.Int64), new Field("offset", Schema.Int64),
@@ -25,8 +25,16 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
     private readonly Cells _cells = new(settings.Config.AllowedLosses);
     private readonly JsonOutput _output = new();
     private readonly Dictionary<Column, ConditionalWeakTable<Schema, int[]>> _places = [];
+    private readonly Column? _partitionedBy = table.Fields.ElementAtOrDefault(table.IndexOf(partitioning?.Field ?? ""));
+    private readonly bool _emptiesNulls = settings.Config.AllowedLosses.HasFlag(Loss.Truncation);
+
+    /// <summary>The struct of the current record in which a null array is refused.</summary>
+    private Struct? _sourceRow;
 
     public Column Table => table;
+
+    /// <summary>Names the partition of the last row; null if no column decides that.</summary>
+    public string? Partition { get; private set; }
 
     /// <summary>
     /// The first field of the last row that has a value and no column. The row is encoded without it.
@@ -51,7 +59,8 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         if (settings.DataColumn.Length > 0 && !isKeyOnly)
         {
             fields.Add(new Field(settings.DataColumn, KafkaData));
-            values.Add(Value.Of(new Struct(KafkaData, [Value.Of(record.Topic), Value.Of(record.Partition.Partition),
+            var topic = settings.KeepsReadTopic ? record.Partition.Topic : record.Topic;
+            values.Add(Value.Of(new Struct(KafkaData, [Value.Of(topic), Value.Of(record.Partition.Partition),
                 Value.Of(record.Offset), Value.Of(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())])));
         }
         return new Struct(
@@ -64,10 +73,14 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
     {
         var row = RowOf(settings, record, isKeyOnly);
         var places = PlacesOf(table, row.Schema);
+        var isFlat = settings.Upserts || record.Operation is null;
+        var hasOwnNulls = record.Kind == ChangeKind.Upsert && (settings.Upserts || record.UnchangedFields().IsNull);
+        _sourceRow = hasOwnNulls && !_emptiesNulls ? (isFlat ? row : record.Row) : null;
         var kept = keepsStored && row.Values.Contains(Value.Unchanged)
             ? string.Concat(places.Take(table.Fields.Count)
                 .Select(at => at >= 0 && row.Values[at].IsUnchanged ? '1' : '0')) : "";
         Unknown = null;
+        Partition = null;
         _output.Clear();
         _output.Raw($"[\"{op}\",\"{kept}\",");
         Record(table, row, isKeyOnly, kept);
@@ -128,6 +141,10 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
                 _output.Raw((byte)',');
             if (kept.Length > 0 && kept[i] == '1')
                 _output.Null();
+            else if (record.Fields[i].IsRepeated && value == _sourceRow && places[i] >= 0
+                && value.Values[places[i]].IsNull)
+                throw new FieldException(record.Fields[i].Name, "BigQuery stores null in a REPEATED column as an "
+                    + $"empty array; add truncation to {Losses.Property} to accept that");
             else if (places[i] >= 0)
                 Cell(record.Fields[i], fields[places[i]].Schema, value.Values[places[i]]);
             else if (isPartial)
@@ -149,6 +166,8 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
     {
         try
         {
+            if (value.IsUnchanged)
+                throw new FormatException(TypedTargets.NestedUnchanged);
             if (value.IsNull && column.IsRequired)
                 throw new FormatException("the column is REQUIRED");
             if (value.IsNull)
@@ -184,7 +203,12 @@ internal sealed class RowEncoder(BigQuerySettings settings, Column table)
         else if (column.Logical is { Kind: LogicalKind.String, Length: null } && value.Kind == DataKind.String)
             _output.String(value.Utf8.Span);
         else
-            _output.String(column.Type == "JSON" ? Json(schema, value) : _cells.Text(schema, value, column.Logical));
+        {
+            var text = column.Type == "JSON" ? Json(schema, value) : _cells.Text(schema, value, column.Logical);
+            _output.String(text);
+            if (column == _partitionedBy)
+                Partition = partitioning!.Of(text);
+        }
     }
 
     /// <summary>

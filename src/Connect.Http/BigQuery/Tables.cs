@@ -108,6 +108,6 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
     private RowEncoder Remember(TableName name, JsonObject table)
     {
         _schemas[name] = table["schema"];
-        return _encoders[name] = new RowEncoder(settings, new Column(table["schema"]));
+        return _encoders[name] = new RowEncoder(settings, new Column(table["schema"]), new Partitioning(table));
     }
 }

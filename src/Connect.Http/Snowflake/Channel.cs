@@ -60,15 +60,16 @@ internal sealed class Channel(string table, string name, string topic, SinkConte
     private static long ErrorsOf(JsonNode? status) =>
         Number(status?["rows_errors"] ?? status?["rows_error_count"]) ?? 0;
 
-    /// <summary>Snowflake drops a row that it refuses, and does not say which one it was.</summary>
+    /// <summary>Snowflake leaves out a row that it refuses, and does not say which one it was.</summary>
     private void ReportErrors(JsonNode? status, long from)
     {
         const long Offset = (1L << SinkRecord.OffsetBits) - 1;
         var problem = $"Snowflake refused rows of channel {name} for table {table}, between offsets {from & Offset} "
             + $"and {Number(status?["last_error_offset_upper_bound"]) & Offset}: {status?["last_error_message"]}";
+        var kept = $"ERROR_TABLE({SnowflakeSettings.Quote(table)}), if the table has ERROR_LOGGING";
         if (context.Config.String("errors.tolerance") != "all")
-            throw new ConnectorException(problem,
-                "load the missing rows from the topic, then restart the connector once with errors.tolerance=all");
-        context.Log.Error($"{problem.As("problem")}. They are neither in the table nor dead letters");
+            throw new ConnectorException(problem, $"load the missing rows from {kept}, or else from the topic; then "
+                + "restart the connector once with errors.tolerance=all");
+        context.Log.Error($"{problem.As("problem")}. They are no dead letters, but are in {kept.As("errors")}");
     }
 }

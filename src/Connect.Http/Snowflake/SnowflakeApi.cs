@@ -16,8 +16,9 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
     private (string Root, string Token, long At)? _ingest;
 
     /// <summary>Runs a statement and returns its rows; null if its object does not exist or is not visible.</summary>
+    /// <param name="columns">The names of the columns to return; null for all. One that is missing is null.</param>
     public async Task<List<string?[]>?> SqlAsync(
-        string sql, CancellationToken cancellation, bool usesDefaultRole = false)
+        string sql, CancellationToken cancellation, bool usesDefaultRole = false, string[]? columns = null)
     {
         var request = new JsonObject { ["statement"] = sql, ["timeout"] = 120 };
         if (!usesDefaultRole && settings.Config.String("snowflake.role.name") is { Length: > 0 } role)
@@ -38,8 +39,10 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
             pages.Add(Checked(
                 await AccountAsync(HttpMethod.Get, $"{path}?partition={pages.Count}", null, cancellation),
                     $"run {sql}"));
-        return [.. pages.SelectMany(page => page["data"]?.AsArray() ?? [])
-            .Select(row => row!.AsArray().Select(cell => cell?.ToString()).ToArray())];
+        var rows = pages.SelectMany(page => page["data"]?.AsArray() ?? [])
+            .Select(row => row!.AsArray().Select(cell => cell?.ToString()).ToArray());
+        var names = (pages[0]["resultSetMetaData"]?["rowType"]?.AsArray() ?? []).Select(c => $"{c!["name"]}").ToList();
+        return [.. rows.Select(row => columns?.Select(c => row.ElementAtOrDefault(names.IndexOf(c))).ToArray() ?? row)];
     }
 
     /// <summary>Opens a channel, which invalidates the continuation token of its earlier client.</summary>
@@ -115,8 +118,10 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
             : "check that the role has USAGE on the database and schema, CREATE TABLE, and the tables' OWNERSHIP");
 
     /// <summary>Every table has a default pipe, which matches a row's members to the columns by name.</summary>
-    private string PipeOf(string table) => $"databases/{Uri.EscapeDataString(settings.Database)}/schemas/"
-        + $"{Uri.EscapeDataString(settings.Schema)}/pipes/{Uri.EscapeDataString(table)}-STREAMING";
+    private string PipeOf(string table) =>
+        $"databases/{Uri.EscapeDataString(SnowflakeSettings.IdentifierOf(settings.Database))}"
+        + $"/schemas/{Uri.EscapeDataString(SnowflakeSettings.IdentifierOf(settings.Schema))}"
+        + $"/pipes/{Uri.EscapeDataString(SnowflakeSettings.Quote(table + "-STREAMING"))}";
 
     private async Task<Reply> AccountAsync(
         HttpMethod method, string path, HttpContent? body, CancellationToken cancellation)
@@ -135,7 +140,11 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
         HttpMethod method, string path, HttpContent? body, CancellationToken cancellation)
     {
         var (root, token) = await ConnectAsync(cancellation);
-        return await _http.SendAsync(
+        var reply = await _http.SendAsync(
             method, $"{root}/v2/streaming/{path}", body, [("Authorization", "Bearer " + token)], cancellation);
+
+        // The service's proxy responds with a bare 404 while it has no route.
+        return reply is { Status: 404, Json: null }
+            ? throw new SinkUnavailableException($"Snowflake is not available: {reply.Problem}") : reply;
     }
 }

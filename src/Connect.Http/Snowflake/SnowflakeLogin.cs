@@ -17,10 +17,14 @@ internal static class SnowflakeLogin
             return Jwt(settings);
         var config = settings.Config;
         var client = $"{config.String("snowflake.oauth.client.id")}:{config.String("snowflake.oauth.client.secret")}";
-        using var form = new FormUrlEncodedContent(
-            config.String("snowflake.oauth.refresh.token") is { Length: > 0 } refresh
-                ? [new("grant_type", "refresh_token"), new("refresh_token", refresh)]
-                : [new("grant_type", "client_credentials")]);
+        var refresh = config.String("snowflake.oauth.refresh.token");
+        var members = new Dictionary<string, string>
+        {
+            ["grant_type"] = refresh.Length > 0 ? "refresh_token" : "client_credentials",
+            ["scope"] = settings.Scope,
+            ["refresh_token"] = refresh,
+        };
+        using var form = new FormUrlEncodedContent(members.Where(member => member.Value.Length > 0));
         var reply = await http.SendAsync(HttpMethod.Post, settings.TokenUrl.AbsoluteUri, form,
             [("Authorization", "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(client)))], cancellation);
         return reply.Json?["access_token"]?.ToString() ?? throw new ConnectorException(

@@ -46,6 +46,9 @@ internal sealed class SnowflakeRows(SnowflakeSettings settings)
         }
         if (settings.Config.Bool("snowflake.metadata.createtime"))
             members.Add(new Cell("CreateTime", null, Value.Of(record.Timestamp)));
+        if (settings.Config.Bool(SnowflakeSettings.PushTime))
+            members.Add(
+                new Cell("SnowflakeConnectorPushTime", null, Value.Of(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())));
         if (!record.Key.IsNull)
             members.Add(new Cell("key", record.KeySchema, record.Key));
 

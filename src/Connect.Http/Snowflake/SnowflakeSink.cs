@@ -10,23 +10,31 @@ namespace Millrace.Connect.Http.Snowflake;
 /// <param name="isClassic">Whether the defaults are those of SnowflakeSinkConnector, up to version 3.</param>
 public sealed class SnowflakeSink(bool isClassic) : ISink
 {
+    private const string Converters = "com.snowflake.kafka.connector.records.";
+
     public IEnumerable<ConfigDefinition> Properties => SnowflakeSettings.Properties(isClassic);
 
-    /// <summary>Snowflake's own JSON converter reads JSON without schemas.</summary>
+    public OriginalProperties Original => SnowflakeSettings.Original;
+
+    /// <summary>Snowflake's own converters read JSON without schemas, and Avro with times as numbers.</summary>
     public IReadOnlyDictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
         var translated = given.ToDictionary();
         foreach (var key in (string[])["key.converter", "value.converter"])
         {
-            if (given.GetValueOrDefault(key) != "com.snowflake.kafka.connector.records.SnowflakeJsonConverter")
-                continue;
-            translated[key] = "org.apache.kafka.connect.json.JsonConverter";
-            translated[key + ".schemas.enable"] = "false";
+            if (given.GetValueOrDefault(key) == Converters + "SnowflakeJsonConverter")
+            {
+                translated[key] = "org.apache.kafka.connect.json.JsonConverter";
+                translated[key + ".schemas.enable"] = "false";
+            }
+            else if (given.GetValueOrDefault(key) == Converters + "SnowflakeAvroConverter")
+            {
+                translated[key] = "io.confluent.connect.avro.AvroConverter";
+                translated.TryAdd(SnowflakeSettings.TimeFormat, "number");
+            }
         }
         return translated;
     }
-
-    public string? WhyIgnored(string key) => SnowflakeSettings.WhyIgnored(key);
 
     public void Check(ConnectorConfig config, ConfigReport report) => new SnowflakeSettings(config).Check(report);
 
@@ -45,7 +53,7 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
         var (settings, findings) = (new SnowflakeSettings(config), new List<Finding>());
         using var api = new SnowflakeApi(settings);
         await api.ConnectAsync(cancellation);
-        var schema = $"{SnowflakeSettings.Quote(settings.Database)}.{SnowflakeSettings.Quote(settings.Schema)}";
+        var schema = settings.QualifiedSchema;
         if (await api.SqlAsync($"DESCRIBE SCHEMA {schema}", cancellation) is null)
             return [new Finding("schema_missing", $"schema {schema} does not exist, or the role may not use it",
                 $"CREATE SCHEMA {schema}; and GRANT USAGE, CREATE TABLE ON SCHEMA {schema} to the role")];
@@ -54,19 +62,24 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
             && current != SnowflakeSettings.Resolve(role))
             findings.Add(Hint("default_role", $"rows are streamed under the user's default role, {current}, and not "
                 + $"under {role}", $"ALTER USER {config.String("snowflake.user.name")} SET DEFAULT_ROLE = {role};"));
-        foreach (var name in settings.KnownTopics.Select(settings.TableOf).Distinct().Select(settings.Qualified))
+        var logging = settings.KnownTopics.Count == 0 ? null
+            : await api.SqlAsync($"SHOW TABLES IN SCHEMA {schema}", cancellation, columns: ["name", "error_logging"]);
+        foreach (var table in settings.KnownTopics.Select(settings.TableOf).Distinct())
         {
+            var name = settings.Qualified(table);
             if (await api.SqlAsync($"DESCRIBE TABLE {name}", cancellation) is { } columns
-                && !settings.Schematizes
-                && !new SnowflakeTable(columns, config.AllowedLosses).Has(SnowflakeRows.Content))
+                && !settings.Schematizes && !new SnowflakeTable(columns, settings).Has(SnowflakeRows.Content))
                 findings.Add(new Finding("table_columns", $"table {name} has no column {SnowflakeRows.Content}",
                     "add it as a VARIANT, or set snowflake.enable.schematization=true"));
+            if (logging?.Find(row => row[0] == table) is [_, not "ON"])
+                findings.Add(Hint("error_logging", $"rows that Snowflake refuses for table {name} are not kept",
+                    $"ALTER TABLE {name} SET ERROR_LOGGING = TRUE;"));
         }
         return findings;
     }
 
     public Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
-        Task.FromResult<ISinkTask>(new SnowflakeTask(context));
+        Task.FromResult<ISinkTask>(new SnowflakeTask(context, isClassic));
 
     private static Finding Hint(string name, string problem, string cure) =>
         new(name, problem, cure) { Severity = Severity.Hint };

@@ -15,16 +15,25 @@ internal readonly record struct Cell(string Name, Schema? Schema, Value Value);
 /// <summary>A table's columns as DESCRIBE TABLE lists them, and the encoding of rows for them.</summary>
 internal sealed class SnowflakeTable
 {
-    private const int MaxDigits = 38;
+    public const int MaxDigits = 38;
+
+    /// <summary>The default length of a VARCHAR, which no row of a request reaches.</summary>
+    private const int MaxLength = 16_777_216;
     private readonly Dictionary<string, Column> _columns = new(StringComparer.OrdinalIgnoreCase);
     private readonly Column[] _required;
     private readonly HashSet<Column> _written = [];
     private readonly Cells _cells;
+    private readonly Variants _variants;
+    private readonly string _binaryFormat;
+    private readonly bool _allowsRounding;
 
     /// <param name="description">Rows of name, type, kind, null? and default.</param>
-    public SnowflakeTable(IEnumerable<string?[]> description, Loss allowed)
+    public SnowflakeTable(IEnumerable<string?[]> description, SnowflakeSettings settings)
     {
-        _cells = new Cells(allowed);
+        _cells = new Cells(settings.Config.AllowedLosses);
+        _variants = new Variants(settings, _cells);
+        _binaryFormat = settings.Config.String(SnowflakeSettings.BinaryFormat);
+        _allowsRounding = settings.Config.AllowedLosses.HasFlag(Loss.Rounding);
         foreach (var row in description)
             _columns[row[0]!] = new Column(row[0]!, Parse(row[1]!), row is [_, _, _, "N", null, ..]);
         _required = [.. _columns.Values.Where(column => column.IsRequired)];
@@ -51,6 +60,19 @@ internal sealed class SnowflakeTable
     public bool HasColumnsOf(SnowflakeTable other) => _columns.Values.SequenceEqual(other._columns.Values);
 
     public bool Has(string column) => _columns.ContainsKey(column);
+
+    /// <summary>The clauses of ALTER TABLE that give columns the digits or the length that their values need.</summary>
+    public List<string> Widenings(List<Cell> cells) =>
+    [
+        .. from cell in cells
+           let column = _columns.GetValueOrDefault(cell.Name)
+           where column is not null
+           let wider = Widest(column.Type)
+           let source = DataType.Of(cell.Schema)
+           where wider is not null && Fit.Check(source, cell.Value, column.Type) == Loss.Overflow
+               && Fit.Check(source, cell.Value, Parse(wider)) == Loss.None
+           select $"ALTER COLUMN {SnowflakeSettings.Quote(column.Name)} SET DATA TYPE {wider}",
+    ];
 
     /// <summary>Writes a line of NDJSON. Every value that is not null must have a column.</summary>
     /// <exception cref="FormatException">A value does not fit its column.</exception>
@@ -83,6 +105,14 @@ internal sealed class SnowflakeTable
         output.Raw("}\n"u8);
     }
 
+    /// <summary>Snowflake can raise a precision and a length, but not a scale.</summary>
+    private static string? Widest(DataType type) => type switch
+    {
+        { Kind: LogicalKind.Decimal } => $"NUMBER({MaxDigits},{type.Scale})",
+        { Kind: LogicalKind.String, Length: < MaxLength } => $"VARCHAR({MaxLength})",
+        _ => null,
+    };
+
     private static DataType Parse(string name)
     {
         var parts = name.Split(['(', ',', ')', ' ']);
@@ -96,9 +126,13 @@ internal sealed class SnowflakeTable
             "TIME" => Cells.TimeType(LogicalKind.Time, Size(1) ?? 9),
             "TIMESTAMP_NTZ" => Cells.TimeType(LogicalKind.Timestamp, Size(1) ?? 9),
             "TIMESTAMP_TZ" or "TIMESTAMP_LTZ" => Cells.TimeType(LogicalKind.ZonedTimestamp, Size(1) ?? 9),
-            "ARRAY" => new(LogicalKind.Array),
+            "ARRAY" => new(LogicalKind.Array) { Element = parts.Length > 1 ? Parse(name["ARRAY(".Length..^1]) : null },
+            "VECTOR" => new(LogicalKind.Array)
+            {
+                Element = new(parts[1] == "INT" ? LogicalKind.Integer : LogicalKind.Float) { Bits = 32, Label = name },
+            },
             "OBJECT" or "MAP" => new(LogicalKind.Map),
-            "VARIANT" or "VECTOR" => new(LogicalKind.Json),
+            "VARIANT" => new(LogicalKind.Json),
             _ => new DataType(LogicalKind.String) { Length = Size(1) },
         };
         return type with { Label = name };
@@ -115,11 +149,17 @@ internal sealed class SnowflakeTable
             case LogicalKind.Map when value.Kind is not (DataKind.Struct or DataKind.Map):
                 throw new ConversionException(DataType.Of(schema), column.Type, Loss.Mismatch);
             case LogicalKind.Json or LogicalKind.Array or LogicalKind.Map:
-                Variant(schema, value, output);
+                RequireMembers(column.Type, schema, value);
+                _variants.Write(schema, value, output);
                 return;
+            case LogicalKind.Bytes when _binaryFormat.Length == 0:
+                throw new ConnectorException(
+                    $"column {column.Name} is BINARY, and accounts differ in how they decode its values",
+                    $"set {SnowflakeSettings.BinaryFormat} to base64 if the account has "
+                        + "ENABLE_SSV2_DEFAULT_BINARY_FORMAT_BASE64, and else to hex; then check one row");
         }
         var text = _cells.Text(schema, value, column.Type);
-        if (column.Type.Kind == LogicalKind.Bytes)
+        if (column.Type.Kind == LogicalKind.Bytes && _binaryFormat == "hex")
             output.String(Convert.ToHexString(Convert.FromBase64String(text)));
         else if (column.Type.Kind == LogicalKind.Boolean || (column.Type.IsNumeric && char.IsAsciiDigit(text[^1])))
             output.Raw(text);
@@ -127,54 +167,21 @@ internal sealed class SnowflakeTable
             output.String(text);
     }
 
-    /// <summary>Writes a value as it is in the topic, with decimals as numbers and without unchanged fields.</summary>
-    private void Variant(Schema? schema, Value value, JsonOutput output)
+    /// <summary>Checks the items of a structured array or a vector. A structured object's members are not known.
+    /// </summary>
+    private void RequireMembers(DataType type, Schema? schema, Value value)
     {
-        if (value.Kind == DataKind.Number || (schema?.Logical is { Kind: LogicalKind.Decimal } type
-            && type.IsEncoded(value)))
-            Number(schema, value, output);
-        else if (value.Struct is { } row)
-            Members(row.Schema.Fields!.Select((field, i) => new Cell(field.Name, field.Schema, row.Values[i])), output);
-        else if (value.Kind == DataKind.Map)
-            Members(value.Entries.Select(entry => new Cell($"{entry.Key}", schema?.Values, entry.Value)), output);
-        else if (value.Kind == DataKind.Array)
+        if (type is { Kind: LogicalKind.Map, Label: not "OBJECT" } && !_allowsRounding)
+            throw new ConversionException(DataType.Of(schema), type, Loss.Rounding);
+        if (type.Element is not { } element || value.Kind != DataKind.Array)
+            return;
+        foreach (var item in value.Items.Where(item => !item.IsNull))
         {
-            output.Raw((byte)'[');
-            for (var i = 0; i < value.Items.Count; i++)
-            {
-                if (i > 0)
-                    output.Raw((byte)',');
-                Variant(schema?.Items, value.Items[i], output);
-            }
-            output.Raw((byte)']');
+            if (element.Kind is LogicalKind.Json or LogicalKind.Array or LogicalKind.Map)
+                RequireMembers(element, schema?.Items, item);
+            else
+                _cells.Text(schema?.Items, item, element);
         }
-        else
-            value.WriteJson(output);
-    }
-
-    /// <summary>A VARIANT has a double for a number with an exponent or with more digits than a NUMBER.</summary>
-    private void Number(Schema? schema, Value value, JsonOutput output)
-    {
-        var start = output.Length;
-        Logical.WriteJson(schema, value, output);
-        var text = output.Written[start..];
-        var digits = text.Length - text.Count((byte)'.') - text.Count((byte)'-');
-        if (digits > MaxDigits || text.ContainsAny("eE"u8))
-            _cells.RequireDouble(schema, value);
-    }
-
-    private void Members(IEnumerable<Cell> members, JsonOutput output)
-    {
-        output.Raw((byte)'{');
-        foreach (var (i, member) in members.Where(member => !member.Value.IsUnchanged).Index())
-        {
-            if (i > 0)
-                output.Raw((byte)',');
-            output.String(member.Name);
-            output.Raw((byte)':');
-            Variant(member.Schema, member.Value, output);
-        }
-        output.Raw((byte)'}');
     }
 
     private sealed record Column(string Name, DataType Type, bool IsRequired);

@@ -38,9 +38,9 @@ internal sealed class SnowflakeTask : ISinkTask
     /// <summary>A replay's records are older than the tokens of the partitions' channels, so it has its own.</summary>
     private string? _replay;
 
-    public SnowflakeTask(SinkContext context)
+    public SnowflakeTask(SinkContext context, bool isClassic)
     {
-        (_context, _settings) = (context, new SnowflakeSettings(context.Config));
+        (_context, _settings) = (context, new SnowflakeSettings(context.Config, isClassic));
         (_api, _rows) = (new SnowflakeApi(_settings), new SnowflakeRows(_settings));
     }
 
@@ -82,7 +82,7 @@ internal sealed class SnowflakeTask : ISinkTask
         var tables = offsets.Keys.ToLookup(id => _settings.TableOf(id.Topic));
         if (_context.Config.List("transforms").Count > 0)
         {
-            var schema = $"{SnowflakeSettings.Quote(_settings.Database)}.{SnowflakeSettings.Quote(_settings.Schema)}";
+            var schema = _settings.QualifiedSchema;
             tables = (await _api.SqlAsync($"SHOW TERSE TABLES IN SCHEMA {schema}", cancellation) ?? [])
                 .SelectMany(row => offsets.Keys.Select(id => (Table: row[1]!, Id: id)))
                     .ToLookup(p => p.Table, p => p.Id);
@@ -129,6 +129,8 @@ internal sealed class SnowflakeTask : ISinkTask
         catch (FieldException)
         {
             _tables[name] = await PrepareAsync(name, cells, record, cancellation);
+            if (_tables[name].HasColumnsOf(table) && await WidenAsync(name, table.Widenings(cells), cancellation))
+                _tables[name] = await PrepareAsync(name, cells, record, cancellation);
             if (_tables[name].HasColumnsOf(table))
                 throw;
             await AddAsync(record, cancellation);
@@ -156,7 +158,8 @@ internal sealed class SnowflakeTask : ISinkTask
         {
             await _api.SqlAsync($"CREATE TABLE IF NOT EXISTS {qualified} ("
                 + string.Join(", ", missing.DefaultIfEmpty($"\"{SnowflakeRows.Metadata}\" VARIANT")) + ")"
-                + (_settings.Schematizes ? " ENABLE_SCHEMA_EVOLUTION = TRUE" : ""), cancellation);
+                + (_settings.Schematizes ? " ENABLE_SCHEMA_EVOLUTION = TRUE" : "") + " ERROR_LOGGING = TRUE",
+                cancellation);
             _context.Log.Info($"created table {qualified.As("table")}");
             _ = await DescribeAsync() ?? throw new ConnectorException($"table {qualified} cannot be created or seen",
                 "check snowflake.database.name and snowflake.schema.name, and the role's privileges");
@@ -180,7 +183,22 @@ internal sealed class SnowflakeTask : ISinkTask
 
         async Task<SnowflakeTable?> DescribeAsync() =>
             await _api.SqlAsync($"DESCRIBE TABLE {qualified}", cancellation) is { } rows
-                ? new SnowflakeTable(rows, _context.Config.AllowedLosses) : null;
+                ? new SnowflakeTable(rows, _settings) : null;
+    }
+
+    /// <summary>Returns false if there is nothing to widen, or the table's schema may not evolve.</summary>
+    private async Task<bool> WidenAsync(string name, List<string> clauses, CancellationToken cancellation)
+    {
+        if (clauses.Count == 0)
+            return false;
+        var tables = await _api.SqlAsync($"SHOW TABLES IN SCHEMA {_settings.QualifiedSchema}", cancellation,
+            columns: ["name", "enable_schema_evolution"]);
+        if (tables?.Find(row => row[0] == name) is not [_, "Y"])
+            return false;
+        foreach (var clause in clauses)
+            await _api.SqlAsync($"ALTER TABLE {_settings.Qualified(name)} {clause}", cancellation);
+        _context.Log.Info($"widened columns of table {_settings.Qualified(name).As("table")}");
+        return true;
     }
 
     private async Task SendAsync(IEnumerable<Channel> channels, CancellationToken cancellation)

@@ -42,7 +42,7 @@ internal sealed class Cells(Loss allowed)
                 Fit.Require(from, value.Kind < DataKind.Array ? value : Value.Of(text), to);
             return text;
         }
-        Fit.Require(from, value, to, allowed);
+        TypedTargets.Require(from, value, to, allowed);
         try
         {
             return to.Kind switch

@@ -49,6 +49,8 @@ internal sealed class Cells(Loss allowed)
     {
         if (value.IsNull)
             return column.IsRequired ? throw new FormatException("the column is required") : default;
+        if (value.IsUnchanged)
+            throw new FormatException(TypedTargets.NestedUnchanged);
         var from = DataType.Of(schema);
         switch (column.Kind)
         {
@@ -62,7 +64,7 @@ internal sealed class Cells(Loss allowed)
             case LogicalKind.Map when value.Kind is DataKind.Map or DataKind.Struct:
                 return Value.OfItems(Pairs(column, schema, value));
         }
-        Fit.Require(from, value, column.Type, allowed);
+        TypedTargets.Require(from, value, column.Type, allowed);
         try
         {
             return Scalar(column, from, value);

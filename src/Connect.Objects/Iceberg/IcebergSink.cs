@@ -40,6 +40,8 @@ public sealed class IcebergSink : ISink
         new(Catalog + "credential", ConfigType.Password, "", "ID:SECRET for OAuth 2's client credentials."),
         new(Catalog + "oauth2-server-uri", ConfigType.String, "", "The token endpoint; the catalog's if empty.", Url),
         new(Catalog + "scope", ConfigType.String, "catalog", "The scope of the token."),
+        new(Catalog + "audience", ConfigType.String, "", "The audience of the token, if the server needs one."),
+        new(Catalog + "resource", ConfigType.String, "", "The resource of the token, if the server needs one."),
         new(Catalog + "rest.sigv4-enabled", ConfigType.Boolean, "false", "Signs requests for AWS Glue or S3 Tables."),
         new(Catalog + "rest.auth.type", ConfigType.String, "", "With sigv4, the same.",
             Among("", "none", "oauth2", "sigv4")),
@@ -54,21 +56,28 @@ public sealed class IcebergSink : ISink
         new(Catalog + "s3.secret-access-key", ConfigType.Password, "", "The secret of the access key."),
         new(Catalog + "s3.session-token", ConfigType.Password, "", "The token of a temporary access key."),
         new(Catalog + "s3.checksum-enabled", ConfigType.Boolean, "false", "Sends a checksum with every upload."),
+        new(Catalog + "s3.sse.type", ConfigType.String, "", "Server-side encryption.", Among("", "none", "s3", "kms")),
+        new(Catalog + "s3.sse.key", ConfigType.Password, "", "The KMS key of kms."),
+        new(Catalog + "s3.remote-signing-enabled", ConfigType.String, "",
+            "With false, the worker's identity is used for a catalog that wants to sign.", Among("", "false")),
     ];
+
+    public OriginalProperties Original => OriginalProperties.None
+        .Harmless("tasks commit without a control topic",
+            "iceberg.control.*", "iceberg.kafka.*", "iceberg.connect.*", "iceberg.coordinator*")
+        .Harmless("new columns are always optional", Tables + ".schema-force-optional")
+        .Harmless("the converter decides about defaults", Tables + ".replace-null-with-default")
+        .Harmless("the table's own properties apply", Tables + ".write-props.*")
+        .Harmless("the credential gets each new token",
+            Catalog + "token-refresh-enabled", Catalog + "token-exchange-enabled")
+        .Harmless("it is not needed here", "iceberg.catalog", Catalog + "io-impl", Catalog + "s3.path-style-access",
+            "iceberg.hadoop.*", "iceberg.hadoop-conf-dir")
+        .Unsupported($"set {Tables}.upsert-mode-enabled=true, which applies Debezium's events without a transform",
+            Tables + ".cdc-field");
 
     public bool IsFamily(string key) => key.Split('.') is ["iceberg", "tables", "auto-create-props", _, ..]
         or ["iceberg", "catalog", "header", _, ..]
         or ["iceberg", "table", _, _, .., "route-regex" or "id-columns" or "partition-by" or "commit-branch"];
-
-    public string? WhyIgnored(string key) => key.Split('.') switch
-    {
-        ["iceberg", "control" or "kafka" or "connect" or "coordinator", ..] => "tasks commit without a control topic",
-        ["iceberg", "tables", "schema-force-optional"] => "new columns are always optional",
-        ["iceberg", "tables", "write-props", ..] => "the table's own properties apply",
-        ["iceberg", "catalog"] or ["iceberg", "catalog", "io-impl"] or ["iceberg", "catalog", "s3", "path-style-access"]
-            or ["iceberg", "hadoop" or "hadoop-conf-dir", ..] => "it is not needed here",
-        _ => null,
-    };
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {

@@ -16,11 +16,15 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     private readonly RestCatalog _catalog = new(context.Config);
     private readonly TableSettings _settings = new(context.Config);
     private readonly Dictionary<string, TableWriter> _writers = [];
+
+    /// <summary>The dynamic tables that were missing since the last commit.</summary>
+    private readonly HashSet<string> _missing = [];
     private readonly Dictionary<TopicPartition, long> _written = [];
     private Dictionary<TopicPartition, long> _durable = [];
     private long _committedAt = Stopwatch.GetTimestamp();
     private long _bytes;
     private bool _hasNotedTombstone;
+    private bool _hasNotedUnrouted;
 
     /// <summary>Of several tables, one that does not depend on the topic is the one that topics share.</summary>
     public SinkTargetName? TargetOf(string topic, Struct? source)
@@ -48,7 +52,12 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             try
             {
                 foreach (var name in TablesOf(record))
-                    await (await WriterOfAsync(name, cancellation)).AddAsync(record, batch.IsReplay, cancellation);
+                {
+                    if (await WriterOfAsync(name, cancellation) is { } writer)
+                        await writer.AddAsync(record, batch.IsReplay, cancellation);
+                    else
+                        LeaveOut(record, "the route field names a table that does not exist");
+                }
             }
             catch (Exception e) when (e is FormatException or OverflowException)
             {
@@ -69,6 +78,8 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             return _durable;
         foreach (var writer in _writers.Values)
             await writer.CommitAsync(_settings.Maintains && !isFinal, cancellation);
+        _missing.Clear();
+        _hasNotedUnrouted = false;
         (_committedAt, _bytes) = (Stopwatch.GetTimestamp(), 0);
         return _durable = new(_written);
     }
@@ -101,8 +112,10 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
         if ((_settings.Upserts || !record.IsTombstone) && _settings.TablesOf(record) is { } names)
             return names;
         if (!record.IsTombstone)
-            throw new FieldException(context.Config.String("iceberg.tables.route-field"),
-                "the route field has no value");
+        {
+            LeaveOut(record, "the route field has no value");
+            return [];
+        }
         if (!_hasNotedTombstone)
             context.Log($"tombstones such as {record.Id.As("record")} are left out: they have no row to append, "
                 + $"and no route field unless it is in the key");
@@ -110,8 +123,27 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
         return [];
     }
 
-    private async ValueTask<TableWriter> WriterOfAsync(string name, CancellationToken cancellation) =>
-        _writers.TryGetValue(name, out var writer) ? writer : _writers[name] = new TableWriter(name,
-            await _catalog.LoadAsync(name, _settings.Branch(name), cancellation), _catalog, _settings, context.Origins,
-            context.Log);
+    /// <summary>Iceberg's connector skips a record without a table. A topic for dead letters gets it here.</summary>
+    private void LeaveOut(SinkRecord record, string reason)
+    {
+        var config = context.Config;
+        if (config.String("errors.tolerance") == "all" && config.String("errors.deadletterqueue.topic.name") != "")
+            throw new FieldException(config.String("iceberg.tables.route-field"), reason);
+        if (!_hasNotedUnrouted)
+            context.Log($"records such as {record.Id.As("record")} are left out: {reason.As("reason")}. To keep them, "
+                + $"set errors.tolerance=all and errors.deadletterqueue.topic.name");
+        _hasNotedUnrouted = true;
+    }
+
+    /// <summary>Returns null for a dynamic table that neither exists nor may be created.</summary>
+    private async ValueTask<TableWriter?> WriterOfAsync(string name, CancellationToken cancellation)
+    {
+        if (_writers.TryGetValue(name, out var writer) || _missing.Contains(name))
+            return writer;
+        var table = await _catalog.LoadAsync(name, _settings.Branch(name), cancellation);
+        if (table is not null || _settings.Creates || !_settings.IsDynamic)
+            return _writers[name] = new TableWriter(name, table, _catalog, _settings, context);
+        _missing.Add(name);
+        return null;
+    }
 }

@@ -132,11 +132,12 @@ internal static class Manifests
             Required(101, "file_format", ColumnTypes.String), partition with { Id = 102, IsRequired = true },
             Required(103, "record_count", Long), Required(104, "file_size_in_bytes", Long),
             ByColumn(125, "lower_bounds", 126, Binary), ByColumn(128, "upper_bounds", 129, Binary),
+            Optional(143, "referenced_data_file", ColumnTypes.String),
             ByColumn(108, "column_sizes", 117, Long), ByColumn(109, "value_counts", 119, Long),
             ByColumn(110, "null_value_counts", 121, Long), ByColumn(137, "nan_value_counts", 138, Long),
             Optional(131, "key_metadata", Binary),
             Optional(132, "split_offsets", ColumnTypes.List, Required(133, "element", Long)),
-            Optional(140, "sort_order_id", Int), Optional(143, "referenced_data_file", ColumnTypes.String)));
+            Optional(140, "sort_order_id", Int)));
 
     private static Column ByColumn(int id, string name, int keyId, DataType type) =>
         Optional(id, name, Map, Required(keyId, "key", Int), Required(keyId + 1, "value", type));
@@ -147,9 +148,10 @@ internal static class Manifests
         if (status != FileStatus.Added)
             return Row(Value.Of((int)status), status == FileStatus.Deleted ? Value.Of(snapshot) : file.Entry.At(1),
                 file.Entry.At(2), file.Entry.At(3), file.Entry.At(4));
+        var referenced = file.Paths is var (first, last) && first == last ? Value.Of(first) : default;
         return Row(Value.Of((int)status), Value.Of(snapshot), default, default,
             Row(Value.Of(file.Content), Value.Of(file.Path), Value.Of(file.Format), file.Partition, Value.Of(file.Rows),
-                Value.Of(file.Bytes), Bound(file.Paths?.First), Bound(file.Paths?.Last)));
+                Value.Of(file.Bytes), Bound(file.Paths?.First), Bound(file.Paths?.Last), referenced));
 
         static Value Bound(string? path) => path is null ? default
             : Value.OfItems([Row(Value.Of(PathId), Value.OfBytes(Value.Of(path).Utf8))]);

@@ -22,8 +22,11 @@ internal sealed class PendingRows
     /// </summary>
     private readonly Dictionary<TopicPartition, (string? Key, Row? Row)> _moving = [];
 
-    /// <summary>Whether the table's rows are removed before these changes.</summary>
-    public bool Truncates { get; init; }
+    /// <summary>The topic whose truncate removes the table's rows before these changes; null if there is none.
+    /// </summary>
+    public string? TruncatedBy { get; init; }
+
+    public bool Truncates => TruncatedBy is not null;
 
     public bool IsEmpty => !Truncates && _appended.Count + _keyed.Count == 0;
 
@@ -52,10 +55,8 @@ internal sealed class PendingRows
         var row = new Row(cells, key);
         if (Array.IndexOf(cells, Value.Unchanged) is var first and >= 0)
         {
-            var earlier = (isMoved ? old.Row : Current(key, root, index)) ?? throw new FieldException(
-                root.Children[first].Name, "the record lacks this unchanged TOAST value, and the table has no row to "
-                + "keep it from. Set REPLICA IDENTITY FULL on the source table, and have the source send the row "
-                + "again with an incremental snapshot");
+            var earlier = (isMoved ? old.Row : Current(key, root, index))
+                ?? throw new FieldException(root.Children[first].Name, TypedTargets.NoStoredRow);
             for (var i = first; i < cells.Length; i++)
                 cells[i] = cells[i].IsUnchanged ? earlier.Cells.ElementAtOrDefault(i) : cells[i];
             row = new Row(cells, earlier.StoredKey);

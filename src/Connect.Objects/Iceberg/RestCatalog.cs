@@ -12,6 +12,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
 {
     public const string Prefix = "iceberg.catalog.";
+    private const string Delegation = "X-Iceberg-Access-Delegation";
     private const int MaxResponseBytes = 256 << 20;
     private readonly HttpClient _http = new(AllowedHosts.Current.CreateHttpHandler())
     {
@@ -128,8 +129,27 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     private async Task<JsonNode?> SendAsync(
         string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation)
     {
-        if (config.String(Prefix + "credential").Length > 0 && DateTime.UtcNow >= _token.Expiry)
-            await LogInAsync(cancellation);
+        if (config.String(Prefix + "credential").Length == 0)
+            return await SendOnceAsync(path, body, expected, cancellation);
+        if (DateTime.UtcNow < _token.Expiry)
+        {
+            try
+            {
+                return await SendOnceAsync(path, body, expected, cancellation);
+            }
+            catch (ConnectorException e)
+                when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized })
+            {
+                // A token can be revoked, as by a restart of the catalog.
+            }
+        }
+        await LogInAsync(cancellation);
+        return await SendOnceAsync(path, body, expected, cancellation);
+    }
+
+    private async Task<JsonNode?> SendOnceAsync(
+        string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation)
+    {
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, _uri + path);
         request.Content =
             body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
@@ -137,6 +157,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
             request.Headers.Authorization = new("Bearer", _token.Text);
         foreach (var (key, value) in config.Family(Prefix + "header."))
             request.Headers.TryAddWithoutValidation(key[(Prefix + "header.").Length..], value);
+        if (config.String(Prefix + "s3.access-key-id").Length == 0 && !request.Headers.Contains(Delegation))
+            request.Headers.Add(Delegation, "vended-credentials");
         if (_signer is not null)
             await _signer.SignAsync(request, cancellation);
         return await ExchangeAsync(request, expected, cancellation);
@@ -148,13 +170,16 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
         var credential = config.String(Prefix + "credential").Split(':', 2);
         using var request = new HttpRequestMessage(HttpMethod.Post,
             config.String(Prefix + "oauth2-server-uri") is { Length: > 0 } server ? server : _uri + "oauth/tokens");
-        request.Content = new FormUrlEncodedContent(new Dictionary<string, string>
+        var form = new Dictionary<string, string>
         {
             ["grant_type"] = "client_credentials",
             ["client_id"] = credential.Length > 1 ? credential[0] : "",
             ["client_secret"] = credential[^1],
             ["scope"] = config.String(Prefix + "scope"),
-        });
+        };
+        foreach (var name in ((string[])["audience", "resource"]).Where(name => config.String(Prefix + name) != ""))
+            form[name] = config.String(Prefix + name);
+        request.Content = new FormUrlEncodedContent(form);
         var granted = (await ExchangeAsync(request, default, cancellation))!;
         var seconds = int.TryParse($"{granted["expires_in"]}", out var given) ? given : 3600;
         _token = ($"{granted["access_token"]}", DateTime.UtcNow.AddSeconds(seconds / 2.0));
@@ -180,7 +205,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
             throw (int)response.StatusCode is 408 or 419 or 429 or >= 500
                 ? new SinkUnavailableException(problem) { RetryAfter = response.Headers.RetryAfter?.Delta }
                 : new ConnectorException(problem,
-                    $"check {Prefix}uri, {Prefix}warehouse, the login and its permissions");
+                    $"check {Prefix}uri, {Prefix}warehouse, the login and its permissions",
+                    new HttpRequestException(problem, null, response.StatusCode));
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {

@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Objects.Formats;
 using Millrace.Connect.Sinks;
-using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 
@@ -14,8 +13,7 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// Knows the file and position of each key's rows, so that an upsert can use position deletes, which all readers
 /// understand. It learns only from committed snapshots, whoever wrote them. A key is 128 bits of a SHA-256.
 /// </summary>
-/// <param name="key">A struct of the id columns.</param>
-internal sealed class RowIndex(Column key, Cells converter)
+internal sealed class RowIndex(RowKeys keys)
 {
     /// <summary>The paths of each manifest's files.</summary>
     private readonly Dictionary<string, string[]> _manifests = [];
@@ -31,39 +29,16 @@ internal sealed class RowIndex(Column key, Cells converter)
 
     public long Count => _files.Values.Sum(file => file.Content.Rows - file.Deleted.Count);
 
-    /// <summary>
-    /// Chooses the id columns: the configured ones, else the table's, else the fields of a record's key.
-    /// </summary>
-    public static RowIndex Of(Table table, IReadOnlyList<string> configured, SinkRecord record, Cells? cells = null)
-    {
-        var names = configured.Count > 0 ? configured
-            : table.IdentifierIds.Any() ? table.IdentifierIds.Select(id => table.Root.All.First(c => c.Id == id).Name)
-            : record.Key.Struct?.Schema.Fields!.Select(field => field.Name) ?? [];
-        var ids = configured.Count > 0 ? [] : table.IdentifierIds.ToList();
-        var places = names.Select(name => table.Root.IndexOf(name)).ToList();
-        Column[] columns = [.. table.Root.Children.Where((c, i) => places.Contains(i) && c.Children.Length == 0
-            && (ids.Count == 0 || ids.Contains(c.Id))).Select(c => c with { IsRequired = true })];
-        return columns.Length > 0 && columns.Length == places.Count
-            ? new(table.Root with { Children = columns }, cells ?? Cells.Exact)
-            : throw new ConnectorException($"an upsert needs id columns at the top level of table {table.Name}",
-                "set iceberg.tables.default-id-columns to columns of the table");
-    }
+    public static RowIndex Of(Table table, IReadOnlyList<string> configured, SinkRecord record, Cells? cells = null) =>
+        new(new RowKeys(table, configured, record, cells ?? Cells.Exact));
 
-    /// <exception cref="FieldException">The record lacks an id column.</exception>
-    public UInt128 KeyOf(SinkRecord record) => Hash(Value.OfItems([.. key.Children.Select(column =>
-    {
-        // An update lacks an unchanged large key in its row, but not in its key.
-        var (schema, value) = new[] { record.Row, record.Key.Struct, record.Before }
-            .Select(owner => owner.Find(column.Name) ?? InAnyCase(owner, column) ?? default)
-            .FirstOrDefault(found => !found.Value.IsNull && !found.Value.IsUnchanged);
-        return value.IsNull && key.Children.Length == 1 && record is { Row: null, Key.Struct: null }
-            ? converter.Of(column, record.KeySchema, record.Key) : converter.Of(column, schema, value);
-    })]));
+    /// <inheritdoc cref="RowKeys.CellsOf"/>
+    public UInt128 KeyOf(SinkRecord record) => Hash(keys.CellsOf(record));
 
-    public bool IsKey(Column column) => Array.Exists(key.Children, id => id.Id == column.Id);
+    public bool IsKey(Column column) => Array.Exists(keys.Columns.Children, id => id.Id == column.Id);
 
     /// <summary>Whether the id columns have the same names and cells in another schema of the table.</summary>
-    public bool IsFor(Table table) => key.Children.All(id => table.Root.Children
+    public bool IsFor(Table table) => keys.Columns.Children.All(id => table.Root.Children
         .Any(column => column.Id == id.Id && column.Name == id.Name && column.Type == id.Type));
 
     /// <summary>The live rows of a key, the newest first.</summary>
@@ -97,7 +72,7 @@ internal sealed class RowIndex(Column key, Cells converter)
             return;
         }
         foreach (var file in data.Where(file => file.Deleted.Count < file.Content.Rows))
-            await ParquetInput.ReadAsync(key, await files.GetAsync(file.Content.Path, cancellation),
+            await ParquetInput.ReadAsync(keys.Columns, await files.GetAsync(file.Content.Path, cancellation),
                 (position, row) => Add(file, position, row), cancellation);
 
         // Deleted keys stay in the index until they are half of it.
@@ -171,10 +146,6 @@ internal sealed class RowIndex(Column key, Cells converter)
             file.Deleted = [];
         return earlier;
     }
-
-    private (Schema Schema, Value Value)? InAnyCase(Struct? owner, Column column) => !key.IgnoresCase ? null
-        : owner?.Schema.Fields!.FirstOrDefault(f => f.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
-            is { } field ? owner.Find(field.Name) : null;
 
     private void Add(IndexedFile file, int position, Value row)
     {

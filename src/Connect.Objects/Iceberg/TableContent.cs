@@ -22,6 +22,9 @@ internal sealed partial class TableContent
 
     public IEnumerable<ContentFile> Files => _manifests.SelectMany(manifest => manifest.Files);
 
+    /// <summary>The files whose removal a new manifest can record.</summary>
+    public List<ContentFile> Removable => [.. Files.Where(file => _removable.Contains(file.Path))];
+
     /// <summary>Whether the deleted rows of every data file can be found.</summary>
     public bool HasKnownDeletes => Files.All(file => file is { Content: 0 } or { Content: 1, Format: "PARQUET" });
 

@@ -1,5 +1,4 @@
 using Millrace.Connect.Objects.Stores;
-using Millrace.Connect.S3;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -54,21 +53,7 @@ internal sealed class TableFiles(RestCatalog catalog, Table table) : IDisposable
             throw new ConnectorException($"table {table.Name} has files at {location}",
                 "use a table whose location is in S3 or a compatible store");
         key = path;
-        if (_buckets.TryGetValue(bucket, out var store))
-            return store;
-
-        // The parts of a credential come from one place: the catalog, if it hands one out.
-        var login = table.Config.ContainsKey("s3.access-key-id") ? table.Config : catalog.Settings;
-        return _buckets[bucket] = new S3Store(new S3Settings(bucket,
-            Setting("client.region") ?? Setting("rest.signing-region") ?? "us-east-1",
-            Setting("s3.endpoint") ?? "", login.GetValueOrDefault("s3.access-key-id", ""),
-            login.GetValueOrDefault("s3.secret-access-key", ""))
-        {
-            SessionToken = login.GetValueOrDefault("s3.session-token", ""),
-            SendsChecksums = Setting("s3.checksum-enabled") == "true",
-        });
+        return _buckets.TryGetValue(bucket, out var store) ? store
+            : _buckets[bucket] = new S3Store(TableStorage.Of(bucket, table.Config, catalog.Settings));
     }
-
-    private string? Setting(string key) =>
-        catalog.Settings.GetValueOrDefault(key) ?? table.Config.GetValueOrDefault(key);
 }

@@ -11,9 +11,10 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// </summary>
 internal sealed class TableOffsets(string connector, Table? table, OriginCheck? origins)
 {
+    private const string Prefix = "millrace.offset.";
     private readonly Dictionary<TopicPartition, Mark> _marks = [];
 
-    public static string KeyOf(string connector, TopicPartition id) => $"millrace.offset.{connector}.{id}";
+    public static string KeyOf(string connector, TopicPartition id) => $"{Prefix}{connector}.{id}";
 
     public static string OriginKeyOf(string connector, TopicPartition id) => $"millrace.origin.{connector}.{id}";
 
@@ -58,6 +59,21 @@ internal sealed class TableOffsets(string connector, Table? table, OriginCheck? 
         }
         return changes;
     }
+
+    /// <summary>The property of another topic that has rows in a table, by any connector; null if there is none.
+    /// </summary>
+    public string? OfOtherTopic(Table current, string topic) => current.Properties.Keys.FirstOrDefault(key =>
+    {
+        var source = key[..Math.Max(0, key.LastIndexOf('-'))];
+        var own = $"{Prefix}{connector}.";
+        return key.StartsWith(own, StringComparison.Ordinal) ? source != own + topic
+            : key.StartsWith(Prefix, StringComparison.Ordinal)
+                && !source.EndsWith($".{topic}", StringComparison.Ordinal);
+    });
+
+    /// <summary>Another topic that has pending rows; null if there is none.</summary>
+    public string? OtherPendingTopic(string topic) => _marks.Where(pair => pair.Value.IsChanged)
+        .Select(pair => pair.Key.Topic).FirstOrDefault(other => other != topic);
 
     public void Committed()
     {

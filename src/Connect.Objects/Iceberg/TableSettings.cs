@@ -34,6 +34,8 @@ internal sealed class TableSettings(ConnectorConfig config)
 
     public bool Maintains { get; } = config.Bool(Tables + ".maintenance-enabled");
 
+    public bool IsDynamic => _tables.Count == 0;
+
     public bool IsRouted => _routeField.Length > 0;
 
     /// <summary>The tables whose names do not depend on a record.</summary>
@@ -80,7 +82,7 @@ internal sealed class TableSettings(ConnectorConfig config)
     public JsonObject Creation(string table, Column columns, SinkRecord record)
     {
         var ids = IdColumns(table) is { Count: > 0 } given ? given
-            : Upserts ? [.. record.Key.Struct?.Schema.Fields!.Select(field => field.Name) ?? []] : [];
+            : Upserts ? KeyFields.ColumnsOf(record, columns) : [];
         if (ids.FirstOrDefault(id => columns.IndexOf(id) < 0) is { } missing)
             throw new FieldException(missing, "the record lacks this id column");
         var lastId = 0;

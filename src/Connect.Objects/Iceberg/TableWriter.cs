@@ -16,14 +16,14 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// </summary>
 /// <param name="table">Null until the table exists.</param>
 internal sealed class TableWriter(
-    string name, Table? table, RestCatalog catalog, TableSettings settings, OriginCheck? origins, Action<Notice> log)
+    string name, Table? table, RestCatalog catalog, TableSettings settings, SinkContext context)
 {
     private const int MaxAttempts = 10;
 
     /// <summary>More schemas and names than this are data, and are forgotten.</summary>
     private const int MaxRemembered = 1000;
-    private readonly TableOffsets _offsets = new(settings.Connector, table, origins);
-    private readonly Maintenance _maintenance = new(name, settings.Branch(name), catalog, log);
+    private readonly TableOffsets _offsets = new(settings.Connector, table, context.Origins);
+    private readonly Maintenance _maintenance = new(name, settings.Branch(name), catalog, context.Log);
 
     /// <summary>The records' schemas that need no change of the table's.</summary>
     private readonly HashSet<Schema> _fitting = new(ReferenceEqualityComparer.Instance);
@@ -60,6 +60,8 @@ internal sealed class TableWriter(
         {
             var current = await ReloadAsync(attempt, cancellation);
             RequireColumns(current);
+            if (_pending.TruncatedBy is { } topic && _offsets.OfOtherTopic(current, topic) is not null)
+                throw new SinkUnavailableException($"another topic has written to table {name} before its truncate");
             var offsets = _offsets.Changes(current);
             using var files = new TableFiles(catalog, current);
             var snapshot = new Snapshot(current, files, cancellation);
@@ -70,7 +72,11 @@ internal sealed class TableWriter(
                 _shape!, await _pending.CompleteAsync(_shape!, _index, files, cancellation));
             var deletes = await snapshot.WriteDeletesAsync(
                 _pending.Keys.SelectMany(key => _index!.Find(key)).Select(row => (row.File.Content, row.Position)));
-            var changes = SnapshotChanges.OfRows(kept, data, deletes) with { Properties = offsets };
+            var changes = SnapshotChanges.OfRows(kept, data, deletes) with
+            {
+                Properties = offsets,
+                Removed = kept is null ? (await TableContent.ReadAsync(current, files, cancellation)).Removable : [],
+            };
             if (!await snapshot.CommitAsync(catalog, changes))
                 continue;
             _offsets.Committed();
@@ -87,7 +93,12 @@ internal sealed class TableWriter(
             return;
         if (record.Kind == ChangeKind.Truncate)
         {
-            _pending = new PendingRows { Truncates = true };
+            var topic = record.Partition.Topic;
+            if ((_offsets.OtherPendingTopic(topic)
+                ?? _offsets.OfOtherTopic(await ReloadAsync(0, cancellation), topic)) is { } other)
+                throw new FieldException(null, $"a truncate would empty table {name}, which also has the rows of "
+                    + $"{other}. Give each topic a table of its own, or skip the record and delete its topic's rows");
+            _pending = new PendingRows { TruncatedBy = topic };
             return;
         }
         var index = await IndexAsync(record, cancellation);
@@ -182,7 +193,7 @@ internal sealed class TableWriter(
             if (!Retyping.Changes(_shape!.Root, columns))
                 await Evolution.CommitAsync(catalog, _shape, columns, cancellation);
             else if (await Retyping.TryAsync(catalog, _shape, columns, cancellation))
-                log.Info($"rewrote table {name.As("table")} with doubles for a field that has its first fraction");
+                context.Log.Info($"rewrote table {name.As("table")} with doubles for a field with its first fraction");
             else
                 break;
         }
@@ -224,8 +235,13 @@ internal sealed class TableWriter(
             return;
         var differsInCase = _shape.Root.All.Any(c => missing.Contains(c.Name, StringComparer.OrdinalIgnoreCase));
         var property = TableSettings.Tables + (differsInCase ? ".schema-case-insensitive" : ".evolve-schema-enabled");
-        log($"table {name.As("table")} has no columns for {string.Join(", ", missing).As("fields")}, so such fields "
-            + $"are left out; add the columns, or set {property.As("property")}=true");
+        var finding = new Finding("fields_left_out",
+            $"table {name} has no columns for {string.Join(", ", missing)}, so such fields are left out",
+            $"add the columns, or set {property}=true")
+        {
+            Severity = Severity.Hint,
+        };
+        context.Found?.Invoke(finding);
     }
 
     /// <summary>Takes a table's columns for the next rows. No rows may be pending.</summary>

@@ -18,7 +18,34 @@ public abstract class ObjectSink(string compression) : ISink
     private static readonly ConfigRule RelativePath = new("must be a relative path without . and .. as parts",
         text => !text.Any(char.IsControl) && !text.Split('/', '\\').Any(part => part is "." or ".."));
 
+    private static readonly ConfigRule Format = Among("JsonFormat", "AvroFormat", "ParquetFormat", "ByteArrayFormat");
+
     public IEnumerable<ConfigDefinition> Properties => [.. StoreProperties, .. Formats(), .. Paths(), .. Rotation()];
+
+    public OriginalProperties Original => OriginalProperties.None
+        .Harmless("connector.class chooses the store", "storage.class")
+        .Harmless("each schema gets objects of its own", "schema.compatibility")
+        .Harmless("store.url selects path-style access", "s3.path.style.access")
+        .Harmless("new topics are always found", "refresh.topics.enabled")
+        .Harmless("paths are in English", "locale")
+        .Harmless("max.buffer.bytes limits the size of an upload", "s3.part.size", "gcs.part.size", "azblob.block.size",
+            "s3.elastic.buffer.enable", "s3.elastic.buffer.init.capacity", "partitioner.max.open.files")
+        .Harmless("errors.retry.* controls retries", "s3.part.retries", "gcs.part.retries", "retry.backoff.ms",
+            "s3.retry.backoff.ms", "gcs.retry.backoff.ms", "azblob.retry.*")
+        .Harmless("a state object fences earlier tasks", "enable.conditional.writes", "max.files.scan.limit")
+        .Harmless("s3.checksums.enabled protects uploads", "s3.send.digest")
+        .Harmless("tombstones that are ignored are no dead letters", "report.null.values.to.dlq")
+        .Harmless("all objects of a partition end together", "rotate.file.on.partition.change")
+        .Harmless("it is not needed here", "s3.compression.level", "s3.path.style.access.enabled", "s3.wan.mode",
+            "s3.http.send.expect.continue", "schemas.cache.config", "schema.cache.size", "schema.generator.class",
+            "connect.meta.data", "enhanced.avro.schema.support", "allow.optional.map.keys", "shutdown.timeout.ms",
+            "max.write.duration.ms", "s3.object.tagging.key.value.pairs", "s3.object.behavior.on.tagging.error")
+        .Unsupported("objects get no tags", "s3.object.tagging=false")
+        .Unsupported("use s3.ssea.name", "s3.sse.customer.key")
+        .Unsupported("set HTTPS_PROXY for the worker", "s3.proxy.url", "s3.proxy.user", "s3.proxy.password")
+        .Unsupported("route by schema with a transform", "s3.schema.partition.affix.type=NONE")
+        .Unsupported("bytes are lines in objects named .bin", "format.bytearray.extension=.bin",
+            "format.bytearray.separator");
 
     private protected abstract IEnumerable<ConfigDefinition> StoreProperties { get; }
 
@@ -33,26 +60,10 @@ public abstract class ObjectSink(string compression) : ISink
             properties["avro.codec"] = "deflate";
             report.Warn("avro.codec", "deflate is used in its place");
         }
+        if (properties.GetValueOrDefault("timezone") is "")
+            properties.Remove("timezone");
         return properties;
     }
-
-    public string? WhyIgnored(string key) => key switch
-    {
-        "storage.class" => "connector.class chooses the store",
-        "schema.compatibility" => "each schema gets objects of its own",
-        "s3.path.style.access" => "store.url selects path-style access",
-        "refresh.topics.enabled" => "new topics are always found",
-        "locale" => "paths are in English",
-        "s3.part.size" or "gcs.part.size" or "azblob.block.size" or "s3.elastic.buffer.enable"
-            or "s3.elastic.buffer.init.capacity" => "max.buffer.bytes limits the size of an upload",
-        "s3.part.retries" or "gcs.part.retries" or "retry.backoff.ms" or "s3.retry.backoff.ms"
-            or "gcs.retry.backoff.ms" => "errors.retry.* controls retries",
-        _ when key.StartsWith("azblob.retry.", StringComparison.Ordinal) => "errors.retry.* controls retries",
-        "s3.compression.level" or "s3.path.style.access.enabled" or "s3.http.send.expect.continue"
-            or "schemas.cache.config" or "schema.cache.size" or "schema.generator.class" or "connect.meta.data"
-            or "enhanced.avro.schema.support" or "shutdown.timeout.ms" => "it is not needed here",
-        _ => null,
-    };
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {
@@ -65,6 +76,14 @@ public abstract class ObjectSink(string compression) : ISink
         Applies(format == "ParquetFormat", format, "parquet.codec");
         Applies(partitioner == "FieldPartitioner", partitioner, "partition.field.name");
         Applies(partitioner == "TimeBasedPartitioner", partitioner, "path.format", "partition.duration.ms");
+        foreach (var part in ((string[])["keys", "headers"]).Where(part => config.Bool($"store.kafka.{part}")))
+        {
+            var key = $"{part}.format.class";
+            if (config.String(key) != "JsonFormat")
+                report.Add(key, config.String(key), $"is not supported; {part} are stored only with JsonFormat");
+            else if (!config.Given.ContainsKey(key))
+                report.Warn(key, "it is JsonFormat if it is not given, and AvroFormat in Confluent's sinks");
+        }
 
         void Applies(bool applies, string choice, params string[] keys)
         {
@@ -141,8 +160,7 @@ public abstract class ObjectSink(string compression) : ISink
 
     private IEnumerable<ConfigDefinition> Formats() =>
     [
-        new("format.class", ConfigType.String, "JsonFormat", "The format of the objects.",
-            Among("JsonFormat", "AvroFormat", "ParquetFormat", "ByteArrayFormat")),
+        new("format.class", ConfigType.String, "JsonFormat", "The format of the objects.", Format),
         new(compression, ConfigType.String, "none", "The compression of JSON and bytes.", Among("none", "gzip")),
         new("json.decimal.format", ConfigType.String, "BASE64",
             "NUMERIC writes decimals as numbers, and dates and times in ISO 8601.", Among("BASE64", "NUMERIC")),
@@ -153,7 +171,7 @@ public abstract class ObjectSink(string compression) : ISink
             "What a tombstone does; write stores its key.", Among("ignore", "fail", "write")),
         new("store.kafka.keys", ConfigType.Boolean, "false", "Writes the keys to an object beside the values."),
         new("store.kafka.headers", ConfigType.Boolean, "false", "Writes the headers to an object beside the values."),
-        new("keys.format.class", ConfigType.String, "JsonFormat", "The format of keys.", Among("JsonFormat")),
-        new("headers.format.class", ConfigType.String, "JsonFormat", "The format of headers.", Among("JsonFormat")),
+        new("keys.format.class", ConfigType.String, "JsonFormat", "The format of keys, if they are stored.", Format),
+        new("headers.format.class", ConfigType.String, "JsonFormat", "The format of stored headers.", Format),
     ];
 }

@@ -20,6 +20,9 @@ public sealed class S3Sink() : ObjectSink("s3.compression.type")
         new("s3.ssea.name", ConfigType.String, "", "Server-side encryption; empty for the bucket's default.",
             ConfigRule.Among("", "AES256", "aws:kms")),
         new("s3.sse.kms.key.id", ConfigType.String, "", "The KMS key of aws:kms."),
+        new("s3.acl.canned", ConfigType.String, "", "The canned ACL of the objects.",
+            ConfigRule.Among("", "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read",
+                "log-delivery-write", "bucket-owner-read", "bucket-owner-full-control")),
         new(Provider, ConfigType.String, Sdk1 + "DefaultAWSCredentialsProviderChain",
             "Where the credentials come from without aws.access.key.id: the default chain, or only the environment.",
             ConfigRule.Among(Sdk1 + "DefaultAWSCredentialsProviderChain", Sdk2 + "DefaultCredentialsProvider",
@@ -56,6 +59,8 @@ public sealed class S3Sink() : ObjectSink("s3.compression.type")
         {
             Encryption = config.String("s3.ssea.name"),
             KmsKey = config.String("s3.sse.kms.key.id"),
+            Acl = config.String("s3.acl.canned"),
+            FindsRegion = !config.Given.ContainsKey("s3.region"),
         }));
 }
 

@@ -1,4 +1,7 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 using Google;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
@@ -10,9 +13,14 @@ using Millrace.Connect.Sinks;
 namespace Millrace.Connect.Objects.Stores;
 
 /// <summary>A bucket of Google Cloud Storage.</summary>
-internal sealed class GcsStore(StorageClient client, string bucket) : IObjectStore
+/// <param name="isLimited">Whether the service is known to allow only one write of an object in a second.</param>
+internal sealed class GcsStore(StorageClient client, string bucket, bool isLimited) : IObjectStore
 {
     private const string ContentType = "application/octet-stream";
+    private const int MaxAttempts = 5;
+    private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
+    private readonly ConcurrentDictionary<string, long> _replacedAt = [];
+    private bool _isLimited = isLimited;
 
     /// <param name="endpoint">Empty for Google's.</param>
     /// <param name="key">A service account's key file; null for Application Default Credentials.</param>
@@ -44,7 +52,7 @@ internal sealed class GcsStore(StorageClient client, string bucket) : IObjectSto
             HttpClientFactory = http,
             BaseUri = endpoint.Length > 0 ? endpoint.TrimEnd('/') + "/storage/v1/" : null,
         };
-        return new GcsStore(await builder.BuildAsync(cancellation), bucket);
+        return new GcsStore(await builder.BuildAsync(cancellation), bucket, isLimited: endpoint.Length == 0);
     }
 
     public Task CheckAsync(string prefix, CancellationToken cancellation) => CallAsync(
@@ -70,10 +78,31 @@ internal sealed class GcsStore(StorageClient client, string bucket) : IObjectSto
             return (content.ToArray(), $"{found.Generation}");
         }, cancellation, expected: 404);
 
+    /// <summary>Waits until the object may be written again, and repeats a write that was too early.</summary>
     public Task<string?> ReplaceAsync(string key, byte[] content, string? version, CancellationToken cancellation) =>
-        CallAsync(() =>
-            UploadAsync(key, content, long.Parse(version ?? "0", CultureInfo.InvariantCulture), cancellation),
-            cancellation, expected: 412);
+        CallAsync(async () =>
+        {
+            for (var attempt = 1; ; attempt++)
+            {
+                if (_isLimited && _replacedAt.TryGetValue(key, out var last)
+                    && WriteInterval * attempt - Stopwatch.GetElapsedTime(last) is { Ticks: > 0 } rest)
+                    await Task.Delay(rest, cancellation);
+                try
+                {
+                    return await UploadAsync(
+                        key, content, long.Parse(version ?? "0", CultureInfo.InvariantCulture), cancellation);
+                }
+                catch (GoogleApiException e)
+                    when (e.HttpStatusCode == HttpStatusCode.TooManyRequests && attempt < MaxAttempts)
+                {
+                    _isLimited = true;
+                }
+                finally
+                {
+                    _replacedAt[key] = Stopwatch.GetTimestamp();
+                }
+            }
+        }, cancellation, expected: 412);
 
     public void Dispose() => client.Dispose();
 

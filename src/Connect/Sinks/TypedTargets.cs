@@ -9,6 +9,28 @@ public static class TypedTargets
     private const long NanosPerDay = Temporal.SecondsPerDay * Temporal.NanosPerSecond;
     private const long NanosPerMillisecond = 1_000_000;
 
+    /// <summary>Why a keyed target refuses a record whose row it lacks.</summary>
+    public const string NoStoredRow = "the record lacks this unchanged TOAST value, and the table has no row to keep "
+        + "it from. Set REPLICA IDENTITY FULL on the source table, and have the source send the row again with an "
+        + "incremental snapshot";
+
+    /// <summary>Why columns refuse an unchanged value below the row, where no column can name it.</summary>
+    public const string NestedUnchanged = "the record lacks this unchanged TOAST value, which a transform has moved "
+        + "into a struct. Set REPLICA IDENTITY FULL on the source table";
+
+    /// <summary>
+    /// <see cref="Fit.Require"/>, except that the unit of a time in a column of numbers is a guess: it changes with
+    /// the source's type and mode, and the column does not record it.
+    /// </summary>
+    /// <exception cref="ConversionException">The value needs a loss that is not allowed.</exception>
+    public static void Require(DataType from, Value value, DataType to, Loss allowed)
+    {
+        if (to.IsNumeric && !allowed.HasFlag(Loss.Guess) && value.Kind == DataKind.Integer
+            && from.Kind is LogicalKind.Date or LogicalKind.Time or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp)
+            throw new ConversionException(from, to, Loss.Guess);
+        Fit.Require(from, value, to, allowed);
+    }
+
     /// <summary>A field's logical type if such targets have it, and else the type of its representation.</summary>
     public static DataType TypeOf(Schema schema) => schema.Logical.Kind switch
     {

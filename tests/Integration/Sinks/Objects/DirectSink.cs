@@ -30,6 +30,9 @@ internal sealed class DirectSink
         (_sink, Config) = (sink, new SinkPlugin(sink).Validate(all));
     }
 
+    /// <summary>The partition that the records come from.</summary>
+    public TopicPartition Source { get; init; } = Partition;
+
     public ConnectorConfig Config { get; }
 
     /// <summary>The offset and field of each record that the sink has rejected.</summary>
@@ -38,6 +41,8 @@ internal sealed class DirectSink
     public List<string> Reasons { get; } = [];
 
     public List<Notice> Notices { get; } = [];
+
+    public List<Finding> Findings { get; } = [];
 
     /// <summary>The timestamp of the records.</summary>
     public DateTimeOffset Time { get; set; } = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
@@ -48,10 +53,14 @@ internal sealed class DirectSink
 
     public async Task<(ISinkTask Task, long Offset)> OpenAsync()
     {
-        var context =
-            new SinkContext(Config, 0, [Partition], Notices.Add) { Cluster = null!, WorkerBootstrapServers = "" };
+        var context = new SinkContext(Config, 0, [Source], Notices.Add)
+        {
+            Cluster = null!,
+            WorkerBootstrapServers = "",
+            Found = Findings.Add,
+        };
         var task = await _sink.OpenAsync(context, Cancellation);
-        return (task, (await task.StoredOffsetsAsync(Cancellation)).GetValueOrDefault(Partition));
+        return (task, (await task.StoredOffsetsAsync(Cancellation)).GetValueOrDefault(Source));
     }
 
     public async Task ResetAsync()
@@ -71,12 +80,12 @@ internal sealed class DirectSink
             var parts = text.Split('\t').Select(part => part == "" ? null : Encoding.UTF8.GetBytes(part)).ToArray();
             var headers = text.Split('\t').Skip(2).Select(header => header.Split('=', 2))
                 .Select(pair => KeyValuePair.Create(pair[0], (byte[]?)Encoding.UTF8.GetBytes(pair[1]))).ToList();
-            var item = pipeline.Convert(Partition, parts.Length == 1
+            var item = pipeline.Convert(Source, parts.Length == 1
                 ? new ReadRecord(0, from + i, Time, null, parts[0], [])
                 : new ReadRecord(0, from + i, Time, parts[0], parts[1], headers));
             return item.Record ?? throw new InvalidOperationException($"{item.Failure}");
         });
-        return task.WriteAsync(new SinkBatch([.. converted], [new(Partition, from, from + records.Length)], refusal =>
+        return task.WriteAsync(new SinkBatch([.. converted], [new(Source, from, from + records.Length)], refusal =>
         {
             Rejected.Add((refusal.Record!.Offset, refusal.Field));
             Reasons.Add(refusal.Message);
@@ -89,6 +98,6 @@ internal sealed class DirectSink
     {
         await using var task = (await OpenAsync()).Task;
         await WriteAsync(task, from, records);
-        Assert.Equal(from + records.Length, (await task.FlushAsync(isFinal: true, Cancellation))![Partition]);
+        Assert.Equal(from + records.Length, (await task.FlushAsync(isFinal: true, Cancellation))![Source]);
     }
 }

@@ -49,6 +49,9 @@ internal sealed class FakeGcs : ObjectServer
         }
     }
 
+    /// <summary>Whether the next write that replaces an object by its generation gets the status 429.</summary>
+    public bool LimitsNextReplace { get; set; }
+
     private string Url => $"http://127.0.0.1:{_port}";
 
     public override IAsyncEnumerable<(string Key, byte[] Content)> ReadAsync(string prefix)
@@ -107,6 +110,11 @@ internal sealed class FakeGcs : ObjectServer
             return (200, new { access_token = "token", token_type = "Bearer", expires_in = 3600 });
         if (_uploads.TryRemove(path, out var upload))
         {
+            if (LimitsNextReplace && upload.Generation is not (null or "0"))
+            {
+                LimitsNextReplace = false;
+                return Error(429);
+            }
             if (upload.Generation is { } wanted && wanted != $"{_objects.GetValueOrDefault(upload.Name).Generation}")
                 return Error(412);
             _objects[upload.Name] = (content, ++_generation);

@@ -16,7 +16,13 @@ public sealed partial class IcebergTests
         reached = {e.data_file.file_path for m in manifests for e in m.fetch_manifest_entry(table.io)}
         folder = table.io.new_input(table.location() + '/data')
         stored = {'s3://' + f.path for f in folder._filesystem.get_file_info(pyarrow.fs.FileSelector(folder._path))}
-        show([{'rows': sorted(row['n'] for row in rows('db.compacted')), 'tagged': sorted(row['n'] for row in tagged),
+        keyed = catalog.load_table('db.keyed')
+        entries = {(e.status.value, e.data_file.file_path): e.data_file for s in keyed.snapshots()
+            for m in s.manifests(keyed.io) for e in m.fetch_manifest_entry(keyed.io, discard_deleted=False)}
+        show([{'truncated': sum(file.record_count for (status, _), file in entries.items() if status == 2),
+            'bounded': {True} == {f.lower_bounds[2147483546] == f.upper_bounds[2147483546]
+                for f in entries.values() if f.content == 1},
+            'rows': sorted(row['n'] for row in rows('db.compacted')), 'tagged': sorted(row['n'] for row in tagged),
             'snapshots': len(table.snapshots()), 'manifests': len(table.current_snapshot().manifests(table.io)),
             'files': len(list(table.scan().plan_files())), 'orphans': sorted(stored ^ reached),
             'merged': rows('db.merged'),
@@ -78,6 +84,8 @@ public sealed partial class IcebergTests
 
     private static void AssertMaintained(JsonNode found)
     {
+        Assert.Equal(1, (int)found["truncated"]!);
+        Assert.True((bool)found["bounded"]!);
         Assert.Equal("[14,15,16,17]", found["rows"]!.ToJsonString());
         Assert.Equal("[0,1]", found["tagged"]!.ToJsonString());
         Assert.Equal("[]", found["orphans"]!.ToJsonString());

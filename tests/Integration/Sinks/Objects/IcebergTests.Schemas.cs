@@ -52,12 +52,13 @@ public sealed partial class IcebergTests
         ];
         var strict = Sink(server, "iceberg.tables=db.lossy", WithSchemas);
         await strict.RunAsync(0, records);
-        Assert.Equal([(0, "day"), (1, "local"), (2, "local"), (3, "local")], strict.Rejected);
+        await strict.RunAsync(4, Typed("id:Date=1"));
+        Assert.Equal([(0, "day"), (1, "local"), (2, "local"), (3, "local"), (4, "id")], strict.Rejected);
         Assert.Contains("timestamp(6) does not fit type date: it would lose its time of day; change the type in the "
             + "target, or add truncation to conversion.losses.allowed", strict.Reasons[0], StringComparison.Ordinal);
 
         await Sink(server, "iceberg.tables=db.lossy", WithSchemas,
-            "conversion.losses.allowed=truncation,time-zone,rounding,guess").RunAsync(4, records);
+            "conversion.losses.allowed=truncation,time-zone,rounding,guess").RunAsync(5, records);
         return """
             [{"id":1,"day":"2024-03-02","local":null},{"id":2,"day":null,"local":"2024-03-01 01:00:00"},
             {"id":3,"day":null,"local":"1970-01-01 00:00:01.000001"},{"id":4,"day":null,"local":"1970-01-01 00:00:01"}]
@@ -82,8 +83,8 @@ public sealed partial class IcebergTests
             await Assert.ThrowsAsync<SinkUnavailableException>(() => task.FlushAsync(isFinal: true, Cancellation));
         }
         await sink.RunAsync(2, """{"id":3,"more":1}""");
-        Assert.Collection(sink.Notices, first => Assert.Contains("for note", first.Text, StringComparison.Ordinal),
-            second => Assert.Contains("for more", second.Text, StringComparison.Ordinal));
+        Assert.Collection(sink.Findings, first => Assert.Contains("for note", first.Problem, StringComparison.Ordinal),
+            second => Assert.Contains("for more", second.Problem, StringComparison.Ordinal));
         return """[{"id":1,"note":null,"more":null},{"id":2,"note":"b","more":null},{"id":3,"note":null,"more":1}]""";
     }
 

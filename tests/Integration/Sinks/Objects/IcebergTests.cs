@@ -22,7 +22,7 @@ public sealed partial class IcebergTests
         await UpsertAsync(server);
         await RouteAsync(server);
         await MaintainAsync(server);
-        var expected = await ChangeSchemasAsync(server);
+        var expected = (await ChangeSchemasAsync(server)).Concat(await ReachRowsAsync(server)).ToDictionary();
         var tables = await server.PythonAsync("""
             def rows(name, filter='true'):
                 return sorted(catalog.load_table(name).scan(filter).to_arrow().to_pylist(), key=lambda row: row['id'])
@@ -52,6 +52,7 @@ public sealed partial class IcebergTests
     [InlineData("iceberg.tables=orders")]
     [InlineData("iceberg.tables=db./../x")]
     [InlineData("iceberg.catalog.type=hive")]
+    [InlineData("iceberg.tables.cdc-field=_cdc.op")]
     [InlineData("iceberg.tables.default-partition-by=bucket(id)")]
     [InlineData("iceberg.catalog.header.X=a\r\nb")]
     public void AWrongPropertyIsNamed(string property) => Assert.Equal(property.Split('=')[0],
@@ -83,7 +84,7 @@ public sealed partial class IcebergTests
         var sink = Sink(server, "iceberg.tables=db.keyed", Upserts, "iceberg.tables.default-id-columns=id",
             "iceberg.tables.default-partition-by=bucket(id, 4)");
         await sink.RunAsync(0, """{"id":"gone","body":"x"}""");
-        await sink.RunAsync(1, """{"op":"t","source":{"db":"d"},"after":null}""", """{"id":"a","body":"x"}""",
+        await sink.RunAsync(1, Truncate, """{"id":"a","body":"x"}""",
             """{"id":"b","body":"long"}""", """{"id":"c","body":"old"}""");
         await sink.RunAsync(5, "\"a\"\t", $$"""{"id":"b","body":"{{Toast}}","n":3}""",
             $$"""{"id":"b","body":"{{Toast}}","n":4}""", """{"id":"c","body":"new"}""",

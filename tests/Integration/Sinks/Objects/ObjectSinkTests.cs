@@ -30,6 +30,7 @@ public sealed class ObjectSinkTests : IAsyncDisposable
         AllowedDirectories.Current = new(server.Scratch.FullName);
         ISink plugin = kind == "s3" ? new S3Sink() : kind == "azure" ? new AzureBlobSink()
             : kind == "gcs" ? new GcsSink() : new FileSink();
+        (server as FakeGcs)?.LimitsNextReplace = true;
         await FenceAsync(new DirectSink(plugin, server.Properties, "flush.size=2"));
         Assert.Equal(
             [
@@ -100,6 +101,17 @@ public sealed class ObjectSinkTests : IAsyncDisposable
         await renamed.RunAsync(0, "2");
         Assert.Equal(["partition=0/t+0+0000000000+r1.json 2", "partition=0/t+0+0000000000.json 1"],
             await ListAsync(_files));
+    }
+
+    [Fact]
+    public void KeysAreStoredOnlyAsJson()
+    {
+        const string Avro = "keys.format.class=io.confluent.connect.s3.format.avro.AvroFormat";
+        Assert.Empty(Sink(Avro).Config.Ignored);
+        var refusal = Assert.Throws<ConfigException>(() => Sink(Avro, "store.kafka.keys=true"));
+        Assert.Equal("keys.format.class", refusal.Key);
+        Assert.Contains("keys.format.class", $"{Assert.Single(Sink("store.kafka.keys=true").Config.Ignored)}",
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Millrace.Connect;
+using Millrace.Connect.Config;
 using Millrace.Connect.Http.BigQuery;
 using Millrace.Connect.Sinks;
 
@@ -70,6 +71,20 @@ public sealed class BigQueryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ANullArrayAndATimeAsANumberNeedTheirLosses()
+    {
+        Create("""{"name":"a","type":"STRING","mode":"REPEATED"},{"name":"at","type":"INTEGER"}""");
+        _scene.Properties["value.converter.schemas.enable"] = "true";
+        string[] records = [Objects.AllTypes.Typed("a:string=null"), Objects.AllTypes.Typed("at:MicroTimestamp=7")];
+        await _scene.WriteAsync(await _scene.OpenAsync(), 0, records);
+        Assert.Equal(["0 a", "1 at"], _scene.Rejected);
+
+        _scene.Properties["conversion.losses.allowed"] = "truncation,guess";
+        await _scene.WriteAsync(await _scene.OpenAsync(), 2, records);
+        Assert.Equal(["""{"a":[],"at":null}""", """{"a":[],"at":"7"}"""], Rows);
+    }
+
+    [Fact]
     public async Task NoticesChangedColumnsAndWidensOthers()
     {
         var fields = Create("""{"name":"n","type":"INTEGER","mode":"REQUIRED"}""");
@@ -135,6 +150,39 @@ public sealed class BigQueryTests : IAsyncLifetime
 
         Assert.Equal(3, _fake.Sql.Tables["t1"].Rows.Count);
         Assert.Equal(["3"], _scene.Rejected);
+    }
+
+    [Fact]
+    public async Task SplitsABatchOfTooManyPartitions()
+    {
+        Create("""{"name":"day","type":"DATE"}""");
+        _fake.Sql.Tables["t1"].Resource["timePartitioning"] = JsonNode.Parse("""{"type":"DAY","field":"day"}""");
+        await _scene.WriteAsync(await _scene.OpenAsync(), 0,
+            [.. Enumerable.Range(700_000, 4001).Select(n => $$"""{"day":"{{DateOnly.FromDayNumber(n):O}}"}""")]);
+
+        Assert.Equal(4001, _fake.Sql.Tables["t1"].Rows.Count);
+    }
+
+    [Fact]
+    public async Task OffsetsDoNotExpireWithTheDatasetAndAQuotaGetsALongPause()
+    {
+        _fake.Dataset["defaultTableExpirationMs"] = "3600000";
+        Assert.Equal(["dataset_expiration"], await _scene.PreflightAsync());
+        await _scene.OpenAsync();
+        Assert.Null(Assert.Single(_fake.Sql.Tables.Values).Resource["expirationTime"]);
+
+        _fake.Refusal = "quotaExceeded";
+        var failure = await Assert.ThrowsAsync<SinkUnavailableException>(() => _scene.OpenAsync());
+        Assert.Equal(TimeSpan.FromMinutes(10), failure.RetryAfter);
+    }
+
+    [Fact]
+    public void WithoutAKeyTheServersOwnCredentialsGoOnlyToGoogle()
+    {
+        _scene.Properties.Remove("keyfile");
+        Assert.Equal("keyfile", Assert.Throws<ConfigException>(() => _scene.Config).Key);
+        _scene.Properties.Remove("bigquery.endpoint");
+        Assert.Equal("APPLICATION_DEFAULT", new BigQuerySettings(_scene.Config).KeySource);
     }
 
     [Fact]

@@ -16,6 +16,11 @@ internal sealed class FakeBigQuery : FakeCloud
 
     public FakeGoogleSql Sql { get; } = new();
 
+    public JsonObject Dataset { get; } = new() { ["location"] = "europe-west1" };
+
+    /// <summary>The reason for which queries are refused; null while they run.</summary>
+    public string? Refusal { get; set; }
+
     public override Dictionary<string, string> Properties => new()
     {
         ["connector.class"] = "com.wepay.kafka.connect.bigquery.BigQuerySinkConnector",
@@ -46,12 +51,12 @@ internal sealed class FakeBigQuery : FakeCloud
         var path = request.Path.Value!.Replace("/bigquery/v2/projects/shop-1/", "", StringComparison.Ordinal);
         return (request.Method, path.Split('/')) switch
         {
-            ("GET", ["datasets", "data"]) => (200, new JsonObject { ["location"] = "europe-west1" }),
+            ("GET", ["datasets", "data"]) => (200, Dataset),
             ("GET", ["datasets", "data", "tables", var id]) when Sql.Tables.TryGetValue(id, out var table) =>
                 (200, table.Resource),
             ("POST", ["datasets", "data", "tables"]) => Create(JsonNode.Parse(body)!),
             ("PATCH", ["datasets", "data", "tables", var id]) =>
-                Patch(Sql.Tables[id].Resource, JsonNode.Parse(body)!["schema"]!, request.Headers.IfMatch),
+                Patch(Sql.Tables[id].Resource, JsonNode.Parse(body)!.AsObject(), request.Headers.IfMatch),
             ("POST", ["queries"]) => Query(JsonNode.Parse(body)!),
             ("GET", ["queries", var job]) when request.Query["location"] == "europe-west1" =>
                 Results(job, int.TryParse(request.Query["pageToken"], out var from) ? from : 0),
@@ -69,8 +74,14 @@ internal sealed class FakeBigQuery : FakeCloud
         },
     });
 
-    private static (int, JsonNode) Patch(JsonNode table, JsonNode schema, string? etag)
+    private static (int, JsonNode) Patch(JsonNode table, JsonObject changes, string? etag)
     {
+        if (changes["schema"] is not { } schema)
+        {
+            foreach (var (name, value) in changes)
+                table[name] = value?.DeepClone();
+            return (200, table);
+        }
         if (etag != (string?)table["etag"])
             return Error(412, "conditionNotMet", "Precondition check failed");
         if (!Extends(schema, table["schema"]!))
@@ -88,6 +99,7 @@ internal sealed class FakeBigQuery : FakeCloud
     {
         var id = (string)table["tableReference"]!["tableId"]!;
         (table["etag"], table["type"]) = ($"{Guid.NewGuid()}", "TABLE");
+        table["expirationTime"] = Dataset["defaultTableExpirationMs"]?.DeepClone();
         return id.Contains('.') ? Error(400, "invalid", "Invalid table ID")
             : Sql.Tables.TryAdd(id, new FakeGoogleSql.Table(table, [])) ? (200, table)
             : Error(409, "duplicate", "Already Exists");
@@ -97,6 +109,8 @@ internal sealed class FakeBigQuery : FakeCloud
     {
         if ((bool?)request["useLegacySql"] != false || (string?)request["location"] != "europe-west1")
             return Error(400, "invalidQuery", "Legacy SQL, or the wrong location");
+        if (Refusal is not null)
+            return Error(403, Refusal, Refusal);
         if ((bool?)request["dryRun"] == true)
             return (200, new JsonObject { ["jobComplete"] = true });
         var job = $"job_{_jobs.Count}";

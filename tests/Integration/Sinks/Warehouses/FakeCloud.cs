@@ -28,6 +28,10 @@ internal abstract class FakeCloud : IAsyncDisposable
     /// <summary>The next request whose path or body contains this text takes effect, but gets a 503.</summary>
     public string? LoseResponseTo { get; set; }
 
+    /// <summary>While it is set, a proxy responds with a bare 404 to the requests whose path contains this text.
+    /// </summary>
+    public string? Unrouted { get; set; }
+
     /// <summary>The connector's properties for this service.</summary>
     public abstract Dictionary<string, string> Properties { get; }
 
@@ -76,6 +80,11 @@ internal abstract class FakeCloud : IAsyncDisposable
 
     private async Task ServeAsync(HttpContext context)
     {
+        if (Unrouted is { } part && context.Request.Path.Value!.Contains(part, StringComparison.Ordinal))
+        {
+            context.Response.StatusCode = 404;
+            return;
+        }
         using var reader = new StreamReader(context.Request.Body);
         var body = await reader.ReadToEndAsync(context.RequestAborted);
         string text;

@@ -84,6 +84,9 @@ internal sealed class FakeGoogleSql
         switch (sql.Split(' '))
         {
             case ["INSERT", "INTO", ..]:
+                var day = (string?)table.Resource["timePartitioning"]?["field"] ?? "";
+                if (Source(table, sql, parameters).DistinctBy(given => $"{given.Row[day]}").Count() > 4000)
+                    throw new InvalidOperationException("Too many partitions produced by query, allowed 4000");
                 table.Rows.AddRange(Source(table, sql, parameters).Select(given => given.Row));
                 return [];
             case ["MERGE", ..]:

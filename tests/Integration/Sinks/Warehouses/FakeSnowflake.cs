@@ -20,6 +20,9 @@ internal sealed class FakeSnowflake : FakeCloud
 
     public Dictionary<string, Table> Tables { get; } = [];
 
+    /// <summary>The scope that the OAuth server requires.</summary>
+    public string? Scope { get; set; }
+
     public override Dictionary<string, string> Properties => new()
     {
         ["connector.class"] = "com.snowflake.kafka.connector.SnowflakeSinkConnector",
@@ -45,12 +48,13 @@ internal sealed class FakeSnowflake : FakeCloud
         var (path, token) = (request.Path.Value!, $"{request.Headers.Authorization}".Split(' ')[^1]);
         if (path == "/oauth/token-request")
             return token == Convert.ToBase64String("app:secret"u8) && body.EndsWith("=again", StringComparison.Ordinal)
+                && HttpUtility.ParseQueryString(body)["scope"] == Scope
                 ? (200, new JsonObject { ["access_token"] = "oauth" }) : Error(400, "invalid_client");
-        var pipe = Regex.Match(path, "^/v2/streaming(?:/data)?/databases/SHOP/schemas/DATA/pipes/(.+)-STREAMING(.+)$");
+        var pipe = Regex.Match(path, "^/v2/streaming(?:/data)?/databases/SHOP/schemas/DATA/pipes/([^/:]+)(.+)$");
         if (pipe.Success ? token != "scoped" : !IsUser(token, request.Headers["X-Snowflake-Authorization-Token-Type"]))
             return Error(401, "390144");
         if (pipe.Success)
-            return Tables.TryGetValue(pipe.Groups[1].Value, out var table)
+            return Tables.TryGetValue(Resolved(pipe.Groups[1].Value)[..^"-STREAMING".Length], out var table)
                 ? Stream(request, table, pipe.Groups[2].Value, body) : Error(404, "ERR_PIPE_DOES_NOT_EXIST");
         return path.Split('/') switch
         {
@@ -66,10 +70,12 @@ internal sealed class FakeSnowflake : FakeCloud
     private static (int, JsonNode) Error(int status, string code) =>
         (status, new JsonObject { ["code"] = code, ["message"] = code });
 
-    private static (int, JsonNode) Data(IEnumerable<string?[]> rows) =>
+    private static (int Status, JsonNode Body) Data(IEnumerable<string?[]> rows) =>
         (200, new JsonObject { ["data"] = JsonSerializer.SerializeToNode(rows) });
 
     private static string Unquoted(string name) => name[1..^1].Replace("\"\"", "\"", StringComparison.Ordinal);
+
+    private static string Resolved(string name) => name[0] == '"' ? Unquoted(name) : name.ToUpperInvariant();
 
     private static bool IsUser(string token, string? type)
     {
@@ -122,6 +128,15 @@ internal sealed class FakeSnowflake : FakeCloud
     {
         if (sql is "DESCRIBE SCHEMA \"SHOP\".\"DATA\"" or "SHOW TERSE TABLES IN SCHEMA \"SHOP\".\"DATA\"")
             return Data(Tables.Keys.Select(name => new[] { "", name }));
+        if (sql == "SHOW TABLES IN SCHEMA \"SHOP\".\"DATA\"")
+        {
+            var shown = Data(Tables.Select(table =>
+                new[] { table.Value.Evolves ? "Y" : "N", table.Key, table.Value.LogsErrors ? "ON" : "OFF" }));
+            shown.Body["resultSetMetaData"] = JsonNode.Parse("""
+                {"rowType":[{"name":"enable_schema_evolution"},{"name":"name"},{"name":"error_logging"}]}
+                """);
+            return shown;
+        }
         var parts = Regex.Match(sql, $"^([A-Z_() ]+) \"SHOP\".\"DATA\".({Name})(.*)$").Groups;
         if (!parts[0].Success)
             return Error(422, "002003");
@@ -130,6 +145,9 @@ internal sealed class FakeSnowflake : FakeCloud
             return Data([]);
         if (!Tables.TryGetValue(name, out var table))
             return Error(422, "002003");
+        table.LogsErrors |= sql.EndsWith(" ERROR_LOGGING = TRUE", StringComparison.Ordinal);
+        if (Regex.Match(sql, $"ALTER COLUMN ({Name}) SET DATA TYPE (.+)") is { Success: true, Groups: var change })
+            table.Columns[Unquoted(change[1].Value)] = (change[2].Value, false);
         foreach (Match column in Regex.Matches(parts[3].Value, $@"({Name}) ([A-Z_]+(?:\([0-9,]+\))?)( NOT NULL)?"))
             table.Columns.TryAdd(Unquoted(column.Groups[1].Value), (column.Groups[2].Value, column.Groups[3].Success));
         return verb switch
@@ -147,6 +165,10 @@ internal sealed class FakeSnowflake : FakeCloud
     public sealed class Table
     {
         public OrderedDictionary<string, (string Type, bool IsRequired)> Columns { get; } = [];
+
+        public bool Evolves { get; set; }
+
+        public bool LogsErrors { get; set; }
 
         public List<JsonObject> Rows { get; } = [];
 

@@ -22,6 +22,7 @@ public sealed class SnowflakeTests : IAsyncLifetime
     public async Task WritesMetadataAndContent()
     {
         _scene.Properties["value.converter.schemas.enable"] = "true";
+        _scene.Properties[SnowflakeSettings.PushTime] = "false";
         await _scene.WriteAsync(await _scene.OpenAsync(), 5, TaskScene.Typed, null);
 
         Assert.Equal(
@@ -31,6 +32,62 @@ public sealed class SnowflakeTests : IAsyncLifetime
             """{"RECORD_METADATA":{"topic":"t1","partition":0,"offset":6,"CreateTime":0,"key":"k"},"RECORD_CONTENT":"""
             + "{}}",
         ], Rows);
+    }
+
+    [Theory]
+    [InlineData(true, "text", """["2024-10-04T00:00:00.000Z","01:00:00.001Z","1500"]""")]
+    [InlineData(false, "text", """["2024-10-04T00:00:00.000Z","01:00:00.001Z","1970-01-01T00:00:01.500Z"]""")]
+    [InlineData(true, "number", "[20000,3600001,1500]")]
+    public async Task ConnectsTimesHaveTheOriginalsForms(bool isClassic, string format, string expected)
+    {
+        await using var scene = new TaskScene(new SnowflakeSink(isClassic), _fake);
+        scene.Properties["value.converter.schemas.enable"] = "true";
+        scene.Properties["snowflake.enable.schematization"] = "false";
+        scene.Properties[SnowflakeSettings.TimeFormat] = format;
+        await scene.WriteAsync(await scene.OpenAsync(), 0, """
+            {"schema":{"type":"struct","fields":[
+            {"field":"d","type":"int32","name":"org.apache.kafka.connect.data.Date"},
+            {"field":"t","type":"int32","name":"org.apache.kafka.connect.data.Time"},
+            {"field":"ts","type":"int64","name":"org.apache.kafka.connect.data.Timestamp"}]},
+            "payload":{"d":20000,"t":3600001,"ts":1500}}
+            """);
+
+        var row = Assert.Single(_fake.Tables[isClassic ? "T1" : "t1"].Rows);
+        var values = row["RECORD_CONTENT"]!.AsObject().Select(member => member.Value!.ToJsonString());
+        Assert.Equal(expected, $"[{string.Join(',', values)}]");
+        Assert.NotNull(row["RECORD_METADATA"]!["SnowflakeConnectorPushTime"]);
+    }
+
+    [Fact]
+    public async Task ABinaryColumnIsWrittenOnlyInANamedFormat()
+    {
+        Schematize();
+        _scene.Properties["value.converter.schemas.enable"] = "true";
+        (_fake.Tables["T1"] = new FakeSnowflake.Table()).Columns["B"] = ("BINARY(8)", false);
+        var record = Objects.AllTypes.Typed("b:bytes=\"AQI=\"");
+        var task = await _scene.OpenAsync();
+        await Assert.ThrowsAsync<ConnectorException>(() => _scene.WriteAsync(task, 0, record));
+        foreach (var (offset, format) in ((string[])["hex", "base64"]).Index())
+        {
+            _scene.Properties[SnowflakeSettings.BinaryFormat] = format;
+            await _scene.WriteAsync(await _scene.OpenAsync(), offset, record);
+        }
+
+        Assert.Equal(["""{"B":"0102"}""", """{"B":"AQI="}"""], Rows);
+    }
+
+    [Fact]
+    public async Task AProxyWithoutARouteIsAnOutageAndTablesKeepRefusedRows()
+    {
+        await _scene.WriteAsync(await _scene.OpenAsync(), 0, "1");
+        Assert.Empty(await _scene.PreflightAsync());
+        _fake.Tables["T1"].LogsErrors = false;
+        Assert.Equal(["error_logging"], await _scene.PreflightAsync());
+
+        _fake.Unrouted = "/pipes/";
+        var task = await _scene.OpenAsync();
+        await Assert.ThrowsAsync<SinkUnavailableException>(() => _scene.WriteAsync(task, 1, "2"));
+        await Assert.ThrowsAsync<SinkUnavailableException>(_scene.ResetAsync);
     }
 
     [Fact]
@@ -77,6 +134,23 @@ public sealed class SnowflakeTests : IAsyncLifetime
 
         Assert.Equal(["0 AT", "1 V"], _scene.Rejected);
         Assert.Equal(["""{"AT":"2024-03-01T01:00:00.0001"}"""], Rows);
+    }
+
+    [Fact]
+    public async Task WidensATableThatEvolvesAndChecksTheItemsOfTypedArrays()
+    {
+        Schematize();
+        var table = _fake.Tables["T1"] = new FakeSnowflake.Table { Evolves = true };
+        table.Columns["N"] = ("NUMBER(3,1)", false);
+        table.Columns["S"] = ("VARCHAR(2)", false);
+        table.Columns["V"] = ("VECTOR(FLOAT, 1)", false);
+        table.Columns["A"] = ("ARRAY(NUMBER(5,2))", false);
+        await _scene.WriteAsync(await _scene.OpenAsync(), 0, """{"n":100,"s":"abc","v":[0.5],"a":[1.25]}""",
+            """{"n":1.25}""", """{"v":[0.12345678901]}""", """{"a":[1.255]}""");
+
+        Assert.Equal(["1 N", "2 V", "3 A"], _scene.Rejected);
+        Assert.Equal(["""{"N":100,"S":"abc","V":[0.5],"A":[1.25]}"""], Rows);
+        Assert.Equal("NUMBER(38,1)", table.Columns["N"].Type);
     }
 
     [Fact]
@@ -148,6 +222,8 @@ public sealed class SnowflakeTests : IAsyncLifetime
         _scene.Properties["snowflake.oauth.client.id"] = "app";
         _scene.Properties["snowflake.oauth.client.secret"] = "secret";
         _scene.Properties["snowflake.oauth.refresh.token"] = "again";
+        _scene.Properties["snowflake.oauth.include.scope"] = "true";
+        _scene.Properties["snowflake.oauth.scope"] = _fake.Scope = "session:role-any";
         Assert.Equal(["schema_missing"], await _scene.PreflightAsync());
     }
 
