@@ -4,6 +4,9 @@ namespace Millrace.Integration.Exactness;
 internal enum Family
 {
     Text,
+
+    /// <summary>Text whose trailing spaces do not count.</summary>
+    Padded,
     Boolean,
     Integer,
     Decimal,
@@ -27,6 +30,12 @@ internal sealed record ColumnCase(string Type, Family Family, params string[] Va
 {
     /// <summary>A value that PostgreSQL stores out of line, so that updates of other columns omit it.</summary>
     public string? Large { get; init; }
+
+    /// <summary>The column's type in streaming SQL, where the records' schema does not give it.</summary>
+    public string? SqlType { get; init; }
+
+    /// <summary>Whether a target may lack a type for it, and so refuse each of its values.</summary>
+    public bool MayHaveNoType { get; init; }
 
     public bool IsArray => Type.EndsWith("[]", StringComparison.Ordinal);
 

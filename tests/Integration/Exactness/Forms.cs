@@ -38,6 +38,7 @@ internal static partial class Forms
 
     private static bool AreEqualScalars(Family family, string expected, string found) => family switch
     {
+        Family.Padded => expected.TrimEnd(' ') == found.TrimEnd(' '),
         Family.Boolean => expected[0] == 't' == (char.ToLowerInvariant(found[0]) is 't' or '1'),
         Family.Integer or Family.Decimal => Number(expected) == Number(found),
         Family.Single => ((float)Real(expected)).Equals((float)Real(found)),
@@ -80,7 +81,7 @@ internal static partial class Forms
 
     /// <summary>A target has bits as a boolean, a number, binary digits, or Debezium's little-endian bytes.</summary>
     private static BigInteger[] Bits(string text) =>
-        bool.TryParse(text, out var isSet) ? [isSet ? 1 : 0]
+        text.ToLowerInvariant() is "t" or "true" or "f" or "false" ? [char.ToLowerInvariant(text[0]) == 't' ? 1 : 0]
         : text.Length == 0 || !text.All(char.IsAsciiDigit) ? [new BigInteger(Bytes(text), isUnsigned: true)]
         : text.All(c => c is '0' or '1') ? [BigInteger.Parse("0" + text, NumberStyles.BinaryNumber, Invariant)]
         : [BigInteger.Parse(text, Invariant)];
@@ -128,7 +129,8 @@ internal static partial class Forms
     };
 
     private static IEnumerable<string> Members(string text) =>
-        JsonNode.Parse(text) is JsonObject members ? members.Select(it => $"{it.Key}={it.Value ?? "(null)"}").Order()
+        JsonNode.Parse(text) is JsonObject members
+            ? members.Select(it => $"{it.Key.TrimStart('$')}={it.Value ?? "(null)"}").Order()
             : throw new FormatException();
 
     /// <summary>The numbers of a shape in text, in Debezium's struct or in well-known binary.</summary>
@@ -136,6 +138,8 @@ internal static partial class Forms
     {
         if (text.StartsWith(@"\x", StringComparison.Ordinal))
             return WkbCoordinates(Bytes(text));
+        if (text.StartsWith("SRID=0;", StringComparison.Ordinal))
+            return WkbCoordinates(Convert.FromHexString(text["SRID=0;".Length..]));
         if (text.StartsWith('{') && text.Contains(':', StringComparison.Ordinal))
             return [.. JsonNode.Parse(text)!.AsObject().SelectMany(member => member switch
             {

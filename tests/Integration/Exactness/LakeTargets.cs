@@ -1,14 +1,12 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Sinks.Objects;
-using Millrace.Integration.Sinks.Warehouses;
 
 namespace Millrace.Integration.Exactness;
 
 /// <summary>
 /// Files and Iceberg tables as targets, read by pyarrow, fastavro, Python's json and pyiceberg. Python starts slowly,
-/// so one run reads all topics, and the next is made when a topic is requested again. The stand-ins of BigQuery and
-/// Snowflake keep what was sent, so they show only that this text is the source's value.
+/// so one run reads all topics.
 /// </summary>
 internal sealed class LakeTargets : IAsyncDisposable
 {
@@ -67,50 +65,48 @@ internal sealed class LakeTargets : IAsyncDisposable
             files(read)
             """,
         ["iceberg"] = """
-            for name in catalog.list_tables('lake') if ('lake',) in catalog.list_namespaces() else []:
+            for name in catalog.list_tables(sys.argv[-1]) if (sys.argv[-1],) in catalog.list_namespaces() else []:
                 show([name[-1], form(row)] for row in rows(catalog.load_table(name).scan().to_arrow()))
             """,
     };
 
     private readonly LocalFiles _files = new();
-    private readonly FakeBigQuery _bigQuery = new();
-    private readonly FakeSnowflake _snowflake = new();
     private PrivateSeaweed? _catalog;
 
     /// <summary>The server's setting that lets the sink write the files.</summary>
     public string Setting => $"connector.allowed.directories={_files.Root}";
 
-    public static bool Has(string name) => Readers.ContainsKey(name) || name is "bigquery" or "snowflake";
-
-    public async Task<ValueTarget> OpenAsync(string name)
+    /// <param name="name">The format of the files, or iceberg.</param>
+    /// <param name="run">The name of the folder or the namespace.</param>
+    public async Task<ValueTarget> OpenAsync(string name, string run)
     {
-        if (!Readers.ContainsKey(name))
-            return name == "bigquery" ? await OpenBigQueryAsync() : await OpenSnowflakeAsync();
         if (name == "iceberg")
         {
-            var catalog = _catalog = await PrivateSeaweed.StartAsync();
+            var catalog = _catalog ??= await PrivateSeaweed.StartAsync();
             var properties = new Dictionary<string, string>(catalog.Properties)
             {
-                ["iceberg.tables"] = "lake.${topic}",
+                ["iceberg.tables"] = run + ".${topic}",
                 ["iceberg.tables.upsert-mode-enabled"] = "true",
                 ["iceberg.control.commit.interval-ms"] = "500",
             };
             return new(name, properties,
-                Cached(() => catalog.PythonAsync(Formats + Readers[name]), topic => topic.Replace('.', '_')));
+                Cached(() => catalog.PythonAsync(Formats + Readers[name], run), topic => topic.Replace('.', '_')));
         }
         var files = new Dictionary<string, string>(_files.Properties)
         {
             ["format.class"] = $"{char.ToUpperInvariant(name[0])}{name[1..]}Format",
-            ["topics.dir"] = name,
+            ["topics.dir"] = $"{run}-{name}",
             ["rotate.schedule.interval.ms"] = "100",
-            ["transforms"] = "row",
-            ["transforms.row.type"] = "io.debezium.transforms.ExtractNewRecordState",
         };
         if (name == "json")
             files["json.decimal.format"] = "NUMERIC";
         return new(name, files, Cached(
-            () => LakeReaders.PythonAsync("pyiceberg", Formats + Readers[name], [$"{_files.Root}/{name}"]),
-            topic => topic.Split('.')[^1]));
+            () => LakeReaders.PythonAsync("pyiceberg", Formats + Readers[name], [$"{_files.Root}/{run}-{name}"]),
+            topic => topic.Split('.')[^1]))
+        {
+            Flattening = ["transforms=row", "transforms.row.type=io.debezium.transforms.ExtractNewRecordState"],
+            IsVerifiable = false,
+        };
     }
 
     public async ValueTask DisposeAsync()
@@ -118,81 +114,28 @@ internal sealed class LakeTargets : IAsyncDisposable
         if (_catalog is not null)
             await _catalog.DisposeAsync();
         await _files.DisposeAsync();
-        await _bigQuery.DisposeAsync();
-        await _snowflake.DisposeAsync();
     }
-
-    private async Task<ValueTarget> OpenBigQueryAsync()
-    {
-        await _bigQuery.StartAsync();
-        var properties = new Dictionary<string, string>(_bigQuery.Properties)
-        {
-            ["sanitizeTopics"] = "true",
-            ["allowNewBigQueryFields"] = "true",
-            ["upsertEnabled"] = "true",
-            ["kafkaKeyFieldName"] = "k",
-            ["mergeIntervalMs"] = "100",
-        };
-        return new("bigquery", properties, topic =>
-        {
-            lock (_bigQuery.Gate)
-                return Task.FromResult(CellsOf(
-                    _bigQuery.Sql.Tables.GetValueOrDefault(topic.Replace('.', '_'))?.Rows.Select(WithMap) ?? []));
-        });
-
-        // BigQuery has a map as an array of its entries.
-        static JsonNode WithMap(JsonObject row)
-        {
-            var copy = row.DeepClone();
-            if (row["v"] is JsonArray and [JsonObject first, ..] entries && first.ContainsKey("key"))
-                copy["v"] = new JsonObject(
-                    entries.Select(entry => KeyValuePair.Create($"{entry!["key"]}", entry["value"]?.DeepClone())));
-            return copy;
-        }
-    }
-
-    private async Task<ValueTarget> OpenSnowflakeAsync()
-    {
-        await _snowflake.StartAsync();
-        var properties = new Dictionary<string, string>(_snowflake.Properties)
-        {
-            ["connector.class"] = "com.snowflake.kafka.connector.SnowflakeStreamingSinkConnector",
-            ["transforms"] = "row",
-            ["transforms.row.type"] = "io.debezium.transforms.ExtractNewRecordState",
-        };
-        return new("snowflake", properties, topic =>
-        {
-            lock (_snowflake.Gate)
-                return Task.FromResult(CellsOf(_snowflake.Tables.GetValueOrDefault(topic)?.Rows ?? []));
-        });
-    }
-
-    private static List<Cell> CellsOf(IEnumerable<JsonNode> rows) =>
-        [.. rows.GroupBy(row => Number(row["id"])).Select(same => Latest([.. same.OrderBy(row => Number(row["n"]))]))];
 
     /// <param name="readAll">Returns pairs of a table's name and one of its rows.</param>
     private static Func<string, Task<List<Cell>>> Cached(
         Func<Task<List<JsonNode>>> readAll, Func<string, string> tableOf)
     {
-        string? last = null;
-        List<JsonNode> rows = [];
+        List<JsonNode>? rows = null;
         return async topic =>
         {
-            if (topic == last)
-                rows = await readAll();
-            last = topic;
-            return CellsOf(rows.Where(pair => (string?)pair[0] == tableOf(topic)).Select(pair => pair[1]!));
+            rows ??= await readAll();
+            return [.. rows.Where(pair => (string?)pair[0] == tableOf(topic)).Select(pair => pair[1]!)
+                .GroupBy(row => Number(row["id"]))
+                .Select(versions => Latest([.. versions.OrderBy(v => Number(v["n"]))]))];
         };
     }
 
     /// <summary>A log has every version of a row, and an unchanged value is that of the version before.</summary>
     private static Cell Latest(List<JsonNode> versions)
     {
-        var id = Number(versions[0]["id"]);
-        return versions.FindLast(row => (string?)row["__unchanged"] != """["v"]""") is { } whole
-            ? new Cell(id, Number(versions[^1]["n"]), whole["v"]?.ToString())
-            : new Cell(id, 0, null) { IsUnknown = true };
+        var whole = versions.FindLast(row => (string?)row["__unchanged"] != """["v"]""");
+        return new Cell(Number(versions[0]["id"]), Number(versions[^1]["n"]), whole?["v"]?.ToString());
     }
 
-    private static long Number(JsonNode? text) => long.Parse($"{text}", CultureInfo.InvariantCulture);
+    private static long Number(JsonNode? text) => long.Parse((string)text!, CultureInfo.InvariantCulture);
 }

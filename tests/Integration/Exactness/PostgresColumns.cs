@@ -26,7 +26,8 @@ internal static class PostgresColumns
         new("int8", Integer, "-9223372036854775808", "9223372036854775807", "9007199254740993"),
         new("oid", Integer, "4294967295"),
         new("float4", Family.Single, "3.4028235e38", "1e-45", "1.1", "'NaN'", "'-Infinity'"),
-        new("float8", Family.Double, "1.7976931348623157e308", "5e-324", "0.30000000000000004", "'NaN'", "'Infinity'"),
+        new("float8", Family.Double, "1.7976931348623157e308", "5e-324", "0.30000000000000004", "'NaN'", "'Infinity'",
+            "'-0'"),
         new("numeric", Family.Decimal, "1200", "-1e-40", "1e100", "'NaN'", "'-Infinity'")
         {
             Large = "repeat('7', 6000)",
@@ -35,7 +36,7 @@ internal static class PostgresColumns
         new("money", Family.Decimal, "'-92233720368547758.08'", "'92233720368547758.07'", "0.01"),
         new("text", Text, "''", "'NULL'", @"E'a\t\\N''""😀 '", "'1200'") { Large = Long },
         new("varchar(5)", Text, "'😀😀😀😀😀'", "'a '"),
-        new("bpchar(3)", Text, "'DEU'"),
+        new("bpchar(3)", Padded, "'DEU'", "'a'"),
         new("name", Text, "'a b'"),
         new("\"char\"", Text, "'x'"),
         new("citext", Text, "'MiXed'") { Large = Long },

@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Exactness;
@@ -14,8 +16,20 @@ internal sealed class ValueRun(
     MillraceServer server, ValueSource source, IReadOnlyList<ColumnCase> cases, string name, string converter,
     string[] modes) : IDisposable
 {
-    private readonly HttpClient _http = new() { BaseAddress = new Uri($"http://{server.Http}/connectors/") };
+    private const int LogLines = 20;
+    private readonly HttpClient _http = new()
+    {
+        BaseAddress = new Uri($"http://{server.Http}/connectors/"),
+        Timeout = TimeSpan.FromMinutes(5),
+    };
+
     private readonly Dictionary<string, List<Cell>> _expected = [];
+
+    /// <summary>The offset after each topic's last record.</summary>
+    private Dictionary<string, long> _ends = [];
+
+    /// <summary>False for JSON without schemas.</summary>
+    public bool HasSchemas { get; init; } = true;
 
     /// <summary>Starts the source, and changes the tables once it streams.</summary>
     public async Task CaptureAsync()
@@ -27,34 +41,53 @@ internal sealed class ValueRun(
         await source.ChangeAsync(cases);
         foreach (var column in cases)
             _expected[column.Table] = await source.ReadAsync(column);
+
+        // Each row has one event, and one row a second.
+        await UntilAsync(name, () => Task.FromResult(
+            Connect.TopicReader.Count(server.Bootstrap, TopicOf(cases[^1])) > _expected[cases[^1].Table].Count));
+        _ends = Connect.TopicReader.Read(server.Bootstrap, cases.Select(TopicOf)).GroupBy(record => record.Topic)
+            .ToDictionary(topic => topic.Key, topic => topic.Max(record => record.Offset) + 1);
     }
 
-    /// <summary>Returns the faults of a target, each as a line.</summary>
-    public async Task<List<string>> CompareAsync(ValueTarget target)
+    /// <summary>Starts the sink of a target.</summary>
+    public Task StartAsync(ValueTarget target) => PutAsync(SinkOf(target), target.Properties,
+    [
+        $"topics={string.Join(',', cases.Select(TopicOf))}", "errors.tolerance=all",
+        $"errors.deadletterqueue.topic.name={SinkOf(target)}-refused",
+        .. target.HasSourceTypes || source.Flattening is [] ? target.Flattening : source.Flattening,
+    ]);
+
+    /// <summary>Waits until the sink has written everything, and judges the target's cells.</summary>
+    public async Task<CellCounts> CompareAsync(ValueTarget target)
     {
-        var sink = $"{name}-{target.Name}";
-        await PutAsync(sink, target.Properties,
-        [
-            $"topics={string.Join(',', cases.Select(TopicOf))}", "errors.tolerance=all",
-            $"errors.deadletterqueue.topic.name={sink}-refused",
-        ]);
-        var faults = new List<string>();
+        var counts = new CellCounts(target.Name);
+        if (await Record.ExceptionAsync(() => CompareAsync(target, counts)) is { } failure)
+            counts.Faults.Add($"{target.Name}: {failure.Message}");
+        await _http.DeleteAsync(SinkOf(target));
+        return counts;
+    }
+
+    /// <summary>Judges the cells of SQL. It may skip a row, or keep its old version, with a notice.</summary>
+    /// <param name="port">The server's SQL port.</param>
+    /// <param name="format">The converter's name in SQL.</param>
+    public async Task<CellCounts> CompareSqlAsync(int port, string format)
+    {
+        await using var sql = new SqlCells(port);
+        await sql.OpenAsync();
+        var counts = new CellCounts("sql");
         foreach (var column in cases)
         {
-            List<Cell> found = [];
-            List<JsonNode> refusals = [];
-            await UntilAsync(sink, async () =>
+            try
             {
-                found = await target.Read(TopicOf(column));
-                var missing = Missing(column, found).Count;
-                refusals = missing == 0 ? [] : await RefusalsAsync(sink, column);
-                return refusals.Count >= missing + (IsUpdatedRowMissing(column, found) ? 1 : 0);
-            }, () => $"{column.Type} lacks the rows {string.Join(", ", Missing(column, found).Select(it => it.Id))}");
-            faults.AddRange(Faults(target, column, found, refusals)
-                .Select(fault => $"{target.Name}, {column.Type}: {fault}").Distinct());
+                var (found, hasRefusal) = await sql.ReadAsync(column, TopicOf(column), format);
+                Judge(column, found, hasRefusal ? int.MaxValue : 0, hasSourceTypes: false, counts);
+            }
+            catch (Npgsql.PostgresException refused)
+            {
+                counts.Add(column, [refused.MessageText]);
+            }
         }
-        await _http.DeleteAsync(sink);
-        return faults;
+        return counts;
     }
 
     public Task StopAsync() => _http.DeleteAsync($"{name}?purge=true");
@@ -64,36 +97,100 @@ internal sealed class ValueRun(
     private static string Shown(string? value) =>
         (value is { Length: > 70 } ? value[..70] + "..." : value ?? "NULL").ReplaceLineEndings("");
 
-    private string TopicOf(ColumnCase column) => $"{name}.{source.Schema}.{column.Table}";
+    private static bool AreEqual(bool hasSourceTypes, ColumnCase column, Cell expected, Cell found) =>
+        hasSourceTypes ? found.OwnForm == expected.OwnForm && found.Value == expected.Value
+            : (found.Value is not null && found.Value == expected.OwnForm)
+                || Forms.AreEqual(column.Family, column.IsArray, expected.Value, found.Value);
 
-    /// <summary>The rows whose last change is not in the target.</summary>
-    private List<Cell> Missing(ColumnCase column, List<Cell> found) => _expected[column.Table]
-        .FindAll(cell => !found.Exists(other => other.Id == cell.Id && other.Updates == cell.Updates));
+    private static bool IsOfValue(JsonNode refusal) => (string?)refusal["field"] is ['v', ..]
+        || ((string)refusal["reason"]!).Contains("partial update of a MongoDB document", StringComparison.Ordinal);
 
-    /// <summary>Such a row has two dead letters.</summary>
-    private bool IsUpdatedRowMissing(ColumnCase column, List<Cell> found) =>
-        _expected[column.Table].Exists(cell => cell.Updates > 0 && !found.Exists(other => other.Id == cell.Id));
-
-    private IEnumerable<string> Faults(ValueTarget target, ColumnCase column, List<Cell> found, List<JsonNode> refusals)
+    /// <summary>The rows of the source that verify has counted, and those of them that are not in the target.</summary>
+    private static (int Rows, int Unequal) Totals(List<string> report)
     {
-        foreach (var refusal in refusals.Where(it => target.HasSourceTypes || (string?)it["field"] is not ['v', ..]))
-            yield return $"refused, field {refusal["field"]}: {refusal["reason"]}";
-        foreach (var cell in found.Where(cell => !cell.IsUnknown))
+        var refused = Count("rows cannot reach the target");
+        return (Count("rows of the source,") + refused, Count("differ$") + refused);
+
+        int Count(string words) => Regex.Matches(string.Join('\n', report), $@"(\d+) {words}", RegexOptions.Multiline)
+            .Sum(match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture));
+    }
+
+    private async Task CompareAsync(ValueTarget target, CellCounts counts)
+    {
+        var sink = SinkOf(target);
+        await UntilAsync(sink, () => HasWrittenAllAsync(sink));
+        var refusals = (await _http.GetFromJsonAsync<JsonNode>($"{sink}/dead-letters?max=1000"))!["dead_letters"]!
+            .AsArray().OfType<JsonNode>().ToLookup(letter => (string)letter["topic"]!);
+        var report = target.IsVerifiable ? await VerifyAsync(sink) : null;
+        foreach (var column in cases)
         {
-            var expected = _expected[column.Table].Single(other => other.Id == cell.Id);
-            var isEqual = target.HasSourceTypes ? cell.PostgresText == expected.PostgresText
-                : (cell.Value is not null && cell.Value == expected.PostgresText)
-                    || Forms.AreEqual(column.Family, column.IsArray, expected.Value, cell.Value);
-            if (!isEqual)
-                yield return $"{Shown(cell.Value)} instead of {Shown(expected.Value)}";
+            var topic = TopicOf(column);
+            counts.Add(column, refusals[topic]
+                .Where(refusal => (!target.MayRefuse && HasSchemas) || !IsOfValue(refusal))
+                .Select(refusal => $"refused, field {refusal["field"]}: {refusal["reason"]}"));
+            var found = await target.Read(topic);
+            var unequal = Judge(column, found, refusals[topic].Count(), target.HasSourceTypes, counts);
+            var lines = report?.FindAll(line => line.Contains($".{column.Table}: ", StringComparison.Ordinal));
+            if (lines is not null && Totals(lines) != (_expected[column.Table].Count, unequal))
+                counts.Add(column, [$"verify must find {unequal} rows, and says: "
+                    + string.Join("; ", lines.Select(line => line.Split(": ", 2)[1]))]);
         }
     }
 
-    private async Task<List<JsonNode>> RefusalsAsync(string sink, ColumnCase column) =>
-    [
-        .. (await _http.GetFromJsonAsync<JsonNode>($"{sink}/dead-letters?max=1000"))!["dead_letters"]!.AsArray()
-            .OfType<JsonNode>().Where(letter => (string?)letter["topic"] == TopicOf(column)),
-    ];
+    /// <summary>Counts the cells of one case, and returns how many rows of the target are not the source's.</summary>
+    /// <param name="column">The case.</param>
+    /// <param name="found">The target's rows.</param>
+    /// <param name="refusals">The number of records that the target has refused.</param>
+    /// <param name="hasSourceTypes">Whether the target has the source's own types.</param>
+    /// <param name="counts">Receives the verdicts.</param>
+    private int Judge(ColumnCase column, List<Cell> found, int refusals, bool hasSourceTypes, CellCounts counts)
+    {
+        var equalBefore = counts.Equal;
+        var faults = new List<string>();
+        foreach (var expected in _expected[column.Table])
+        {
+            var cell = found.Find(other => other.Id == expected.Id);
+
+            // An update without the value finds no row if the insert was refused, as that of the same value shows.
+            var isUnknown = cell is { Value: null } && expected is { Updates: > 0, Value: not null }
+                && !found.Exists(other => other.Id == expected.Id + ValueSource.Streamed);
+            var hasValue = cell is not null && AreEqual(hasSourceTypes, column, expected, cell);
+            if (hasValue && cell!.Updates == expected.Updates)
+                counts.Equal++;
+            else if ((cell is null || hasValue || isUnknown) && refusals-- > 0)
+                counts.Refused++;
+            else
+                faults.Add($"{(cell is null || hasValue ? "no row" : Shown(cell.Value))} for {Shown(expected.Value)}");
+        }
+        counts.Different += faults.Count;
+
+        // Refusing everything is no way to pass: each case has a value that every target holds.
+        if (!found.Exists(cell => cell.Value is not null) && !column.MayHaveNoType)
+            faults.Add("every value is refused");
+        counts.Add(column, faults);
+        return _expected[column.Table].Count - (counts.Equal - equalBefore);
+    }
+
+    /// <summary>The report of verify --source, which must count the rows that the drivers show to differ.</summary>
+    private async Task<List<string>> VerifyAsync(string sink)
+    {
+        using var response = await _http.PostAsync($"{sink}/verify?source=true", null);
+        var body = await response.Content.ReadAsStringAsync();
+        Assert.True(response.IsSuccessStatusCode, body);
+        return [.. JsonNode.Parse(body)!["report"]!.AsArray().Select(line => (string)line!)];
+    }
+
+    private string TopicOf(ColumnCase column) => $"{name}.{source.Schema}.{column.Table}";
+
+    private string SinkOf(ValueTarget target) => $"{name}-{target.Name}";
+
+    private async Task<bool> HasWrittenAllAsync(string sink)
+    {
+        using var response = await _http.GetAsync($"{sink}/offsets");
+        return response.IsSuccessStatusCode && _ends.Count == (await response.Content.ReadFromJsonAsync<JsonNode>())!
+            ["offsets"]!.AsArray().Count(
+                it => (long?)it!["offset"]?["kafka_offset"] >= _ends[(string)it["partition"]!["kafka_topic"]!]);
+    }
 
     private async Task PutAsync(string connector, Dictionary<string, string> given, string[] more)
     {
@@ -103,14 +200,15 @@ internal sealed class ValueRun(
             ["key.converter"] = converter,
             ["value.converter"] = converter,
         };
-        foreach (var pair in more.Select(property => property.Split('=', 2)))
+        string[] schemas = HasSchemas ? [] : ["value.converter.schemas.enable=false"];
+        foreach (var pair in more.Concat(schemas).Select(property => property.Split('=', 2)))
             properties[pair[0]] = pair[1];
         using var response = await _http.PutAsJsonAsync($"{connector}/config", properties);
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
     }
 
     /// <summary>Waits for a condition, and fails as soon as the source or a connector has failed.</summary>
-    private async Task UntilAsync(string connector, Func<Task<bool>> condition, Func<string>? state = null)
+    private async Task UntilAsync(string connector, Func<Task<bool>> condition)
     {
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
         await Poll.Until(async () =>
@@ -123,6 +221,6 @@ internal sealed class ValueRun(
                 Assert.False(status.Contains("FAILED", StringComparison.Ordinal), status);
             }
             return !await pace.WaitForNextTickAsync();
-        }, () => $"{connector}: {state?.Invoke()}\n{server.Errors}");
+        }, () => $"{connector}:\n" + string.Join('\n', server.Errors.Split('\n').TakeLast(LogLines)));
     }
 }

@@ -10,11 +10,8 @@ namespace Millrace.Integration.Exactness;
 /// <param name="Value">The value in one of the <see cref="Forms"/>.</param>
 internal sealed record Cell(long Id, long Updates, string? Value)
 {
-    /// <summary>The database's own text, if the database is PostgreSQL.</summary>
-    public string? PostgresText { get; init; }
-
-    /// <summary>Whether a log has only an update that names the value as unchanged.</summary>
-    public bool IsUnknown { get; init; }
+    /// <summary>PostgreSQL's own text of the value, MySQL's bytes of it, or MongoDB's bytes of the document.</summary>
+    public string? OwnForm { get; init; }
 }
 
 /// <summary>A database with a table for each case, of which the connector's snapshot and stream each get all values.
@@ -22,18 +19,27 @@ internal sealed record Cell(long Id, long Updates, string? Value)
 internal abstract class ValueSource
 {
     /// <summary>The first id of the rows that are written while the connector streams.</summary>
-    private const int Streamed = 100;
+    public const int Streamed = 100;
 
     public abstract Dictionary<string, string> Properties { get; }
 
     /// <summary>The part of a topic's name between the prefix and the table.</summary>
     public abstract string Schema { get; }
 
+    /// <summary>The properties with which a sink gets rows from the source's events.</summary>
+    public virtual string[] Flattening => [];
+
     public abstract Task CreateAsync(IReadOnlyList<ColumnCase> cases);
 
-    public abstract Task<List<Cell>> ReadAsync(ColumnCase column);
+    /// <summary>Inserts all values again, and updates the column n of one row.</summary>
+    public abstract Task ChangeAsync(IReadOnlyList<ColumnCase> cases);
 
-    public Task ChangeAsync(IReadOnlyList<ColumnCase> cases) => RunAsync(string.Concat(cases.Select(column =>
+    public abstract Task<List<Cell>> ReadAsync(ColumnCase column);
+}
+
+internal abstract class RelationalSource : ValueSource
+{
+    public override Task ChangeAsync(IReadOnlyList<ColumnCase> cases) => RunAsync(string.Concat(cases.Select(column =>
         Insert(column, Streamed) + $"UPDATE {column.Table} SET n = 1 WHERE id = {column.Rows.Count() - 1};")));
 
     protected string Insert(ColumnCase column, int firstId) => $"INSERT INTO {column.Table} VALUES "
@@ -44,14 +50,14 @@ internal abstract class ValueSource
     protected abstract Task RunAsync(string statements);
 }
 
-internal sealed class PostgresSource(PrivatePostgres server, string database) : ValueSource
+internal sealed class PostgresSource(PrivatePostgres server, string database) : RelationalSource
 {
     public override Dictionary<string, string> Properties => ConnectorUnderTest.Properties(server, database, database);
 
     public override string Schema => "public";
 
-    public static string Tables(IEnumerable<ColumnCase> cases) => string.Concat(cases.Select(column =>
-        $"CREATE TABLE {column.Table} (id int PRIMARY KEY, n int, v {column.Type});"));
+    public static string Tables(IEnumerable<ColumnCase> cases, string prefix = "") => string.Concat(cases.Select(
+        column => $"CREATE TABLE {prefix}{column.Table} (id int PRIMARY KEY, n int, v {column.Type});"));
 
     /// <summary>Reads a table (id, n, v) of any database of PostgreSQL.</summary>
     public static async Task<List<Cell>> ReadAsync(DbConnection connection, string table)
@@ -61,7 +67,9 @@ internal sealed class PostgresSource(PrivatePostgres server, string database) : 
         await using var command = connection.CreateCommand();
         command.CommandText = $"""
             SET intervalstyle = iso_8601; SET timezone = 'UTC';
-            SELECT id::int8, n::int8, v::text, pg_typeof(v)::text, to_json(v)::text FROM {table}
+            SELECT id::int8, n::int8, CASE WHEN v::text IS NOT NULL THEN format('%s', v) END, pg_typeof(v)::text,
+              CASE WHEN pg_typeof(v)::text ~ '^jsonb?\[' THEN to_json(v::text::text[]) ELSE to_json(v) END::text
+            FROM {table}
             """;
         await using var reader = await command.ExecuteReaderAsync();
         var cells = new List<Cell>();
@@ -69,11 +77,12 @@ internal sealed class PostgresSource(PrivatePostgres server, string database) : 
         {
             var text = reader.IsDBNull(2) ? null : reader.GetString(2);
             var isContainer = reader.GetString(3) is "hstore" or "pair" or [.., '[', ']'];
-            var hasOtherBounds = text?.StartsWith("[0:", StringComparison.Ordinal) == true; // JSON would hide them
-            cells.Add(new Cell(reader.GetInt64(0), reader.GetInt64(1),
-                text is not null && isContainer && !hasOtherBounds ? reader.GetString(4) : text)
+            var value = text is not null && isContainer ? reader.GetString(4) : text;
+            if (text is ['[', '0', ':', ..] && isContainer)
+                value = $"[\"from 0\", {value}]"; // JSON alone would hide the bounds
+            cells.Add(new Cell(reader.GetInt64(0), reader.GetInt64(1), value)
             {
-                PostgresText = text,
+                OwnForm = text,
             });
         }
         return cells;
@@ -95,7 +104,7 @@ internal sealed class PostgresSource(PrivatePostgres server, string database) : 
     protected override Task RunAsync(string statements) => server.SqlAsync(database, statements);
 }
 
-internal sealed class MySqlSource(PrivateMySql server, string database) : ValueSource
+internal sealed class MySqlSource(PrivateMySql server, string database) : RelationalSource
 {
     public override Dictionary<string, string> Properties => new()
     {
@@ -109,6 +118,9 @@ internal sealed class MySqlSource(PrivateMySql server, string database) : ValueS
 
     public override string Schema => database;
 
+    public static string Tables(IEnumerable<ColumnCase> cases, string prefix = "") => string.Concat(cases.Select(
+        column => $"CREATE TABLE {prefix}{column.Table} (id int PRIMARY KEY, n int, v {column.Type} NULL);"));
+
     /// <summary>Reads a table (id, n, v) of any database of MySQL.</summary>
     public static async Task<List<Cell>> ReadAsync(DbConnection connection, string table)
     {
@@ -117,7 +129,7 @@ internal sealed class MySqlSource(PrivateMySql server, string database) : ValueS
         await using var command = connection.CreateCommand();
 
         // As text the server gives six digits of a FLOAT, and all of them only to a prepared statement.
-        command.CommandText = $"SELECT id, n, v, CAST(v AS CHAR) FROM {table}";
+        command.CommandText = $"SELECT id, n, v, CAST(v AS CHAR), HEX(CAST(v AS BINARY)) FROM {table}";
         await command.PrepareAsync();
         await using var reader = await command.ExecuteReaderAsync();
         var cells = new List<Cell>();
@@ -131,7 +143,10 @@ internal sealed class MySqlSource(PrivateMySql server, string database) : ValueS
                     "GEOMETRY" => Forms.Hex(reader.GetFieldValue<byte[]>(2)[4..]), // after the reference system
                     _ when reader.GetFieldType(2) == typeof(byte[]) => Forms.Hex(reader.GetFieldValue<byte[]>(2)),
                     _ => reader.GetString(3),
-                }));
+                })
+            {
+                OwnForm = reader.IsDBNull(4) ? null : reader.GetString(4),
+            });
         }
         return cells;
     }
@@ -139,8 +154,7 @@ internal sealed class MySqlSource(PrivateMySql server, string database) : ValueS
     public override async Task CreateAsync(IReadOnlyList<ColumnCase> cases)
     {
         await server.ScriptAsync($"CREATE DATABASE {database} CHARACTER SET utf8mb4");
-        await RunAsync(string.Concat(cases.Select(column =>
-            $"CREATE TABLE {column.Table} (id int PRIMARY KEY, n int, v {column.Type} NULL);" + Insert(column, 0))));
+        await RunAsync(Tables(cases) + string.Concat(cases.Select(column => Insert(column, 0))));
     }
 
     public override Task<List<Cell>> ReadAsync(ColumnCase column) =>

@@ -1,9 +1,8 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Sinks;
 using Millrace.Integration.Sinks.Jdbc;
-using Millrace.Integration.Sinks.Stores;
-using Millrace.Shared;
 
 namespace Millrace.Integration.Exactness;
 
@@ -11,11 +10,14 @@ namespace Millrace.Integration.Exactness;
 /// Every column type at its extremes, NULL and unchanged, in every mode, through every converter into real targets. The
 /// source's own driver gives the expected value. MILLRACE_SEED chooses the sample of the short form.
 /// </summary>
-public sealed class ValueTableTests(Servers servers)
+public sealed class ValueTableTests(Servers servers, ITestOutputHelper output)
 {
-    private const int SampleSize = 12;
-    private const string AllTargets =
-        "copy,postgres,mysql,redis,mongodb,search,parquet,avro,json,iceberg,bigquery,snowflake";
+    private const int SampleSize = 8;
+    private const string Schemaless = "schemaless";
+
+    /// <summary>The only mode whose times and decimals can be read without a schema.</summary>
+    private const string TextMode = "isostring string";
+    private const string AllTargets = "copy,postgres,mysql,redis,mongodb,search,parquet,avro,json,iceberg,sql";
 
     private static readonly Dictionary<string, string> Converters = new()
     {
@@ -23,22 +25,27 @@ public sealed class ValueTableTests(Servers servers)
         ["avro"] = "io.confluent.connect.avro.AvroConverter",
         ["protobuf"] = "io.confluent.connect.protobuf.ProtobufConverter",
         ["json-schema"] = "io.confluent.connect.json.JsonSchemaConverter",
+        [Schemaless] = "org.apache.kafka.connect.json.JsonConverter",
     };
 
     /// <summary>Pairs of time.precision.mode and decimal.handling.mode, which concern different types.</summary>
     private static readonly string[] Modes =
     [
-        "adaptive_time_microseconds precise", "isostring string", "microseconds double", "nanoseconds precise",
+        "adaptive_time_microseconds precise", TextMode, "microseconds double", "nanoseconds precise",
         "connect string",
     ];
 
     private static readonly string[] PostgresModes = ["adaptive precise", "structured string", .. Modes];
 
-    public static IEnumerable<TheoryDataRow<string, string, string>> Table =>
-        from product in (string[])["postgres", "mysql"]
-        from mode in product == "mysql" ? Modes : PostgresModes
+    /// <summary>The second capture.mode sends partial updates.</summary>
+    private static readonly string[] MongoModes = ["change_streams_update_full", "change_streams"];
+
+    private static IEnumerable<Row> Table =>
+        from product in (string[])["postgres", "mysql", "mongodb"]
+        from mode in ModesOf(product)
         from converter in Converters.Keys
-        select new TheoryDataRow<string, string, string>(product, mode, converter);
+        where converter != Schemaless || mode == TextMode
+        select new Row(product, mode, converter, CasesOf(product, mode));
 
     [Fact]
     public async Task TheCasesHaveEveryTypeOfPostgres()
@@ -51,30 +58,44 @@ public sealed class ValueTableTests(Servers servers)
     }
 
     [Fact]
-    public Task PostgresIsCopiedToPostgresWithoutARefusal() =>
-        RunAsync("postgres", PostgresModes[0], "json", PostgresColumns.All, ["copy"]);
-
-    [Theory]
-    [InlineData("postgres")]
-    [InlineData("mysql")]
-    public Task ASampleIsEqualOrRefused(string product)
+    public Task PostgresIsCopiedWithoutARefusalAndASampleIsEqualOrRefused()
     {
         var random = new Random(
             int.Parse(Environment.GetEnvironmentVariable("MILLRACE_SEED") ?? "1", CultureInfo.InvariantCulture));
-        var (_, mode, converter) = random.GetItems([.. Table.Where(row => row.Data.Item1 == product)], 1)[0].Data;
-        var cases = CasesOf(product).OrderBy(_ => random.Next()).Take(SampleSize).ToList();
-        return RunAsync(product, mode, converter, cases, ["postgres", "redis", "parquet"]);
+        var sample = Table.Where(row => row.Converter != Schemaless).GroupBy(row => row.Product)
+            .Select(rows => random.GetItems([.. rows], 1)[0])
+            .Select(row => row with { Cases = [.. row.Cases.OrderBy(_ => random.Next()).Take(SampleSize)] });
+        return RunAsync([(Table.First(), "copy"), .. sample.Select(row => (row, "postgres,redis,parquet,sql"))]);
     }
 
-    /// <summary>MILLRACE_TARGETS selects some of the targets.</summary>
-    [Theory(Explicit = true)]
-    [MemberData(nameof(Table))]
-    public Task EveryCellIsEqualOrRefused(string product, string mode, string converter) => RunAsync(
-        product, mode, converter, CasesOf(product),
-        (Environment.GetEnvironmentVariable("MILLRACE_TARGETS") ?? AllTargets).Split(','));
+    /// <summary>MILLRACE_TARGETS selects targets, and MILLRACE_ROWS, a regular expression, rows of the table.</summary>
+    [Fact(Explicit = true)]
+    public Task EveryCellIsEqualOrRefused()
+    {
+        var selected = Environment.GetEnvironmentVariable("MILLRACE_ROWS") ?? "";
+        var targets = Environment.GetEnvironmentVariable("MILLRACE_TARGETS") ?? AllTargets;
+        return RunAsync([.. Table.Where(row => Regex.IsMatch($"{row}", selected)).Select(row => (row, targets))]);
+    }
 
-    private static IReadOnlyList<ColumnCase> CasesOf(string product) =>
-        product == "mysql" ? MySqlColumns.All : PostgresColumns.All;
+    private static string[] ModesOf(string product) =>
+        product switch { "mysql" => Modes, "mongodb" => MongoModes, _ => PostgresModes };
+
+    /// <summary>The first mode has all types, and each other one those whose events it changes.</summary>
+    private static List<ColumnCase> CasesOf(string product, string mode) =>
+    [
+        .. from column in product switch
+           {
+               "mysql" => MySqlColumns.All,
+               "mongodb" => MongoColumns.All,
+               _ => PostgresColumns.All,
+           }
+           let dependsOnMode = product == "mongodb" || column.Family is Family.Time or Family.Interval or Family.Decimal
+           where (dependsOnMode || mode == ModesOf(product)[0]) && !AsksForLoss(mode, column)
+           select column,
+    ];
+
+    private static string[] PropertiesOf(string mode) => mode.Split(' ') is [var time, var decimals]
+        ? [$"time.precision.mode={time}", $"decimal.handling.mode={decimals}"] : [$"capture.mode={mode}"];
 
     /// <summary>Two modes ask for a loss: doubles in place of decimals, and milliseconds.</summary>
     private static bool AsksForLoss(string mode, ColumnCase column) =>
@@ -82,46 +103,49 @@ public sealed class ValueTableTests(Servers servers)
         || (column.Family == Family.Time && mode.StartsWith("connect", StringComparison.Ordinal)
             && column.Type.TrimEnd('[', ']') is "time" or "timestamp" or "time(6)" or "datetime(6)");
 
-    private async Task RunAsync(
-        string product, string mode, string converter, IReadOnlyList<ColumnCase> all, string[] targets)
+    private async Task RunAsync(List<(Row Row, string Targets)> rows)
     {
         servers.Require();
-        var name = "v" + Guid.NewGuid().ToString("N")[..8];
-        var cases = all.Where(column => !AsksForLoss(mode, column)).ToList();
-        await using var mysql = product == "mysql" || targets.Contains("mysql")
-            ? await PrivateMySql.StartWithBinlogAsync("mysql") : null;
-        await using var lake = new LakeTargets();
-        await using var server = await MillraceServer.Start("--set", lake.Setting);
-        ValueSource source = product == "mysql"
-            ? new MySqlSource(mysql!, name) : new PostgresSource(servers.Postgres, name);
-        using var run = new ValueRun(server, source, cases, name, Converters[converter],
-            [$"time.precision.mode={mode.Split(' ')[0]}", $"decimal.handling.mode={mode.Split(' ')[1]}"]);
-        await run.CaptureAsync();
-
+        Assert.NotEmpty(rows);
+        await using var shared = new ValueServers(servers.Postgres);
         var faults = new List<string>();
-        foreach (var target in targets.Where(target => target != "copy" || product == "postgres"))
+        foreach (var (row, targets) in rows)
         {
-            await using StoreTarget? store = target switch
+            await foreach (var counts in CompareAsync(shared, row, targets.Split(',')))
             {
-                "redis" => await StoreTarget.StartAsync(new RedisTarget()),
-                "mongodb" => await StoreTarget.StartAsync(new MongoTarget()),
-                "search" => await StoreTarget.StartAsync(new SearchTarget()),
-                _ => null,
-            };
-            faults.AddRange(await run.CompareAsync(store switch
-            {
-                RedisTarget redis => ValueTargets.Redis(redis),
-                MongoTarget mongo => ValueTargets.Mongo(mongo),
-                SearchTarget search => ValueTargets.Search(search),
-                _ when LakeTargets.Has(target) => await lake.OpenAsync(target),
-                _ when target == "mysql" => await ValueTargets.MySqlAsync(mysql!, $"{name}_mysql"),
-                _ when target == "copy" =>
-                    await ValueTargets.PostgresCopyAsync(servers.Postgres, $"{name}_copy", cases),
-                _ => await ValueTargets.PostgresAsync(servers.Postgres, $"{name}_created"),
-            }));
+                output.WriteLine(string.Join('\n', counts.Faults.Prepend($"{row}, {counts}")));
+                faults.AddRange(counts.Faults.Select(fault => $"{row}, {fault}"));
+            }
         }
+        Assert.True(faults.Count == 0, string.Join('\n', faults));
+    }
 
+    private static async IAsyncEnumerable<CellCounts> CompareAsync(ValueServers shared, Row row, string[] names)
+    {
+        var name = "v" + Guid.NewGuid().ToString("N")[..8];
+        using var run = new ValueRun(await shared.MillraceAsync(), await shared.SourceAsync(row.Product, name),
+            row.Cases, name, Converters[row.Converter], PropertiesOf(row.Mode))
+        {
+            HasSchemas = row.Converter != Schemaless,
+        };
+        await run.CaptureAsync();
+        var targets = new List<ValueTarget>();
+
+        // Without a schema, only a target that has the types already can know them.
+        foreach (var target in names.Where(target => run.HasSchemas ? target != "sql" : target == "copy"))
+        {
+            targets.Add(await shared.TargetAsync(target, row.Product, name, row.Cases));
+            await run.StartAsync(targets[^1]);
+        }
+        if (names.Contains("sql") && run.HasSchemas)
+            yield return await run.CompareSqlAsync(shared.SqlPort, row.Converter);
+        foreach (var target in targets)
+            yield return await run.CompareAsync(target);
         await run.StopAsync();
-        Assert.True(faults.Count == 0, $"{product}, {mode}, {converter}:\n{string.Join('\n', faults)}");
+    }
+
+    private sealed record Row(string Product, string Mode, string Converter, IReadOnlyList<ColumnCase> Cases)
+    {
+        public override string ToString() => $"{Product} {Mode} {Converter}";
     }
 }
