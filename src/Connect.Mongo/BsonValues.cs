@@ -13,6 +13,7 @@ internal static class BsonValues
     private const int DecimalDigits = 34;
     private static readonly DataType Decimal = new(LogicalKind.Decimal) { Label = "decimal128" };
     private static readonly DataType Date = new(LogicalKind.Timestamp) { Label = "date" };
+    private static readonly DataType Count = new(LogicalKind.Integer) { Label = "long" };
     private static readonly DataType Double = new(LogicalKind.Float) { Bits = 64 };
 
     /// <summary>A record's document. An unchanged field has its stored value, or is left out.</summary>
@@ -54,6 +55,8 @@ internal static class BsonValues
         DataKind.Integer => schema switch
         {
             _ when IsDate(schema) => DateOf(schema!.Logical, value, allowed),
+            _ when IsInfinite(schema, value) && !allowed.HasFlag(Loss.Infinity) =>
+                throw new ConversionException(schema!.Logical, Count, Loss.Infinity),
             { Type: "int8" or "int16" or "int32" } => new BsonInt32(checked((int)value.AsInt64)),
             _ => new BsonInt64(value.AsInt64),
         },
@@ -121,6 +124,11 @@ internal static class BsonValues
         return Decimal128.TryParse(text, out var rounded) ? new BsonDecimal128(rounded)
             : throw new ConversionException(type, Decimal, Loss.Overflow);
     }
+
+    /// <summary>The number that stands for infinity in an event would read as a finite time.</summary>
+    private static bool IsInfinite(Schema? schema, Value value) =>
+        schema?.Logical is { Kind: LogicalKind.Date or LogicalKind.Timestamp } type
+        && type.ReadTemporal(value).Infinity != 0;
 
     private static BsonDateTime DateOf(DataType type, Value value, Loss allowed)
     {

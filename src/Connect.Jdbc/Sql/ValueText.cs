@@ -181,8 +181,13 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
         var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(json), new JsonReaderOptions { MaxDepth = 1000 });
         while (reader.Read())
         {
-            if (reader.TokenType == JsonTokenType.Number && !reader.TryGetInt64(out _) && !reader.TryGetUInt64(out _))
-                loss |= Fit.Check(DataType.Of(null), Value.OfJson(reader.ValueSpan.ToArray()), to);
+            if (reader.TokenType != JsonTokenType.Number || reader.TryGetInt64(out _) || reader.TryGetUInt64(out _))
+                continue;
+            loss |= Fit.Check(DataType.Of(null), Value.OfJson(reader.ValueSpan.ToArray()), to);
+
+            // MySQL rounds once for each whole digit beyond 64 bits, even where a double would hold the number.
+            if (reader.ValueSpan.IndexOfAny(".eE"u8) is < 0 or > 20)
+                loss |= Loss.Rounding;
         }
         return loss;
     }

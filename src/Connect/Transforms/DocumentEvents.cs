@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Millrace.Schemas.Changes;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Transforms;
@@ -38,7 +39,7 @@ internal sealed class DocumentEvents(TransformOptions options)
         {
             return convert();
         }
-        catch (Exception e) when (e is FormatException or JsonException or OverflowException)
+        catch (Exception e) when (e is (FormatException and not FieldException) or JsonException or OverflowException)
         {
             throw options.Failure(record, e is JsonException ? "the event's key or document is not JSON" : e.Message,
                 "set array.encoding=document for arrays of mixed types, or remove the field with field.exclude.list");

@@ -43,6 +43,26 @@ internal sealed partial class DocumentValues(bool arraysAsStructs, Func<string, 
         return (schema, ValueOf(json, schema));
     }
 
+    /// <summary>A BSON timestamp becomes its seconds, so one with an increment has no exact form.</summary>
+    /// <exception cref="FieldException">A field of the document has such a timestamp.</exception>
+    public static void RefuseIncrements(JsonElement document)
+    {
+        if (document.ValueKind != JsonValueKind.Object)
+            return;
+        foreach (var field in document.EnumerateObject().Where(field => HasIncrement(field.Value)))
+            throw new FieldException(field.Name, "flattening would drop the increment of a BSON timestamp. Add "
+                + "truncation to conversion.losses.allowed, or exclude the field");
+    }
+
+    private static bool HasIncrement(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Array => json.EnumerateArray().Any(HasIncrement),
+        JsonValueKind.Object when json.TryGetProperty("$timestamp", out var parts)
+            && parts.ValueKind == JsonValueKind.Object => Whole(Member(parts, "i")) != 0,
+        JsonValueKind.Object => json.EnumerateObject().Any(member => HasIncrement(member.Value)),
+        _ => false,
+    };
+
     private Schema SchemaOf(JsonElement json, string name)
     {
         if (Scalar(json) is { } scalar)

@@ -18,6 +18,7 @@ internal sealed class ExtractNewDocumentState : ITransform
     private readonly string _deletes;
     private readonly bool _rewritesWithId;
     private readonly string? _delimiter;
+    private readonly bool _refusesIncrements;
     private readonly FieldReference[] _fields;
     private readonly FieldReference[] _headers;
 
@@ -26,6 +27,7 @@ internal sealed class ExtractNewDocumentState : ITransform
         _events = new DocumentEvents(options);
         _deletes = ExtractNewRecordState.DeleteModeOf(options);
         _rewritesWithId = options.Flag("delete.tombstone.handling.mode.rewrite-with-id", false);
+        _refusesIncrements = !options.MayTruncate;
         var delimiter = options.Text("flatten.struct.delimiter", "_");
         _delimiter = options.Flag("flatten.struct", false) ? delimiter : null;
         _fields = FieldReference.Of(options, "add.fields");
@@ -91,6 +93,8 @@ internal sealed class ExtractNewDocumentState : ITransform
         var name = envelope.Schema.Name is { } full ? full[..Math.Max(0, full.LastIndexOf('.'))] : record.Topic;
         var whole = envelope[isDeleted ? "before" : "after"].Text;
         var json = DocumentValues.Parse(whole ?? envelope.Child("updateDescription")?["updatedFields"].Text ?? "{}");
+        if (_refusesIncrements && !isDeleted && whole?.Contains("$timestamp", StringComparison.Ordinal) != false)
+            DocumentValues.RefuseIncrements(json);
         var members = MembersOf(_values.Of(json, name).Value.Struct
             ?? throw new FormatException("the event's document is not a JSON object")).ToList();
         if (whole is null && !isDeleted)

@@ -48,6 +48,10 @@ internal sealed class TransformOptions(
     /// <summary>Whether the records have been read from topics. Only sinks have a list of those.</summary>
     public bool IsInSink => values.ContainsKey("topics");
 
+    /// <summary>Whether a part of a value may be dropped. A source's events stay Debezium's.</summary>
+    public bool MayTruncate => !IsInSink
+        || values.GetValueOrDefault(Sinks.Losses.Property, "").Contains("truncation", StringComparison.Ordinal);
+
     /// <summary>The name used in the properties, such as transforms.unwrap.</summary>
     public string Name => prefix[..^1];
 
