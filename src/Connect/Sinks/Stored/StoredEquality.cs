@@ -19,8 +19,12 @@ internal static class StoredEquality
             return value.IsNull && stored.Value.IsNull;
         try
         {
-            return value.Verbatim is { } text ? StoredTimes.AreEqualTexts(text, stored.Text)
-                : AreEqualValues(schema, value, stored);
+            if (value.Verbatim is not { } text)
+                return AreEqualValues(schema, value, stored);
+
+            // An array of single bits may be stored as one of booleans.
+            return schema?.Items?.Type == "boolean" ? AsDigits(text) == AsDigits(stored.Text)
+                : StoredTimes.AreEqualTexts(text, stored.Text);
         }
         catch (Exception e) when (e is FormatException or OverflowException or JsonException or ArgumentException)
         {
@@ -31,6 +35,8 @@ internal static class StoredEquality
     /// <summary>Reads bytes, PostgreSQL's hexadecimal form, or the Base64 that JSON has for them.</summary>
     public static byte[] BytesOf(Value stored) => stored.Kind == DataKind.String && stored.Utf8.Span.StartsWith(@"\x"u8)
         ? Convert.FromHexString(stored.Text![2..]) : stored.AsBytes.ToArray();
+
+    private static string AsDigits(string booleans) => booleans.Replace('t', '1').Replace('f', '0');
 
     private static bool AreEqualValues(Schema? schema, Value value, StoredValue stored)
     {

@@ -5,13 +5,22 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// <summary>A key's last record.</summary>
 /// <param name="HasRow">Whether the target must have the key's row.</param>
 /// <param name="IsPartial">Whether the record lacks an unchanged value.</param>
-internal readonly record struct LastChange(TopicPartition Partition, long Offset, bool HasRow, bool IsPartial);
+internal readonly record struct LastChange(TopicPartition Partition, long Offset, bool HasRow, bool IsPartial)
+{
+    /// <summary>Orders the records of different partitions.</summary>
+    public long Timestamp { get; init; }
+
+    /// <summary>Whether another partition has a record of the key with the same timestamp.</summary>
+    public bool IsTied { get; init; }
+}
 
 /// <summary>What a sink's verification knows of one topic, by its name after transforms. Owned by one task.</summary>
 internal sealed class ComparedTopic
 {
     /// <summary>The merged records so far of the keys whose last record is partial.</summary>
     private readonly Dictionary<string, SinkRecord> _partial = [];
+
+    private SinkRecord? _lastTruncate;
 
     public Dictionary<string, LastChange> Keys { get; } = [];
 
@@ -34,14 +43,26 @@ internal sealed class ComparedTopic
     /// <summary>The target's rows that have none of the compared keys.</summary>
     public long Extra => Math.Max(0, Counted - Found ?? 0);
 
+    /// <summary>Takes the next record of a partition. The partitions are read in no common order.</summary>
     /// <param name="key">Null for a truncate.</param>
     public void Apply(SinkRecord record, string? key, bool leavesRow)
     {
-        if (key is not null)
-            Keys[key] = new LastChange(
-                record.Partition, record.Offset, leavesRow, record.Row?.Values.Any(value => value.IsUnchanged) == true);
-        foreach (var truncated in key is null ? Keys.Keys.ToList() : [])
-            Keys[truncated] = Keys[truncated] with { HasRow = false };
+        if (key is null)
+        {
+            Truncate(record);
+            return;
+        }
+        var hasMoved = Keys.TryGetValue(key, out var other) && other.Partition != record.Partition;
+        if (hasMoved && other.Timestamp > record.Timestamp)
+            return;
+        var isTruncated = _lastTruncate is { } truncate && truncate.Partition != record.Partition
+            && truncate.Timestamp > record.Timestamp;
+        var isPartial = record.Row?.Values.Any(value => value.IsUnchanged) == true;
+        Keys[key] = new LastChange(record.Partition, record.Offset, leavesRow && !isTruncated, isPartial)
+        {
+            Timestamp = record.Timestamp,
+            IsTied = (hasMoved || other.IsTied) && other.Timestamp == record.Timestamp,
+        };
     }
 
     /// <summary>Returns the key's whole last record if this is it; otherwise null.</summary>
@@ -68,5 +89,16 @@ internal sealed class ComparedTopic
             Differences.Remove(key);
         Excused += before - Differences.Count;
         Counted = null;
+    }
+
+    private void Truncate(SinkRecord truncate)
+    {
+        if (_lastTruncate is null || truncate.Timestamp >= _lastTruncate.Timestamp)
+            _lastTruncate = truncate;
+        foreach (var (key, last) in Keys.ToList())
+        {
+            if (last.Partition == truncate.Partition || last.Timestamp <= truncate.Timestamp)
+                Keys[key] = last with { HasRow = false };
+        }
     }
 }

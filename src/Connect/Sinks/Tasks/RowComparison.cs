@@ -81,7 +81,9 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
             return found is null ? null : row.IfPresent;
         if (found is null)
             return reader.RowsExpire ? null : "is missing in the target";
-        var names = expected.Where(field => !field.IsIn(found, placeholders)).Select(field => field.Name).ToList();
+        var isOfDocument = row.Record.Headers.Any(header => header.Name == PartialRows.Header);
+        var names = expected.Where(field => !field.IsIn(found, placeholders, isOfDocument))
+            .Select(field => field.Name).ToList();
         return names.Count == 0 ? null : $"differs in {string.Join(", ", names)}";
     }
 }

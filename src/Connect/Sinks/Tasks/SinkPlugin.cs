@@ -148,7 +148,10 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         var topics = (await new Subscription(router, config).ReadAsync(cancellation)).ConvertAll(topic => topic.Name);
         var missing = config.List("topics").Except(topics).ToList();
         var sources = cluster.BootstrapServers == bootstrapServers ? await config.Sources(cancellation) : [];
-        var found = sources.Where(source => topics.Concat(missing).Any(source.Writes)).SelectMany(Inexact).ToList();
+        var isAnyUnwritten = missing.Exists(topic => !sources.Any(source => source.Writes(topic)));
+        var found = sources
+            .Where(source => topics.Concat(missing).Any(source.Writes) || (isAnyUnwritten && source.RoutesTopics))
+            .SelectMany(source => Inexact(source, config.String("unavailable.value.placeholder"))).ToList();
         if (topics.Count == 0 || missing.Count > 0)
             found.Add(new Finding("topic_missing",
                 missing.Count > 0 ? $"there is no topic {string.Join(", ", missing)} yet"
@@ -158,9 +161,11 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
     }
 
     /// <summary>Names each setting of a source under which the target can differ from the source's tables.</summary>
-    private static IEnumerable<Finding> Inexact(NearbySource source)
+    private static IEnumerable<Finding> Inexact(NearbySource source, string placeholder)
     {
         var settings = source.Differences.ToList();
+        if (source.Placeholder != placeholder)
+            settings.Add(new("unavailable.value.placeholder", placeholder, "its placeholder is written as data"));
         if (settings.Count == 0)
             yield break;
         var lacksProfile = ExactProfile.IsAvailable(source.Properties) && !ExactProfile.IsOn(source.Properties);

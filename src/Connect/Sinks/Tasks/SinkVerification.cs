@@ -166,6 +166,10 @@ internal sealed class SinkVerification(
             + (topic.Excused == 0 ? "" : $"; {topic.Excused} changed during the comparison")
             + (topic.Unknown == 0 ? ""
                 : $"; {topic.Unknown} unchanged values are in no record, so only --source can compare them"));
-        return topic.Differences.Count + topic.Extra;
+        var tied = isOfSource ? 0 : topic.Keys.Values.Count(last => last.IsTied);
+        if (tied > 0)
+            report($"{name}: {tied} keys have last records of the same time in several partitions, so only --source "
+                + "can confirm them");
+        return topic.Differences.Count + topic.Extra + tied;
     }
 }

@@ -102,7 +102,8 @@ internal sealed class JdbcRig : IAsyncDisposable
     {
         await using ISinkReader reader = new JdbcReader(await Connect());
         return await reader.ReadAsync([record], Cancellation) is not [{ } row] ? ["(missing)"]
-            : [.. reader.FieldsOf(record).Where(field => !field.IsIn(row, ChangeReader.Default)).Select(it => it.Name)];
+            : [.. reader.FieldsOf(record).Where(field => !field.IsIn(row, ChangeReader.Default, false))
+                .Select(it => it.Name)];
     }
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync()

@@ -60,5 +60,5 @@ public sealed class StoredEqualityTests
 
     private static bool IsIn(ExpectedField field, LogicalKind column, string? text) => field.IsIn(
         new Dictionary<string, StoredValue> { ["v"] = new(new DataType(column), Value.Of(text)) },
-        ChangeReader.Default);
+        ChangeReader.Default, isOfDocument: false);
 }
