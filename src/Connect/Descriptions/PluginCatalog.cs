@@ -18,12 +18,16 @@ public static class PluginCatalog
 
     private static readonly string[] DebeziumTransforms =
     [
+        "connector.jdbc.transforms.CollectionNameTransformation", "connector.jdbc.transforms.FieldNameTransformation",
         "connector.mongodb.transforms.ExtractNewDocumentState", "connector.mongodb.transforms.outbox.MongoEventRouter",
         "connector.postgresql.transforms.DecodeLogicalDecodingMessageContent", "transforms.ByLogicalTableRouter",
         "transforms.ContentBasedRouter", "transforms.ExtractChangedRecordState", "transforms.ExtractNewRecordState",
         "transforms.Filter", "transforms.HeaderToValue", "transforms.TimezoneConverter",
         "transforms.ToLogicalTopicRouter", "transforms.outbox.EventRouter", "transforms.partitions.PartitionRouting",
     ];
+
+    private static readonly string[] ConfluentTransforms =
+        ["ExtractTopic$Header", "ExtractTopic$Key", "ExtractTopic$Value", "TombstoneHandler"];
 
     private static readonly string[] RecordTransforms =
         ["DropHeaders", "Filter", "InsertHeader", "RegexRouter", "TimestampRouter", "ValueToKey"];
@@ -39,6 +43,7 @@ public static class PluginCatalog
     public static IReadOnlyList<CatalogEntry> All { get; } =
     [
         .. DebeziumTransforms.Select(name => "io.debezium." + name)
+            .Concat(ConfluentTransforms.Select(name => "io.confluent.connect.transforms." + name))
             .Concat(RecordTransforms.Concat(KeyOrValueTransforms.SelectMany(name =>
                 new[] { name + "$Key", name + "$Value" })).Select(name => $"{Kafka}transforms.{name}"))
             .Order(StringComparer.Ordinal)

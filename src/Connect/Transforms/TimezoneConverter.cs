@@ -1,4 +1,5 @@
 using System.Globalization;
+using Millrace.Connect.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
@@ -15,7 +16,7 @@ internal sealed class TimezoneConverter : ITransform
 
     public TimezoneConverter(TransformOptions options)
     {
-        _zone = Zone(options.Required("converted.timezone"))
+        _zone = JavaZones.Find(options.Required("converted.timezone"))
             ?? throw options.Wrong("converted.timezone", "must be like Europe/Prague or +02:00; is tzdata installed?");
         _rules = new TimeFieldRules(options);
     }
@@ -69,14 +70,5 @@ internal sealed class TimezoneConverter : ITransform
         var seconds = time.HasDate ? utc.Seconds + offset
             : (utc.Seconds + offset + Temporal.SecondsPerDay) % Temporal.SecondsPerDay;
         return Value.Of((utc with { Seconds = seconds, OffsetSeconds = offset }).ToString());
-    }
-
-    private static TimeZoneInfo? Zone(string name)
-    {
-        if (name[0] is '+' or '-'
-            && TimeSpan.TryParse(name.TrimStart('+'), CultureInfo.InvariantCulture, out var offset)
-            && offset.Duration() <= TimeSpan.FromHours(14) && offset.Ticks % TimeSpan.TicksPerMinute == 0)
-            return TimeZoneInfo.CreateCustomTimeZone(name, offset, name, name);
-        return TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone : null;
     }
 }

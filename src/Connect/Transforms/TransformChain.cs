@@ -16,7 +16,8 @@ internal sealed class TransformChain
     [
         "io.debezium.transforms.outbox.", "io.debezium.transforms.partitions.",
         "io.debezium.connector.mongodb.transforms.outbox.", "io.debezium.connector.mongodb.transforms.",
-        "io.debezium.connector.postgresql.transforms.", "io.debezium.transforms.",
+        "io.debezium.connector.postgresql.transforms.", "io.debezium.connector.jdbc.transforms.",
+        "io.debezium.transforms.", "io.confluent.connect.transforms.",
         "org.apache.kafka.connect.transforms.predicates.", "org.apache.kafka.connect.transforms.",
     ];
 
@@ -24,6 +25,7 @@ internal sealed class TransformChain
     {
         ["ByLogicalTableRouter"] = options => new ByLogicalTableRouter(options),
         ["Cast"] = options => new Cast(options),
+        ["CollectionNameTransformation"] = options => new CollectionNameTransformation(options),
         ["ContentBasedRouter"] = options => new ContentBasedRouter(options),
         ["DecodeLogicalDecodingMessageContent"] = options => new DecodeLogicalDecodingMessageContent(options),
         ["DropHeaders"] = options => new DropHeaders(options),
@@ -32,6 +34,8 @@ internal sealed class TransformChain
         ["ExtractField"] = options => new ExtractField(options),
         ["ExtractNewDocumentState"] = options => new ExtractNewDocumentState(options),
         ["ExtractNewRecordState"] = options => new ExtractNewRecordState(options),
+        ["ExtractTopic"] = options => new ExtractTopic(options),
+        ["FieldNameTransformation"] = options => new FieldNameTransformation(options),
         ["Filter"] = options => new Filter(options),
         [KafkaFilter] = _ => new DropRecords(),
         ["Flatten"] = options => new Flatten(options),
@@ -49,6 +53,7 @@ internal sealed class TransformChain
         ["TimestampConverter"] = options => new TimestampConverter(options),
         ["TimestampRouter"] = options => new TimestampRouter(options),
         ["TimezoneConverter"] = options => new TimezoneConverter(options),
+        ["TombstoneHandler"] = options => new TombstoneHandler(options),
         ["ToLogicalTopicRouter"] = options => new ByLogicalTableRouter(options),
         ["UnwrapFromEnvelope"] = options => new ExtractNewRecordState(options),
         ["ValueToKey"] = options => new ValueToKey(options),

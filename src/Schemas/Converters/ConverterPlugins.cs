@@ -37,6 +37,9 @@ public static class ConverterPlugins
         {
             Aliases = ["io.debezium.converters.ByteArrayConverter", "io.debezium.converters.BinaryDataConverter"],
         },
+        new("org.apache.kafka.connect.converters.ShortConverter", [], _ => new NumberConverter(sizeof(short))),
+        new("org.apache.kafka.connect.converters.IntegerConverter", [], _ => new NumberConverter(sizeof(int))),
+        new("org.apache.kafka.connect.converters.LongConverter", [], _ => new NumberConverter(sizeof(long))),
         OfRegistry(Avro, "avro", SchemaFormat.Avro, RegistryProperties.Avro),
         OfRegistry(Protobuf, "protobuf", SchemaFormat.Protobuf, RegistryProperties.Protobuf),
         OfRegistry(JsonSchema, "json-schema", SchemaFormat.Json, RegistryProperties.Json),
