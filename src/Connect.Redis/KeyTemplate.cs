@@ -17,16 +17,21 @@ internal sealed partial class KeyTemplate
     private readonly string _separator;
     private readonly bool _hasOneTopic;
 
-    /// <exception cref="ConfigException">The template has an unknown variable.</exception>
-    public KeyTemplate(string keyspace, string separator, bool hasOneTopic)
+    /// <param name="appendsKey">Whether the record's key follows a keyspace that does not have it.</param>
+    /// <exception cref="ConfigException">The template is empty, or has an unknown variable.</exception>
+    public KeyTemplate(string keyspace, string separator, bool hasOneTopic, bool appendsKey = true)
     {
         (_separator, _hasOneTopic) = (separator, hasOneTopic);
-        var template = keyspace.Contains(Key, StringComparison.Ordinal) ? keyspace
+        var template = !appendsKey || keyspace.Contains(Key, StringComparison.Ordinal) ? keyspace
             : keyspace + (keyspace.Length > 0 ? separator : "") + "${key}";
         _parts = [.. Variable().Split(template).Where(part => part.Length > 0)];
         if (Variable().Replace(template, "").Contains("${", StringComparison.Ordinal))
             throw new ConfigException("redis.keyspace", keyspace, "may have only ${topic}, ${key} and ${key.FIELD}");
+        if (_parts.Length == 0)
+            throw new ConfigException("redis.keyspace", null, "must name the stream, for example as ${topic}");
     }
+
+    public bool UsesKey => _parts.Any(IsKey);
 
     /// <exception cref="SinkRecordException">The record's key lacks what the template needs.</exception>
     public byte[] KeyOf(SinkRecord record)

@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
 using static Millrace.Protocol.Config.ConfigRule;
 
@@ -36,15 +37,18 @@ internal static class RedisProperties
         new("redis.key.password", ConfigType.Password, "", "The password of the client's key or keystore.")
         { Aliases = ["redis.ssl.keystore.password"] },
         new("redis.timeout", ConfigType.Int, "60", "Seconds to wait for a response.", Between(1, 86_400)),
-        new("redis.type", ConfigType.String, flavor == RedisFlavor.Redis ? null : "STRING",
-            "STRING or HASH keeps each row under its key; DEL deletes the key at each change.",
-            Among("STRING", "HASH", "DEL", "SET", "HSET")) { Required = flavor == RedisFlavor.Redis },
+        new("redis.type", ConfigType.String, flavor == RedisFlavor.Redis ? "STREAM" : "STRING",
+            "STRING, HASH or JSON keeps each row under its key; DEL deletes the key at each change; STREAM appends "
+            + "each record.", Among("STRING", "HASH", "JSON", "DEL", "STREAM", "SET", "HSET", "JSONSET", "XADD"))
+        {
+            Instead = "is not supported; use STRING, HASH, JSON, DEL or STREAM",
+        },
         new("redis.keyspace", ConfigType.String, flavor == RedisFlavor.Redis ? "${topic}" : "", "The keys' prefix, or "
             + "their whole template if it has ${key} or ${key.FIELD}. It may have ${topic}.")
         { Aliases = ["redis.key"] },
         new("redis.separator", ConfigType.String, ":", "Follows the prefix, and separates the fields of a key."),
-        new("redis.key.ttl", ConfigType.Int, "-1", "Seconds from a key's last change until it expires; -1 for never.",
-            BetweenOr(-1, 1, int.MaxValue)),
+        new("redis.key.ttl", ConfigType.Int, "-1", "Seconds from a key's last change until it expires; -1 or 0 for "
+            + "never. A record's header of this name overrides it.", AtLeast(-1)),
         new("redis.wait.replicas", ConfigType.Int, "0", "Replicas that must acknowledge each write.", AtLeast(0)),
         new("redis.wait.timeout", ConfigType.Int, "1000", "Milliseconds to wait for those replicas.", AtLeast(1)),
     ];
@@ -61,17 +65,14 @@ internal static class RedisProperties
         return properties;
     }
 
-    public static string? WhyIgnored(string key) => key switch
-    {
-        "redis.pool" or "redis.request.queue.size" => "each task has one connection",
-        "redis.multiexec" => "writes and offsets are always atomic",
-        "redis.charset" => "text is always UTF-8",
-        "redis.insecure" => "the server's certificate is always checked; see redis.cacert",
-        "redis.auto.reconnect.enabled" or "redis.connection.attempts" or "redis.connection.retry.delay.ms" =>
-            "errors.retry.* decides about retries",
-        "redis.operation.timeout.ms" or "redis.socket.connect.timeout.ms" => "redis.timeout applies",
-        "redis.socket.keep.alive.enabled" or "redis.socket.tcp.no.delay.enabled" or "redis.ssl.provider" =>
-            "it is for the Java client",
-        _ => null,
-    };
+    public static OriginalProperties Original { get; } = OriginalProperties.None
+        .Harmless("each task has one connection", "redis.pool", "redis.request.queue.size")
+        .Harmless("writes and offsets are always atomic", "redis.multiexec")
+        .Harmless("text is always UTF-8", "redis.charset=UTF-8")
+        .Harmless("the server's certificate is always checked; see redis.cacert", "redis.insecure=false")
+        .Harmless("errors.retry.* decides about retries",
+            "redis.auto.reconnect.enabled", "redis.connection.attempts", "redis.connection.retry.delay.ms")
+        .Harmless("redis.timeout applies", "redis.operation.timeout.ms", "redis.socket.connect.timeout.ms")
+        .Harmless("it is for the Java client",
+            "redis.socket.keep.alive.enabled", "redis.socket.tcp.no.delay.enabled", "redis.ssl.provider");
 }

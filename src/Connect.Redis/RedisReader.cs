@@ -11,7 +11,8 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
 {
     private readonly RedisSettings _settings = redis.Settings;
 
-    public bool RowsExpire => _settings.Ttl > 0;
+    /// <summary>A record's header can give a TTL too, which shows when its key is made.</summary>
+    public bool RowsExpire { get; private set; } = redis.Settings.Ttl > 0;
 
     /// <summary>The fields of a key; null if it is absent. A key of another type has none.</summary>
     public static async Task<Dictionary<string, Value>?> ReadAsync(RedisConnection redis, RedisKey key, bool isRow)
@@ -22,7 +23,10 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
                 return await redis.Database.HashGetAllAsync(key) is { Length: > 0 } fields
                     ? fields.ToDictionary(field => field.Name.ToString(), field => Value.OfBytes((byte[])field.Value!))
                     : null;
-            return (byte[]?)await redis.Database.StringGetAsync(key) is not { } bytes ? null
+            var bytes = redis.Settings.Mode == RedisMode.Json
+                ? (byte[]?)await redis.Database.ExecuteAsync("JSON.GET", key)
+                : (byte[]?)await redis.Database.StringGetAsync(key);
+            return bytes is null ? null
                 : isRow ? Documents.Members(bytes) ?? [] : new() { [ExpectedField.Whole] = Value.OfBytes(bytes) };
         }
         catch (RedisServerException e) when (e.Message.StartsWith("WRONGTYPE", StringComparison.Ordinal))
@@ -48,8 +52,12 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
         }
     }
 
-    public Value KeyOf(SinkRecord record) => _settings.Keys.KeyOf(record) is var key && System.Text.Unicode.Utf8
-        .IsValid(key) ? Value.OfUtf8(key) : Value.OfBytes(key);
+    public Value KeyOf(SinkRecord record)
+    {
+        RowsExpire |= _settings.TtlOf(record) > 0;
+        var key = _settings.Keys.KeyOf(record);
+        return System.Text.Unicode.Utf8.IsValid(key) ? Value.OfUtf8(key) : Value.OfBytes(key);
+    }
 
     public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
         IReadOnlyList<SinkRecord> records, CancellationToken cancellation) =>
@@ -59,7 +67,7 @@ internal sealed class RedisReader(RedisConnection redis) : ISinkReader
             .WaitAsync(cancellation);
 
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation) =>
-        _settings.Ttl < 0 && _settings.Keys.PatternOf(topic) is { } pattern
+        !RowsExpire && _settings.Keys.PatternOf(topic) is { } pattern
             ? await KeysAsync(redis, pattern, cancellation).Distinct().LongCountAsync(cancellation) : null;
 
     public ValueTask DisposeAsync() => redis.DisposeAsync();

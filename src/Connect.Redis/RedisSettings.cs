@@ -1,7 +1,10 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using Millrace.Connect.Config;
+using Millrace.Connect.Sinks;
 using Millrace.Protocol.Io.Certificates;
+using Millrace.Schemas.Types;
 using StackExchange.Redis;
 
 namespace Millrace.Connect.Redis;
@@ -12,34 +15,41 @@ internal enum RedisMode
     Invalidate,
     String,
     Hash,
+    Json,
+
+    /// <summary>Each record becomes an entry of its topic's stream.</summary>
+    Stream,
 }
 
 /// <summary>The Redis sink's properties, parsed.</summary>
 internal sealed class RedisSettings
 {
-    private readonly Uri? _uri;
+    private const string TtlProperty = "redis.key.ttl";
 
     /// <exception cref="ConfigException">An address or the key template is invalid.</exception>
     public RedisSettings(ConnectorConfig config)
     {
-        (Config, IsCluster, Ttl) = (config, config.Bool("redis.cluster"), config.Int("redis.key.ttl"));
+        Config = config;
+        IsCluster = config.Bool("redis.cluster");
+        Ttl = config.Int(TtlProperty) is var ttl and > 0 ? ttl : -1;
+        AllowedLosses = config.AllowedLosses;
         Mode = config.String("redis.type") switch
         {
             "DEL" => RedisMode.Invalidate,
             "HASH" or "HSET" => RedisMode.Hash,
+            "JSON" or "JSONSET" => RedisMode.Json,
+            "STREAM" or "XADD" => RedisMode.Stream,
             _ => RedisMode.String,
         };
-        Keys = new(config.String("redis.keyspace"), config.String("redis.separator"), config.List("topics").Count == 1);
-        _uri = config.String("redis.uri") is { Length: > 0 } uri ? Parse("redis.uri", uri) : null;
-        Uri[] servers = _uri is not null ? [_uri]
-            : [.. config.List("redis.host").Select(host => Parse("redis.host", "redis://" + host))];
+        Keys = new(config.String("redis.keyspace"), config.String("redis.separator"), config.List("topics").Count == 1,
+            appendsKey: Mode != RedisMode.Stream);
+        Uri = config.String("redis.uri") is { Length: > 0 } uri ? RedisUri.Parse("redis.uri", uri) : null;
+        Uri[] servers = Uri is not null ? [Uri.Address]
+            : [.. config.List("redis.host").Select(host => RedisUri.Parse("redis.host", "redis://" + host).Address)];
         Servers = [.. servers.Select(at => (at.IdnHost, at.Port > 0 ? at.Port : config.Int("redis.port")))];
         if (servers.Length == 0)
             throw new ConfigException("redis.host", null, "is required, unless redis.uri is given");
-        Database = IsCluster ? 0 : _uri?.AbsolutePath.Trim('/') is { Length: > 0 } path
-            ? int.TryParse(path, out var number) && number >= 0 ? number
-                : throw new ConfigException("redis.uri", null, "must end with the number of a database, or with none")
-            : config.Int("redis.database");
+        Database = IsCluster ? 0 : Uri?.Database ?? config.Int("redis.database");
     }
 
     public ConnectorConfig Config { get; }
@@ -53,14 +63,34 @@ internal sealed class RedisSettings
     /// <summary>Seconds; -1 if keys do not expire.</summary>
     public int Ttl { get; }
 
+    public Loss AllowedLosses { get; }
+
+    /// <summary>Null without redis.uri.</summary>
+    public RedisUri? Uri { get; }
+
     public int Database { get; }
 
     public IReadOnlyList<(string Host, int Port)> Servers { get; }
 
+    /// <summary>The seconds until a record's key expires, which its header may give; -1 for never.</summary>
+    /// <exception cref="SinkRecordException">The header is not a whole number.</exception>
+    public int TtlOf(SinkRecord record)
+    {
+        for (var i = 0; i < record.Headers.Count; i++)
+        {
+            if (record.Headers[i] is not { Name: TtlProperty, Value.IsNull: false } header)
+                continue;
+            if (!int.TryParse(header.Value.Text, CultureInfo.InvariantCulture, out var seconds))
+                throw new SinkRecordException($"the header {TtlProperty} is not a number of seconds", null, record);
+            return seconds > 0 ? seconds : Ttl;
+        }
+        return Ttl;
+    }
+
     public ConfigurationOptions Options()
     {
-        var login = (_uri?.UserInfo ?? "").Split(':', 2).Select(Uri.UnescapeDataString).ToArray();
-        var usesTls = Config.Bool("redis.tls") || _uri?.Scheme is "rediss" or "valkeys";
+        var login = (Uri?.Address.UserInfo ?? "").Split(':', 2).Select(System.Uri.UnescapeDataString).ToArray();
+        var usesTls = Config.Bool("redis.tls") || Uri?.Address.Scheme is "rediss" or "valkeys";
         var options = new ConfigurationOptions
         {
             User = Given("redis.username") ?? (login is [{ Length: > 0 } user, _] ? user : null),
@@ -89,11 +119,6 @@ internal sealed class RedisSettings
             options.EndPoints.Add(host, port);
         return options;
     }
-
-    private static Uri Parse(string key, string text) => Uri.TryCreate(text, UriKind.Absolute, out var uri)
-        && uri is { Scheme: "redis" or "rediss" or "valkey" or "valkeys", Host.Length: > 0, Query: "", Fragment: "" }
-            ? uri : throw new ConfigException(key, null, key == "redis.host" ? "must list host or host:port"
-                : "must be redis://host:port/database or rediss://..., without parameters");
 
     private string? Given(string key) => Config.String(key) is { Length: > 0 } value ? value : null;
 

@@ -5,13 +5,16 @@ using StackExchange.Redis;
 
 namespace Millrace.Connect.Redis;
 
-/// <summary>The sink for Redis and Valkey: it keeps rows as strings or hashes, or invalidates their keys.</summary>
+/// <summary>The sink for Redis and Valkey: it keeps rows under their keys, invalidates those, or appends to streams.
+/// </summary>
 public sealed class RedisSink(RedisFlavor flavor) : ISink
 {
     /// <summary>Returns the commands that the user may not run on the offsets' key. Redis 6 cannot tell.</summary>
     private const string DeniedCommands = """
         local denied = {}
-        for _, command in ipairs({{'HGET', 'f'}, {'HSET', 'f', 'v'}, {'SET', 'v'}, {'DEL'}, {'EXPIRE', '1'}}) do
+        local commands = {{'HGET', 'f'}, {'HSET', 'f', 'v'}, {'SET', 'v'}, {'DEL'}, {'EXPIRE', '1'}}
+        commands[#commands + 1] = ({Json = {'JSON.SET', '$', '1'}, Stream = {'XADD', '*', 'f', 'v'}})[ARGV[1]]
+        for _, command in ipairs(commands) do
           if redis.acl_check_cmd and not redis.acl_check_cmd(command[1], KEYS[1], unpack(command, 2)) then
             denied[#denied + 1] = command[1]
           end
@@ -30,17 +33,23 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
     public IReadOnlyDictionary<string, string> Translate(
         IReadOnlyDictionary<string, string> given, ConfigReport report) => RedisProperties.Translate(given);
 
-    public string? WhyIgnored(string key) => RedisProperties.WhyIgnored(key);
+    public OriginalProperties Original => RedisProperties.Original;
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {
-        if (new RedisSettings(config) is { Mode: RedisMode.Invalidate, Ttl: > 0 })
+        var settings = new RedisSettings(config);
+        if (settings is { Mode: RedisMode.Invalidate, Ttl: > 0 })
             report.Warn("redis.key.ttl", "redis.type=DEL stores no keys");
+        if (settings.Uri?.IgnoredParameters is [_, ..] ignored)
+            report.Warn("redis.uri", $"parameters without effect: {string.Join(", ", ignored)}");
     }
 
     public IEnumerable<string> Hosts(ConnectorConfig config) => new RedisSettings(config).Servers.Select(s => s.Host);
 
-    public bool IsKeyed(ConnectorConfig config) => config.String("redis.type") != "DEL";
+    public bool IsKeyed(ConnectorConfig config) =>
+        new RedisSettings(config).Mode is not (RedisMode.Invalidate or RedisMode.Stream);
+
+    public bool UsesKeys(ConnectorConfig config) => new RedisSettings(config).Keys.UsesKey;
 
     public bool UsesVersions(ConnectorConfig config) => config.Bool("redis.cluster");
 
@@ -56,12 +65,15 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
         await using var redis = await RedisConnection.OpenAsync(new RedisSettings(config), cancellation);
         if (redis.Primaries.FirstOrDefault() is not { } primary)
             return [new Finding("redis_replica", "the server is a replica", "give the primary's address")];
+        if (redis.Settings.Mode == RedisMode.Json && !await HasJsonAsync(redis).WaitAsync(cancellation))
+            return [new Finding("redis_json", "the server has no JSON commands",
+                "load its JSON module, or set redis.type=STRING, which stores the same JSON as text")];
         var findings = new List<Finding>();
-        if ((string?)await redis.Database.ScriptEvaluateAsync(DeniedCommands, new[] { redis.OffsetKey(0) })
-            .WaitAsync(cancellation) is { Length: > 0 } denied)
+        if ((string?)await redis.Database.ScriptEvaluateAsync(DeniedCommands, [redis.OffsetKey(0)],
+            [$"{redis.Settings.Mode}"]).WaitAsync(cancellation) is { Length: > 0 } denied)
             findings.Add(new Finding("redis_permissions", $"the user may not run {denied}",
                 "ACL SETUSER with +@read +@write +@scripting for the sink's keys and ~*millrace:offsets:*"));
-        if (!IsKeyed(config))
+        if (redis.Settings.Mode == RedisMode.Invalidate)
             return findings;
         var info = await InfoAsync(primary).WaitAsync(cancellation);
         if (info.GetValueOrDefault("aof_enabled") == "0")
@@ -70,7 +82,7 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
         if (info.GetValueOrDefault("maxmemory_policy", "").StartsWith("allkeys", StringComparison.Ordinal))
             findings.Add(Hint("redis_eviction", "Redis may evict the sink's keys and offsets",
                 "set maxmemory-policy noeviction, or volatile-lru with redis.key.ttl"));
-        if (redis.Settings.Keys.PatternOf("topic") is null)
+        if (IsKeyed(config) && redis.Settings.Keys.PatternOf("topic") is null)
             findings.Add(Hint("redis_keyspace", "the keys do not show their topic, so topics may overwrite each "
                 + "other's keys, and a truncate cannot be applied", "begin redis.keyspace with ${topic}:"));
         return findings;
@@ -81,6 +93,19 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
 
     public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         IsKeyed(config) ? new RedisReader(await RedisConnection.OpenAsync(new(config), cancellation)) : null;
+
+    private static async Task<bool> HasJsonAsync(RedisConnection redis)
+    {
+        try
+        {
+            await redis.Database.ExecuteAsync("JSON.GET", redis.OffsetKey(0));
+            return true;
+        }
+        catch (RedisServerException e)
+        {
+            return !e.Message.Contains("unknown command", StringComparison.OrdinalIgnoreCase);
+        }
+    }
 
     private static async Task<Dictionary<string, string>> InfoAsync(IServer server)
     {

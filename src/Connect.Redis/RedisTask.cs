@@ -37,9 +37,11 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
-        if (batch.Records is [{ Kind: ChangeKind.Truncate } truncate])
+        var appends = _settings.Mode == RedisMode.Stream;
+        if (!appends && batch.Records is [{ Kind: ChangeKind.Truncate } truncate])
             await TruncateAsync(truncate, batch.IsReplay, cancellation);
-        var changes = batch.Records.Where(record => record.Kind is ChangeKind.Upsert or ChangeKind.Delete)
+        var changes = batch.Records
+            .Where(record => appends ? !record.IsTombstone : record.Kind is ChangeKind.Upsert or ChangeKind.Delete)
             .Select(record => new Change(record, _settings.Keys.KeyOf(record)))
             .ToLookup(change => (change.Record.Partition, Slot: redis.SlotOf(change.Key)));
         var writes = _settings.IsCluster || batch.IsReplay
@@ -134,6 +136,12 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
     private async Task<WriteScript> PrepareAsync(int slot, ArraySegment<Change> chunk)
     {
         var script = new WriteScript(redis.OffsetKey(slot), _settings);
+        if (_settings.Mode == RedisMode.Stream)
+        {
+            foreach (var change in chunk)
+                script.Append(change.Key, change.Record);
+            return script;
+        }
         var keeps = _settings.Mode != RedisMode.Invalidate;
         var stored = keeps && chunk.Any(change => Documents.IsPartial(change.Record)) ? Complete(chunk) : null;
         for (var i = 0; i < chunk.Count; i++)
@@ -145,7 +153,7 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
                 script.Delete(key);
             else
                 script.Set(key, record, kept);
-            if (isIncomplete && !_hasReportedPartial && _settings.Ttl < 0)
+            if (isIncomplete && !_hasReportedPartial && _settings.TtlOf(record) < 0)
             {
                 _hasReportedPartial = true;
                 context.Log($"the row of {record.Id.As("record")} is not cached: it lacks an unchanged TOAST value "

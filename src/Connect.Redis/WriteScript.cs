@@ -11,9 +11,11 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
 {
     /// <summary>
     /// KEYS: the hash of positions, then the keys. ARGV: the partition (empty for no check), the lowest and the highest
-    /// position that may be stored, the new position, the TTL, then for each key 0 (delete), -1 and a string, or N and
-    /// N names and values of a hash. Positions are compared as text of one width, because Lua's numbers are doubles.
-    /// The first write needs memory, because Redis checks maxmemory only before that one.
+    /// position that may be stored, the new position, the TTL, then for each key 0 (delete), s and a string, j and a
+    /// JSON document, N and N names and values of a hash, or x and the same for a stream's entry. Before any of them, t
+    /// and a number change the TTL. Positions are compared as text of one width, because Lua's numbers are doubles.
+    /// The first write needs memory, because Redis checks maxmemory only before that one. A failed script is not
+    /// undone, so the keys of streams, which cannot be written twice, are checked first.
     /// </summary>
     private const string Lua = """
         local call, KEYS, ARGV, ttl, i = redis.call, KEYS, ARGV, ARGV[5], 6
@@ -22,25 +24,38 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
           if at and (at < ARGV[2] or at > ARGV[3]) then return at end
           call('HSET', KEYS[1], ARGV[1], at or ARGV[3])
         end
+        if ARGV[ARGV[i] == 't' and i + 2 or i] == 'x' then
+          for k = 2, #KEYS do if KEYS[k] ~= KEYS[k - 1] then call('XLEN', KEYS[k]) end end
+        end
         for k = 2, #KEYS do
-          local key, n = KEYS[k], ARGV[i]
-          if n == '-1' then
-            if ttl == '-1' then call('SET', key, ARGV[i + 1]) else call('SET', key, ARGV[i + 1], 'EX', ttl) end
-            i = i + 2
+          if ARGV[i] == 't' then ttl, i = ARGV[i + 1], i + 2 end
+          local key, n, last = KEYS[k], ARGV[i], i + 1
+          if n == 's' then
+            if ttl == '-1' then call('SET', key, ARGV[last]) else call('SET', key, ARGV[last], 'EX', ttl) end
+          elseif n == 'j' then
+            call('DEL', key)
+            call('JSON.SET', key, '$', ARGV[last])
+          elseif n == 'x' then
+            last = last + ARGV[last]
+            call('XADD', key, '*', unpack(ARGV, i + 2, last))
           else
             call('DEL', key)
-            local last = i + n
+            last = i + n
             for j = i + 1, last, 1000 do call('HSET', key, unpack(ARGV, j, math.min(j + 999, last))) end
-            if ttl ~= '-1' then call('EXPIRE', key, ttl) end
-            i = last + 1
           end
+          if n ~= 's' and ttl ~= '-1' then call('EXPIRE', key, ttl) end
+          i = last + 1
         end
         if ARGV[1] ~= '' then call('HSET', KEYS[1], ARGV[1], ARGV[4]) end
         return false
         """;
 
+    /// <summary>Lua passes at most 8,000 arguments to a command.</summary>
+    private const int MaxEntryFields = 3900;
+
     private readonly List<RedisKey> _keys = [offsets];
     private readonly List<RedisValue> _arguments = ["", "", "", "", settings.Ttl];
+    private int _ttl = settings.Ttl;
     private JsonOutput? _json;
 
     public static string Text(long position) => position.ToString("D19", CultureInfo.InvariantCulture);
@@ -56,22 +71,23 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
     /// <param name="stored">The stored values of the record's unchanged fields.</param>
     public void Set(RedisKey key, SinkRecord record, Dictionary<string, Value>? stored)
     {
-        _keys.Add(key);
-        var count = _arguments.Count;
-        _arguments.Add(-1);
+        Begin(key, record);
         if (settings.Mode == RedisMode.Hash)
-        {
-            AddFields(record, stored);
-            _arguments[count] = _arguments.Count - count - 1;
-        }
-        else if (record.Row is null)
-            _arguments.Add(KeyTemplate.Bytes(record.ValueSchema, record.Value));
+            AddFields(record, record.Row, stored);
+        else if (settings.Mode == RedisMode.Json)
+            _arguments.AddRange("j", RedisJson.Checked(TextOf(record, stored), record, settings.AllowedLosses));
         else
-        {
-            (_json ??= new JsonOutput()).Clear();
-            Documents.Write(record, _json, stored);
-            _arguments.Add(_json.ToArray());
-        }
+            _arguments.AddRange("s", TextOf(record, stored));
+    }
+
+    /// <summary>Appends the fields of the record's whole value to a stream.</summary>
+    public void Append(RedisKey key, SinkRecord record)
+    {
+        Begin(key, record);
+        _arguments.Add("x");
+        if (AddFields(record, record.Value.Struct, stored: null) is 0 or > MaxEntryFields)
+            throw new SinkRecordException(
+                $"a stream's entry needs 1 to {MaxEntryFields} fields that are not null", null, record);
     }
 
     /// <summary>Applies the changes, unless the stored position is outside the bounds: then it is returned.</summary>
@@ -83,18 +99,44 @@ internal sealed class WriteScript(RedisKey offsets, RedisSettings settings)
         return result.IsNull ? null : Position((string)result!);
     }
 
-    private void AddFields(SinkRecord record, Dictionary<string, Value>? stored)
+    private void Begin(RedisKey key, SinkRecord record)
     {
-        var row = record.Row
-            ?? throw new SinkRecordException("a hash needs a struct or a JSON object as the value", null, record);
+        _keys.Add(key);
+        if (settings.TtlOf(record) is var ttl && ttl != _ttl)
+            _arguments.AddRange("t", ttl);
+        _ttl = ttl;
+    }
+
+    private ReadOnlyMemory<byte> TextOf(SinkRecord record, Dictionary<string, Value>? stored)
+    {
+        if (record.Row is null)
+            return KeyTemplate.Bytes(record.ValueSchema, record.Value);
+        (_json ??= new JsonOutput()).Clear();
+        Documents.Write(record, _json, stored);
+        return _json.ToArray();
+    }
+
+    /// <summary>Adds the count of the names and values, and those. Returns the number of fields.</summary>
+    private int AddFields(SinkRecord record, Struct? row, Dictionary<string, Value>? stored)
+    {
+        if (row is null)
+            throw new SinkRecordException(
+                "a hash or a stream's entry needs a struct or a JSON object as the value", null, record);
+        var countAt = _arguments.Count;
+        _arguments.Add(0);
         for (var i = 0; i < row.Values.Count; i++)
         {
             var (field, isKept) = (row.Schema.Fields![i], stored is not null && row.Values[i].IsUnchanged);
             var value = isKept ? stored![field.Name] : row.Values[i];
-            if (value.IsNull)
+            if (value.IsNull || value.IsUnchanged)
                 continue;
             _arguments.Add(field.Name);
             _arguments.Add(KeyTemplate.Bytes(isKept ? null : field.Schema, value));
         }
+        if (stored is null && record.UnchangedFields() is { IsNull: false } unchanged)
+            _arguments.AddRange(SinkRecord.UnchangedColumn, unchanged.Utf8);
+        var count = _arguments.Count - countAt - 1;
+        _arguments[countAt] = count;
+        return count / 2;
     }
 }

@@ -2,6 +2,8 @@ using Millrace.Connect;
 using Millrace.Connect.Config;
 using Millrace.Connect.Redis;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Converters;
+using Millrace.Schemas.Types;
 using static Millrace.Integration.Sinks.Stores.StoreRig;
 
 namespace Millrace.Integration.Sinks.Stores;
@@ -32,12 +34,15 @@ public sealed class RedisTests
         Assert.Equal(pattern, new KeyTemplate(keyspace, ":", hasOneTopic).PatternOf("a.b"));
 
     [Theory]
-    [InlineData("redis.type=STREAM")]
+    [InlineData("redis.type=STREAM", "redis.keyspace")]
+    [InlineData("redis.type=ZSET")]
     [InlineData("redis.type=SET")]
     [InlineData("redis.keyspace=${value.id}")]
     [InlineData("redis.uri=redis://127.0.0.1/first")]
-    [InlineData("redis.key.ttl=0")]
-    public void RefusesWhatItCannotDo(string property) => Assert.Equal(property.Split('=')[0],
+    [InlineData("redis.uri=rediss://127.0.0.1?verifyPeer=NONE")]
+    [InlineData("redis.key.ttl=-2")]
+    public void RefusesWhatItCannotDo(string property, string? key = null) => Assert.Equal(
+        key ?? property.Split('=')[0],
         Assert.Throws<ConfigException>(() => new StoreRig(new RedisSink(RedisFlavor.Confluent), [], property)).Key);
 
     [Fact]
@@ -58,6 +63,50 @@ public sealed class RedisTests
         await using var invalidation = Rig(redis, "redis.keyspace=k", "redis.type=DEL");
         await WriteAsync(await invalidation.OpenAsync(), invalidation.Record("1", """{"n":3}"""));
         Assert.Equal([null, "text"], (await redis.Database.StringGetAsync(["k:1", "k:2"])).Select(v => (string?)v));
+    }
+
+    [Fact]
+    public async Task AppendsEachRecordToAStreamOnceAndTakesTheTtlFromAHeader()
+    {
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget(type: "STREAM"));
+        await using var rig = Rig(redis, "redis.key.ttl=0", $"redis.uri=redis://127.0.0.1:{redis.Port}/3?database=0");
+        Assert.Empty(await rig.FindingsAsync());
+        var (frozen, task) = (await rig.OpenAsync(), await rig.OpenAsync());
+        SinkRecord[] records =
+        [
+            rig.Record(null, """{"n":1,"none":null,"tags":["a"]}"""), rig.Record("1", null),
+            rig.Record("1", $$"""{"n":2,"big":"{{Toast}}"}"""), rig.Truncate(),
+        ];
+        await WriteAsync(task, records);
+        await WriteAsync(frozen, records);
+        Assert.Equal(["n: 1, tags: [\"a\"]", "n: 2, __unchanged: [\"big\"]", "source: {\"table\":\"t\"}, op: t"],
+            (await redis.Database.StreamRangeAsync(rig.Topic)).Select(entry => string.Join(", ", entry.Values)));
+        Assert.Null(await redis.Database.KeyTimeToLiveAsync(rig.Topic));
+
+        foreach (var type in (string[])["HASH", "STRING"])
+        {
+            await using var cache = Rig(redis, $"redis.type={type}", "redis.key.ttl=90000");
+            var writer = await cache.OpenAsync();
+            SinkRecord Expiring(string key, string ttl) =>
+                cache.Record(key, """{"n":1}""") with { Headers = [RecordHeader.Text("redis.key.ttl", ttl)] };
+            await WriteAsync(writer, Expiring("1", "9000"), cache.Record("2", """{"n":2}"""), Expiring("3", "0"));
+            foreach (var (key, seconds) in ((int, int)[])[(1, 9000), (2, 90_000), (3, 90_000)])
+                Assert.InRange((await redis.Database.KeyTimeToLiveAsync($"{cache.Topic}:{key}"))!.Value.TotalSeconds,
+                    seconds - 3000, seconds);
+            await Assert.ThrowsAsync<SinkRecordException>(() => WriteAsync(writer, Expiring("4", "soon")));
+        }
+    }
+
+    [Fact]
+    public async Task RefusesJsonThatRedisWouldChange()
+    {
+        await using var rig = new StoreRig(new RedisSink(RedisFlavor.Redis), [], "redis.type=JSON");
+        var script = new WriteScript("offsets", new RedisSettings(rig.Config));
+
+        script.Set("k", rig.Record("1", """{"n":9007199254740993,"price":[0.10]}"""), null);
+        Assert.Equal("price", Assert.Throws<ConversionException>(
+            () => script.Set("k", rig.Record("1", """{"price":{"net":0.12345678901234567891}}"""), null)).Field);
+        Assert.Throws<SinkRecordException>(() => script.Set("k", rig.Record("1", "\"text\""), null));
     }
 
     [Fact]
@@ -87,6 +136,8 @@ public sealed class RedisTests
         await using var redis = await StoreTarget.StartAsync(new RedisTarget());
         await using var fine = Rig(redis);
         Assert.Empty(await fine.FindingsAsync());
+        await using var json = Rig(redis, "redis.type=JSON");
+        Assert.Equal(["redis_json"], await json.FindingsAsync());
         await redis.Server.ExecuteAsync("ACL", "SETUSER", "reader", "on", ">p@ss", "~*", "&*", "+@all", "-hset");
         await redis.Server.ConfigSetAsync("maxmemory-policy", "allkeys-lru");
         await using var reader = Rig(redis, $"redis.uri=redis://reader:p%40ss@127.0.0.1:{redis.Port}/2");
