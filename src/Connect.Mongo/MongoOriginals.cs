@@ -36,9 +36,7 @@ internal static class MongoOriginals
             "document.id.strategy.partial.key.projection.type", "document.id.strategy.partial.key.projection.list",
             "document.id.strategy.partial.value.projection.type", "document.id.strategy.partial.value.projection.list")
         .Unsupported("null is stored as null", $"{MongoProperties.Handler}.remove.null.values=false")
-        .Unsupported("the sink does not create time series collections", "timeseries.timefield")
-        .Harmless("it needs timeseries.timefield", "timeseries.metafield", "timeseries.granularity",
-            "timeseries.expire.after.seconds=0", "timeseries.timefield.auto.convert=false",
+        .Harmless("only ISO 8601 is converted, and other text is refused",
             "timeseries.timefield.auto.convert.date.format", "timeseries.timefield.auto.convert.locale.language.tag")
         .Unsupported("fields are not encrypted by the client", "csfle.enabled=false", "csfle.local.master.key")
         .Harmless("it needs csfle.enabled",

@@ -66,6 +66,7 @@ internal static class MongoProperties
             "Whether a tombstone deletes its document. With a handler it always does."),
         new("offsets.collection", ConfigType.String, "millrace_sink_offsets",
             "The collection that keeps the offsets in the documents' transaction."),
+        .. TimeSeries.Properties,
     ];
 
     public static bool IsOverride(string key) => key.StartsWith(Override, StringComparison.Ordinal)

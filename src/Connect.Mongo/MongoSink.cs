@@ -24,6 +24,7 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
         foreach (var (key, _) in config.Family(MongoProperties.Override).Where(p => !MongoProperties.IsOverride(p.Key)))
             report.Add(key, null, "is not supported; only a topic's collection can be overridden, so give the topic a "
                 + "connector of its own");
+        TimeSeries.Check(new MongoSettings(config, flavor), report);
         if (!IsKeyed(config) && config.Bool("delete.on.null.values"))
             report.Add("delete.on.null.values", "true", "needs a document.id.strategy that takes _id from the key");
         if (config.String("writemodel.strategy") != MongoProperties.InsertOne)
@@ -79,7 +80,10 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
             findings.Add(Hint("offsets_not_in_target", "the server has no transactions, so records may be written "
                 + "twice after a crash, and a frozen task is not fenced",
                 "run it as a replica set; one node is enough"));
-        if (!mongo.Settings.IsKeyed)
+        if (await WritesTimeSeriesAsync(mongo, cancellation))
+            findings.Add(Hint("time_series", "a time series collection takes no transactions, so records may be "
+                + "written twice after a failure", "for exactly once, write to an ordinary collection"));
+        else if (!mongo.Settings.IsKeyed)
             findings.Add(Hint("documents_not_keyed", "each record becomes a new document",
                 $"to keep one document for each key, set {MongoProperties.Handler} or document.id.strategy"));
         if (config.Family("transforms.").Any(it =>
@@ -103,6 +107,18 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
             return null;
         var mongo = await MongoConnection.OpenAsync(settings, cancellation);
         return settings.Events == MongoEvents.Debezium ? new CopyReader(mongo) : new RowReader(mongo);
+    }
+
+    private static async Task<bool> WritesTimeSeriesAsync(MongoConnection mongo, CancellationToken cancellation)
+    {
+        var config = mongo.Settings.Config;
+        var writes = config.String(TimeSeries.TimeField).Length > 0;
+
+        // Transforms may change the topics' names.
+        foreach (var topic in config.List("transforms") is [] ? config.List("topics") : [])
+            writes |= await new TimeSeries(mongo).KindOfAsync(mongo.Settings.CollectionOf(topic), cancellation)
+                == "timeseries";
+        return writes;
     }
 
     private static Finding Hint(string name, string problem, string cure) =>

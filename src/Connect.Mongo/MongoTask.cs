@@ -26,6 +26,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         [2, 14, 28, 40, 52, 53, 55, 56, 57, 66, 121, 171, 11000, 16755, 17262, .. TooLarge];
 
     private readonly MongoSettings _settings = mongo.Settings;
+    private readonly TimeSeries _series = new(mongo);
     private readonly IMongoCollection<BsonDocument> _offsets =
         mongo.Collection(context.Config.String("offsets.collection"));
 
@@ -68,8 +69,10 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         {
             foreach (var topic in records.GroupBy(record => record.Topic))
             {
-                var collection = mongo.Collection(_settings.CollectionOf(topic.Key));
-                await (_settings.Events == MongoEvents.None ? WriteAsync(collection, topic, cancellation)
+                var name = _settings.CollectionOf(topic.Key);
+                var collection = mongo.Collection(name);
+                await (await _series.OpenAsync(name, cancellation) ? _series.InsertAsync(name, topic, cancellation)
+                    : _settings.Events == MongoEvents.None ? WriteAsync(collection, topic, cancellation)
                     : CopyAsync(collection, topic, cancellation));
             }
         }, cancellation);

@@ -47,6 +47,19 @@ public sealed class MongoTests
             await Assert.ThrowsAsync<SinkUnavailableException>(() => WriteAsync(first, records));
         Assert.Equal([1, 2], (await ReadAsync(log)).Select(document => document["n"].ToInt32()).Order());
 
+        await using var series = Rig("BsonOidStrategy", "timeseries.timefield=at", "timeseries.metafield=sensor",
+            "timeseries.timefield.auto.convert=true");
+        Assert.Contains("time_series", await series.FindingsAsync());
+        await WriteAsync(await series.OpenAsync(), series.Record(null, """{"at":1000,"sensor":"a"}"""),
+            series.Record(null, """{"at":"1970-01-01T01:00:02+01:00"}"""));
+        await using var existing = Rig("BsonOidStrategy", $"collection={series.Topic}");
+        Assert.Contains("time_series", await existing.FindingsAsync());
+        var appender = await existing.OpenAsync();
+        await WriteAsync(appender, existing.Record(null, """ "{\"at\":{\"$date\":3000}}" """));
+        await Assert.ThrowsAsync<SinkRecordException>(() => WriteAsync(appender, existing.Record(null, "{}")));
+        Assert.Equal([1000, 2000, 3000],
+            (await ReadAsync(series)).Select(document => document["at"].AsBsonDateTime.MillisecondsSinceEpoch).Order());
+
         StoreRig Rig(string strategy, params string[] more) => new(new MongoSink(MongoFlavor.MongoDb), mongo.Properties,
             [$"{MongoProperties.Handler}=", $"document.id.strategy={MongoProperties.Ids}{strategy}", .. more]);
 
