@@ -20,7 +20,10 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
 
     public bool IsFamily(string key) => flavor != JdbcFlavor.Debezium && JdbcProperties.IsDriverParameter(key);
 
-    public string? WhyIgnored(string key) => JdbcProperties.WhyIgnored(key);
+    public OriginalProperties Original => JdbcOriginals.All;
+
+    public IReadOnlyDictionary<string, string> Translate(
+        IReadOnlyDictionary<string, string> given, ConfigReport report) => JdbcOriginals.Translate(given, report);
 
     public void Check(ConnectorConfig config, ConfigReport report) => new JdbcSettings(config, flavor).Check(report);
 

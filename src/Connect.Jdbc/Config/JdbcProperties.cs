@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Connect.S3;
 using Millrace.Protocol.Config;
 
@@ -16,11 +17,12 @@ public enum JdbcFlavor
 /// <summary>The properties of the relational sink.</summary>
 internal static class JdbcProperties
 {
+    public const string Passthrough = SinkNaming + "PassthroughCollectionNamingStrategy";
     private const string Naming = "io.debezium.connector.jdbc.naming.";
     private const string SinkNaming = "io.debezium.sink.naming.";
 
-    private static readonly ConfigRule Zone = new("must be a time zone such as UTC or Europe/Paris",
-        text => text == "UTC" || TimeZoneInfo.TryFindSystemTimeZoneById(text, out _));
+    private static readonly ConfigRule Zone = new("must be a time zone such as UTC, Europe/Paris or +08:00",
+        text => JavaZones.Find(text) is not null);
 
     private static readonly ConfigRule Role = new("must be default or a role's ARN", text => text == "default"
         || (text.StartsWith("arn:", StringComparison.Ordinal)
@@ -63,7 +65,7 @@ internal static class JdbcProperties
         new("primary.key.fields", ConfigType.List, "",
             "The fields that form the primary key, or the column for a key that is not a struct."),
         new("schema.evolution", ConfigType.String, "none", "With basic, missing tables and columns are created.",
-            ConfigRule.Among("none", "basic")),
+            ConfigRule.Among("none", "validate-only", "basic")),
         new("collection.name.format", ConfigType.String, "${topic}", "The table's name. ${topic} is the topic with "
             + "underscores for its dots, and ${source.FIELD} a field of the event's source.")
         { Aliases = ["table.name.format"] },
@@ -73,12 +75,13 @@ internal static class JdbcProperties
         new("use.time.zone", ConfigType.String, "UTC", "The zone in which an instant is written to a column that "
             + "has no zone.", Zone) { Aliases = ["database.time_zone"] },
         new("collection.naming.strategy", ConfigType.String, SinkNaming + "DefaultCollectionNamingStrategy",
-            "Debezium's default or custom strategy for table names.", ConfigRule.Among(
-                SinkNaming + "DefaultCollectionNamingStrategy", Naming + "DefaultTableNamingStrategy",
+            "With the passthrough strategy, a topic's dots separate schema and table.", ConfigRule.Among(
+                SinkNaming + "DefaultCollectionNamingStrategy", Passthrough, Naming + "DefaultTableNamingStrategy",
                 Naming + "CustomCollectionNamingStrategy")) { Aliases = ["table.naming.strategy"] },
         new("column.naming.strategy", ConfigType.String, Naming + "DefaultColumnNamingStrategy",
             "Debezium's default or custom strategy for column names.",
-            ConfigRule.Among(Naming + "DefaultColumnNamingStrategy", Naming + "CustomColumnNamingStrategy")),
+            ConfigRule.Among(Naming + "DefaultColumnNamingStrategy", SinkNaming + "DefaultColumnNamingStrategy",
+                Naming + "CustomColumnNamingStrategy")),
         new("collection.naming.style", ConfigType.String, "default", "The case of table names.", Style),
         new("collection.naming.prefix", ConfigType.String, "", "Text before each table's name."),
         new("collection.naming.suffix", ConfigType.String, "", "Text after each table's name."),
@@ -121,33 +124,7 @@ internal static class JdbcProperties
         _ => [.. Redshift, .. Confluent, .. Shared],
     };
 
-    public static string? WhyIgnored(string key) => key switch
-    {
-        "connection.provider" => "each task has one connection",
-        _ when key.StartsWith("connection.pool.", StringComparison.Ordinal) => "each task has one connection",
-        _ when key.StartsWith("hibernate.", StringComparison.Ordinal) => "Hibernate is not used",
-        "flush.max.retries" or "flush.retry.delay.ms" or "connection.restart.on.errors" or "max.retries"
-            or "retry.backoff.ms" or "connection.attempts" or "connection.backoff.ms" =>
-            "errors.retry.* decide about retries",
-        "use.reduction.buffer" => "upserts are always reduced to the last change of each key",
-        "dialect.name" or "database.type" => "connection.url decides",
-        "dialect.postgres.postgis.schema" => "PostGIS is found in any schema",
-        "dialect.postgres.unnest.insert.enabled" => "rows are always written in bulk",
-        "table.types" => "tables, partitioned tables and views can all be written",
-        "mssql.use.merge.holdlock" => "MERGE always has HOLDLOCK",
-        "trim.sensitive.log" => "statements are never logged",
-        "auto.create" or "auto.evolve" => "with Debezium's class, schema.evolution=basic creates tables and columns",
-        "pk.mode" => "Debezium's class takes primary.key.mode",
-        "pk.fields" => "Debezium's class takes primary.key.fields",
-        "schema.evolution" => "Confluent's class takes auto.create and auto.evolve",
-        "primary.key.mode" => "Confluent's class takes pk.mode",
-        "primary.key.fields" => "Confluent's class takes pk.fields",
-        "date.timezone" => "dates have no zone",
-        _ => null,
-    };
-
     /// <summary>Confluent passes connection.NAME to the driver, as if it were a parameter of the URL.</summary>
     public static bool IsDriverParameter(string key) => key.StartsWith("connection.", StringComparison.Ordinal)
-        && key is not ("connection.url" or "connection.user" or "connection.username" or "connection.password")
-        && WhyIgnored(key) is null;
+        && key is not ("connection.url" or "connection.user" or "connection.username" or "connection.password");
 }

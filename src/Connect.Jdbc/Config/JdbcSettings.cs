@@ -51,8 +51,7 @@ internal sealed class JdbcSettings
             && (_isDebezium ? config.Bool("quote.identifiers") : config.String("quote.sql.identifiers") == "always");
         Included = config.List(Named("field.include.list", "fields.whitelist"));
         Excluded = _isDebezium ? config.List("field.exclude.list") : [];
-        Zone = config.String(Named("use.time.zone", "db.timezone")) is var zone and not "UTC"
-            ? TimeZoneInfo.FindSystemTimeZoneById(zone) : TimeZoneInfo.Utc;
+        Zone = JavaZones.Find(config.String(Named("use.time.zone", "db.timezone")))!;
         Names = new Naming(config, _isDebezium);
         Staging = config.String("s3.bucket.name").Length > 0 ? S3Settings.Of(config) : null;
     }
@@ -110,7 +109,8 @@ internal sealed class JdbcSettings
 
     /// <summary>The topics that reach the sink under their own names, as far as the configuration tells.</summary>
     public IReadOnlyList<string> KnownTopics =>
-        _config.Family("transforms.").Any(p => p.Value.EndsWith("Router", StringComparison.Ordinal)) ? []
+        _config.Family("transforms.").Any(p => p.Value.EndsWith("Router", StringComparison.Ordinal)
+            || p.Value.Split('$')[0].Split('.')[^1] is "ExtractTopic" or "CollectionNameTransformation") ? []
             : _config.List("topics");
 
     private IReadOnlyList<string> Included { get; }

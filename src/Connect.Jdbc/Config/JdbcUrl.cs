@@ -60,7 +60,7 @@ internal sealed partial class JdbcUrl
                     + "the password have properties of their own");
             url.Servers.Add((address.Host, address.Port));
         }
-        return url.Database.Length > 0 || url.Product == Product.SqlServer ? url
+        return url.Database.Length > 0 || url.Product is Product.SqlServer or Product.Postgres ? url
             : throw new ConfigException(Property, null, "must name a database, as in //host:port/database");
     }
 

@@ -20,6 +20,7 @@ internal sealed partial class Naming
     private const string Source = "source.";
     private readonly ConnectorConfig _config;
     private readonly bool _isDebezium;
+    private readonly bool _keepsDots;
     private readonly string _format;
     private readonly string[] _parts;
 
@@ -27,6 +28,7 @@ internal sealed partial class Naming
     public Naming(ConnectorConfig config, bool isDebezium)
     {
         (_config, _isDebezium) = (config, isDebezium);
+        _keepsDots = !isDebezium || config.String("collection.naming.strategy") == JdbcProperties.Passthrough;
         var property = isDebezium ? "collection.name.format" : "table.name.format";
         _format = config.String(property);
         _parts = DotOutsidePlaceholder().Split(_format);
@@ -56,7 +58,7 @@ internal sealed partial class Naming
     public TableName Given(string topic, Struct? source)
     {
         // Confluent's connector reads the dots of a topic as separators too. Those of other values are always data.
-        var parts = _isDebezium ? _parts
+        var parts = !_keepsDots ? _parts
             : DotOutsidePlaceholder().Split(_format.Replace("${topic}", topic, StringComparison.Ordinal));
         return TableName.Of([.. parts.Select(part => Placeholder().Replace(part, match =>
             match.Groups[1].Value is var field && field == "topic" ? topic

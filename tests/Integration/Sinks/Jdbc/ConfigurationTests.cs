@@ -74,12 +74,25 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
+    public void TakesTheOriginalsOtherValues()
+    {
+        var settings = new JdbcSettings(Validate(JdbcFlavor.Debezium, "connection.url=jdbc:postgresql://db:5432/",
+            "schema.evolution=validate-only", "use.time.zone=GMT+8", "batch.size=0"), JdbcFlavor.Debezium);
+
+        Assert.False(settings.CreatesTables);
+        Assert.Equal(TimeSpan.FromHours(8), settings.Zone.BaseUtcOffset);
+        Assert.Null(new NpgsqlConnectionStringBuilder(settings.Driver.ConnectionString).Database);
+    }
+
+    [Fact]
     public void EachFlavorNamesTablesAsItsOriginal()
     {
         Assert.Equal(new TableName(null, "a_public_t"), NameOf(JdbcFlavor.Debezium, Postgres));
         Assert.Equal(new TableName("s", "x_a_public_t"),
             NameOf(JdbcFlavor.Debezium, Postgres, "table.name.format=s.x_${topic}"));
         Assert.Equal(new TableName("public", "t"), NameOf(JdbcFlavor.Confluent, Postgres));
+        Assert.Equal(new TableName("public", "t"),
+            NameOf(JdbcFlavor.Debezium, Postgres, $"collection.naming.strategy={JdbcProperties.Passthrough}"));
 
         static TableName NameOf(JdbcFlavor flavor, params string[] properties) =>
             new JdbcSettings(Validate(flavor, properties), flavor).Names.Table("a.public.t", null);
