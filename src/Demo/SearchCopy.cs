@@ -19,6 +19,7 @@ internal sealed class SearchCopy(string installation, string directory, Guard gu
 
     protected override string Properties => $"""
         connector.class=io.aiven.kafka.connect.opensearch.OpensearchSinkConnector
+        behavior.on.null.values=delete
         connection.url={Url}
         """;
 

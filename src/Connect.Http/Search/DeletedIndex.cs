@@ -18,11 +18,15 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
 {
     private const string OriginField = "origin";
 
-    private static readonly object Definition = new
-    {
-        settings = new { number_of_shards = 1, auto_expand_replicas = "0-1", hidden = true },
-        mappings = new { enabled = false },
-    };
+    /// <summary>A cluster in three zones may require three copies, and a serverless one takes no such settings.
+    /// </summary>
+    private static readonly object[] Settings =
+    [
+        new { number_of_shards = 1, auto_expand_replicas = "0-1", hidden = true },
+        new { number_of_shards = 1, auto_expand_replicas = "0-2", hidden = true },
+        new { number_of_shards = 1, hidden = true },
+        new { },
+    ];
 
     private bool _exists;
 
@@ -85,9 +89,19 @@ internal sealed class DeletedIndex(SearchClient client, string name, string uuid
 
     private async Task EnsureAsync(CancellationToken cancellation)
     {
-        if (!_exists)
-            await client.EnsureAsync(name, Definition, cancellation);
-        _exists = true;
+        for (var attempt = 0; !_exists; attempt++)
+        {
+            try
+            {
+                var definition = new { settings = Settings[attempt], mappings = new { enabled = false } };
+                await client.EnsureAsync(name, definition, cancellation);
+                _exists = true;
+            }
+            catch (ConnectorException) when (attempt < Settings.Length - 1)
+            {
+                // If the refusal has another cause, the last attempt reports it.
+            }
+        }
     }
 
     private string OriginId(string topic) => $"{uuid}+{topic}+origin";

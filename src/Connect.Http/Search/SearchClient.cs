@@ -5,6 +5,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Io.Certificates;
@@ -20,6 +21,7 @@ internal sealed class SearchClient : IDisposable
 {
     private const int MaxResponseBytes = 512 << 20;
     private readonly HttpClient _http;
+    private bool _refusesVectorOption;
 
     /// <summary>Takes a random node, so that a task that starts again after a failure gets to another.</summary>
     public SearchClient(SearchSettings settings)
@@ -49,7 +51,8 @@ internal sealed class SearchClient : IDisposable
     public static Exception Failure(int status, JsonElement holder)
     {
         var problem = $"the search server responded with {status}: {ReasonOf(holder)}";
-        return status is 408 or 429 or >= 500 || TypeOf(holder) == "index_closed_exception"
+        return status is 408 or 429 or >= 500
+            || TypeOf(holder) is "index_closed_exception" or "cluster_block_exception"
             ? new SinkUnavailableException(problem)
             : new ConnectorException(problem, status is 401 or 403
                 ? "check the login, and its privileges on the topics' indices and on deleted.index"
@@ -72,14 +75,14 @@ internal sealed class SearchClient : IDisposable
         null, cancellation);
 
     /// <summary>Reads documents in real time, without a refresh. An absent one is null.</summary>
+    /// <param name="withVectors">Whether _source must have vectors, which Elasticsearch omits since 9.2.</param>
     public async Task<List<StoredDocument?>> GetAsync(
-        string index, IEnumerable<string> ids, CancellationToken cancellation)
+        string index, IEnumerable<string> ids, CancellationToken cancellation, bool withVectors = false)
     {
         var found = new List<StoredDocument?>();
         foreach (var chunk in ids.Chunk(1000))
         {
-            var response = await SendAsync(
-                HttpMethod.Post, $"{Uri.EscapeDataString(index)}/_mget", new { ids = chunk }, cancellation);
+            var response = await MultiGetAsync(index, chunk, withVectors, cancellation);
             found.AddRange(response.GetProperty("docs").EnumerateArray().Select(document => TypeOf(document) switch
             {
                 null when document.GetProperty("found").GetBoolean() => new StoredDocument(
@@ -90,6 +93,15 @@ internal sealed class SearchClient : IDisposable
             }));
         }
         return found;
+    }
+
+    /// <summary>The mapping of an index, or of an alias's first; empty if the user may not read it.</summary>
+    public async Task<JsonNode> MappingAsync(string index, CancellationToken cancellation)
+    {
+        var response = await SendAsync(
+            HttpMethod.Get, $"{Uri.EscapeDataString(index)}/_mapping", null, cancellation, "security_exception");
+        return TypeOf(response) is null && JsonObject.Create(response)!.FirstOrDefault().Value?["mappings"] is { } found
+            ? found : new JsonObject();
     }
 
     /// <summary>The UUIDs of the indices that a name or alias stands for.</summary>
@@ -143,6 +155,21 @@ internal sealed class SearchClient : IDisposable
         }
 
         TlsSetting Setting(string name) => config.Tls(SearchProperties.Tls + name);
+    }
+
+    private async Task<JsonElement> MultiGetAsync(
+        string index, string[] ids, bool withVectors, CancellationToken cancellation)
+    {
+        var path = $"{Uri.EscapeDataString(index)}/_mget";
+        if (withVectors && !_refusesVectorOption)
+        {
+            var response = await SendAsync(HttpMethod.Post, $"{path}?_source_exclude_vectors=false", new { ids },
+                cancellation, "illegal_argument_exception");
+            if (TypeOf(response) is null)
+                return response;
+            _refusesVectorOption = true;
+        }
+        return await SendAsync(HttpMethod.Post, path, new { ids }, cancellation);
     }
 
     private async Task<JsonElement> SendAsync(HttpMethod method, string path, ReadOnlyMemory<byte> body, string type,

@@ -12,10 +12,17 @@ internal sealed class SearchReader(SearchSettings settings) : ISinkReader
     public Value KeyOf(SinkRecord record) => settings.Skips(record) ? default : Value.Of(settings.IdOf(record));
 
     public async Task<IReadOnlyList<IReadOnlyDictionary<string, StoredValue>?>> ReadAsync(
-        IReadOnlyList<SinkRecord> records, CancellationToken cancellation) =>
-        (await _client.GetAsync(settings.IndexOf(records[0].Topic), records.Select(settings.IdOf), cancellation))
-            .ConvertAll(stored => stored is null ? null
-                : stored.Members?.ToDictionary(member => member.Key, member => StoredValue.Of(member.Value)) ?? []);
+        IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    {
+        var ids = records.Select(settings.IdOf).ToList();
+        var found = await _client.GetAsync(settings.IndexOf(records[0].Topic), ids, cancellation, withVectors: true);
+        return
+        [
+            .. found.Zip(ids, (stored, id) => stored is null ? null : (stored.Members ?? [])
+                .Append(new(DocumentShape.IdField, Value.Of(id)))
+                .ToDictionary(member => member.Key, member => StoredValue.Of(member.Value))),
+        ];
+    }
 
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation)
     {

@@ -5,11 +5,14 @@ using Millrace.Protocol.Config;
 namespace Millrace.Connect.Http.Search;
 
 /// <summary>The sink for OpenSearch and Elasticsearch.</summary>
-public sealed class SearchSink : ISink
+public sealed class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : ISink
 {
-    public IEnumerable<ConfigDefinition> Properties => SearchProperties.All;
+    public IEnumerable<ConfigDefinition> Properties => SearchProperties.Of(flavor);
 
-    public string? WhyIgnored(string key) => SearchProperties.WhyIgnored(key);
+    public OriginalProperties Original => SearchOriginals.All;
+
+    public IReadOnlyDictionary<string, string> Translate(
+        IReadOnlyDictionary<string, string> given, ConfigReport report) => SearchOriginals.Translate(given, report);
 
     public void Check(ConnectorConfig config, ConfigReport report) => _ = new SearchSettings(config);
 
@@ -29,6 +32,10 @@ public sealed class SearchSink : ISink
         using var client = new SearchClient(settings);
         var findings = new List<Finding>();
         await client.GetAsync(config.String("deleted.index"), ["preflight"], cancellation);
+        if (flavor == SearchFlavor.Aiven && IsKeyed(config) && !config.Given.ContainsKey(SearchProperties.Tombstones))
+            findings.Add(new Finding("tombstones_ignored", "a tombstone leaves its document in the index, as with "
+                + "Aiven's connector", $"set {SearchProperties.Tombstones} to delete, or to ignore if that is intended")
+            { Severity = Severity.Hint });
 
         // Transforms may change the topics' names.
         foreach (var index in config.List("transforms") is [] ? config.List("topics").Select(settings.IndexOf) : [])
@@ -40,6 +47,11 @@ public sealed class SearchSink : ISink
                 { Severity = Severity.Hint });
             else if (count > 1 && IsKeyed(config))
                 findings.Add(AliasFinding(index, count));
+            if (count > 0 && IsKeyed(config) && await new SourceFilter(client, index).IsSetAsync(cancellation))
+                findings.Add(new Finding("source_excludes_fields", $"index {index} leaves fields out of _source, so an "
+                    + "update that lacks one of them is refused, or with write.method=upsert removes it",
+                    "keep all fields in _source, or set REPLICA IDENTITY FULL on the table")
+                { Severity = Severity.Hint });
         }
         return findings;
     }

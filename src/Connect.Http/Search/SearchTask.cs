@@ -16,6 +16,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
     private readonly Dictionary<string, IndexMapping> _mappings = [];
     private readonly HashSet<(string Index, string Topic)> _checked = [];
     private readonly Dictionary<string, long> _aliasCheckedAt = [];
+    private readonly Dictionary<string, DocumentShape> _shapes = [];
     private readonly BulkRequest _bulk = new(client);
     private readonly int _bulkBytes = settings.Config.Int("bulk.size.bytes");
 
@@ -54,6 +55,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
             var uuid = await client.EnsureAsync(index, null, cancellation);
             _indices[index] = known = (new DeletedIndex(client, settings.Config.String("deleted.index"), uuid), topic);
             _mappings[index] = new IndexMapping(client, index, context);
+            _shapes[index] = new DocumentShape(client, index);
         }
         if (settings.HasKeys(topic))
             await CheckAliasAsync(index, cancellation);
@@ -137,10 +139,19 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
             _bulk.Conflicts.Add((change.Record, version));
         }
         upserts.RemoveAll(change => outdated.Contains(change.Id));
+        _shapes[index].BeginBatch();
+        for (var i = 0; i < upserts.Count; i++)
+            upserts[i] = await _shapes[index].AdaptAsync(upserts[i], cancellation);
         foreach (var (record, _) in upserts.Where(change => settings.MapsSchemas(change.Record.Topic)))
             await _mappings[index].PrepareAsync(record, cancellation);
         await deleted.MarkAsync(deletes, cancellation);
         var stored = await ReadStoredAsync(index, upserts, cancellation);
+        var filter = new SourceFilter(client, index);
+        foreach (var (record, id) in upserts)
+        {
+            if (stored.TryGetValue(id, out var members) && settings.HasKeys(record.Topic))
+                await filter.CheckAsync(record, members, cancellation);
+        }
         var merges = settings.Merges;
         foreach (var (record, id) in deletes.Concat(upserts))
         {
@@ -168,7 +179,8 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
     {
         var ids = (settings.Merges ? upserts : upserts.FindAll(change => Documents.IsPartial(change.Record)))
             .ConvertAll(change => change.Id);
-        return ids.Zip(await client.GetAsync(index, ids, cancellation)).Where(pair => pair.Second is not null)
+        return ids.Zip(await client.GetAsync(index, ids, cancellation, withVectors: true))
+            .Where(pair => pair.Second is not null)
             .ToDictionary(pair => pair.First, pair => pair.Second!.Members ?? throw new ConnectorException(
                 $"index {index} keeps no _source, so its documents cannot be changed in part",
                 "enable _source, or use write.method=insert and REPLICA IDENTITY FULL"));

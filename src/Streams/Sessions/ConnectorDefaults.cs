@@ -32,6 +32,10 @@ internal static class ConnectorDefaults
         Relation input, Dictionary<string, string> given, Action<string> notice)
     {
         var defaults = new Dictionary<string, string> { ["topics"] = input.Topic! };
+
+        // A relation's deletes are tombstones, which Aiven's class would ignore.
+        if (given.GetValueOrDefault("connector.class", "").Contains("opensearch", StringComparison.OrdinalIgnoreCase))
+            defaults["behavior.on.null.values"] = "delete";
         var isPlainJson = input is { Encoding: Encoding.Json, IsDebezium: false, EmbedsSchemas: false };
         var types = isPlainJson && input.Plan is not null ? SinkTypes.Of(input, given) : null;
         if (types is not null && given.ContainsKey("transforms"))

@@ -23,7 +23,7 @@ internal sealed class SearchTarget : StoreTarget
         export OPENSEARCH_JAVA_OPTS='-Xms512m -Xmx512m -XX:TieredStopAtLevel=1'
         cd "$data"; exec $as "$home/bin/opensearch" -Ediscovery.type=single-node -Enetwork.host=127.0.0.1 \
           -Ehttp.port="$3" -Etransport.port="$4" -Epath.data="$data/data" -Epath.logs="$data/logs" \
-          -Ecluster.routing.allocation.disk.threshold_enabled=false
+          -Ecluster.routing.allocation.disk.threshold_enabled=false -Enode.attr.zone=a
         """;
 
     private static readonly HttpClient Http = new();
