@@ -21,9 +21,15 @@ public sealed class PubSubSink : ISink
                 && Uri.TryCreate($"https://{text}", UriKind.Absolute, out var url)
                 && url is { UserInfo: "", PathAndQuery: "/", Fragment: "" })),
         new("cps.useEmulator", ConfigType.Boolean, "false", "Connects without TLS and credentials, to an emulator"),
-        new("gcp.credentials.file.path", ConfigType.String, "", "File with a service account's key"),
+        new("gcp.credentials.file.path", ConfigType.String, "", "File with a service account's key")
+        {
+            Aliases = ["gcp.sa.credentials.file.path"],
+        },
         new("gcp.credentials.json", ConfigType.Password, "",
-            "A service account's key; without one, Application Default Credentials are used"),
+            "A service account's key; without one, Application Default Credentials are used")
+        {
+            Aliases = ["gcp.sa.credentials.json"],
+        },
         new("messageBodyName", ConfigType.String, "cps_message_body",
             "Field of a flat struct or map that becomes the data; the other fields become attributes"),
         new("request.body.format", ConfigType.String, "string",
@@ -40,14 +46,11 @@ public sealed class PubSubSink : ISink
         new("enableCompression", ConfigType.Boolean, "false", "Compresses requests with gzip"),
     ];
 
-    public string? WhyIgnored(string key) => key switch
-    {
-        "delayThresholdMs" => "a request never waits for more records",
-        "maxOutstandingRequestBytes" or "maxOutstandingMessages" => "batch.size bounds what is outstanding",
-        "maxTotalTimeoutMs" => "see errors.retry.timeout",
-        "maxShutdownTimeoutMs" or "compressionBytesThreshold" => "it is not needed here",
-        _ => null,
-    };
+    public OriginalProperties Original { get; } = OriginalProperties.None
+        .Harmless("a request never waits for more records", "delayThresholdMs")
+        .Harmless("batch.size bounds what is outstanding", "maxOutstandingRequestBytes", "maxOutstandingMessages")
+        .Harmless("see errors.retry.timeout", "maxTotalTimeoutMs")
+        .Harmless("it is not needed here", "maxShutdownTimeoutMs", "compressionBytesThreshold");
 
     public void Check(ConnectorConfig config, ConfigReport report) => PubSubLogin.Check(config, report);
 

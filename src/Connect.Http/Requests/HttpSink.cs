@@ -12,15 +12,12 @@ public sealed class HttpSink : ISink
 
     public IEnumerable<ConfigDefinition> Properties => [.. Request(), .. Body(), .. Login(), .. Connection()];
 
-    public string? WhyIgnored(string key) => key switch
-    {
-        "max.retries" or "retry.backoff.ms" => "see errors.max.retries and errors.retry.delay.initial.ms",
-        "behavior.on.error" or "report.errors.as" => "see errors.tolerance and errors.deadletterqueue.topic.name",
-        "ssl.enabled" or "https.ssl.protocol" or "https.ssl.keystore.type" or "https.ssl.truststore.type" =>
-            "it is not needed here",
-        _ when key.StartsWith("reporter.", StringComparison.Ordinal) => "responses are not written to a topic",
-        _ => null,
-    };
+    public OriginalProperties Original { get; } = OriginalProperties.None
+        .Harmless("see errors.max.retries and errors.retry.delay.initial.ms", "max.retries", "retry.backoff.ms")
+        .Harmless("see errors.tolerance and errors.deadletterqueue.topic.name", "behavior.on.error", "report.errors.as")
+        .Harmless("it is not needed here",
+            "ssl.enabled", "https.ssl.protocol", "https.ssl.keystore.type", "https.ssl.truststore.type")
+        .Harmless("responses are not written to a topic", "reporter.*");
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {

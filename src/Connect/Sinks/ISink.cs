@@ -24,9 +24,6 @@ public interface ISink
     /// <summary>The original connector's properties that the sink does not implement.</summary>
     OriginalProperties Original => OriginalProperties.None;
 
-    /// <summary>Why a property of the original connector has no effect here; null for any other key.</summary>
-    string? WhyIgnored(string key) => null;
-
     /// <summary>Checks combinations of valid properties, without any connection. It may also throw.</summary>
     void Check(ConnectorConfig config, ConfigReport report)
     {

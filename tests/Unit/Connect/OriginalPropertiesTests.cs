@@ -63,6 +63,18 @@ public sealed class OriginalPropertiesTests
         Assert.False(report.HasProblems);
     }
 
+    [Fact]
+    public void AnEmptyDefaultDoesNotHideAnotherNameOfTheProperty() => Assert.Equal("orders:shop", Plugins.All.Validate(
+        new Dictionary<string, string>
+        {
+            ["name"] = "sink",
+            ["connector.class"] = "ElasticsearchSink",
+            ["topics"] = "orders",
+            ["connection.url"] = "http://search",
+            ["topic.index.map"] = "orders:shop",
+            ["topic.to.external.resource.mapping"] = "",
+        }).String("topic.index.map"));
+
     private static IEnumerable<string[]> Pairs(IEnumerable<string> lines) =>
         lines.Where(line => line is [not '#', ..]).Select(line => line.Split('=', 2));
 

@@ -72,6 +72,8 @@ internal static class SinkConfig
         if ((Named(known, key) ?? Named(SinkProperties.Client, overridden)) is { } property)
         {
             var value = PropertyChecks.Checked(property, text);
+            if (value.Length == 0 && property.Aliases.Append(property.Name).Any(IsSet))
+                return;
             if (known.Exists(other => ReferenceEquals(other, property)))
                 values[property.Name] = value;
             if (SinkProperties.Client.Any(other => ReferenceEquals(other, property)))
@@ -86,13 +88,13 @@ internal static class SinkConfig
         else if (sink.IsFamily(key) || key.Split('.', 3)
             is ["transforms" or "predicates", _, _] or ["key" or "value" or "header", "converter", _])
             values[key] = text;
-        else if (sink.WhyIgnored(key) is { } reason)
-            report.Warn(key, reason);
         else if (KafkaProperties.IsNeedless(overridden ?? key)
             || (overridden is not null && !KafkaProperties.IsAboutSecurity(overridden)))
             report.Warn(key, "it is for Kafka's Java client");
         else
             report.Add(key, null, Spelling.Unknown(key, known.Select(other => other.Name)));
+
+        bool IsSet(string name) => properties.GetValueOrDefault(name, "").Trim().Length > 0;
     }
 
     private static ConfigDefinition? Named(IReadOnlyList<ConfigDefinition> known, string? key) =>
