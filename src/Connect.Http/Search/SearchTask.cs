@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.Search;
