@@ -2,10 +2,12 @@ using System.Diagnostics;
 using System.Globalization;
 using Millrace.Simulation;
 using Millrace.Simulation.Cluster;
+using Millrace.Simulation.Machine;
 using Xunit.Runner.InProc.SystemConsole;
 
 // Millrace.Simulation sim [--cluster] SEED | sim [--cluster] --seeds N [--from S]: replays one seed with its trace, or
 // runs many. sim --scale BROKERS PARTITIONS measures failovers in a large cluster.
+// sim [--cluster] --find BUG VIOLATION FROM searches a seed for PlantedBugTests, when a change has moved the schedules.
 // Anything else goes to the test runner.
 if (args is not ["sim", .. var rest])
     return await ConsoleRunner.Run(args);
@@ -21,6 +23,15 @@ var isCluster = rest is ["--cluster", ..];
 rest = isCluster ? rest[1..] : rest;
 if (rest is [var one] && int.TryParse(one, CultureInfo.InvariantCulture, out var seed))
     return Seeds.Replay(new Seed(seed, isCluster), Console.Out.WriteLine) ? 0 : 1;
+if (rest is ["--find", var bug, var violation, var start])
+{
+    const int MaxSeeds = 1000;
+    var firstSeed = new Seed(int.Parse(start, CultureInfo.InvariantCulture), isCluster);
+    var found = Seeds.FirstToFind(Enum.Parse<PlantedBug>(bug), violation, firstSeed, MaxSeeds);
+    Console.WriteLine(found is null ? $"None of {MaxSeeds} seeds finds it." : $"seed {found.Value.Seed}");
+    return found is null ? 1 : 0;
+}
+
 if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureInfo.InvariantCulture, out var seeds))
 {
     var from = more is ["--from", var first] ? int.Parse(first, CultureInfo.InvariantCulture) : 1;
@@ -37,5 +48,6 @@ if (rest is ["--seeds", var count, .. var more] && int.TryParse(count, CultureIn
 }
 
 Console.Error.WriteLine(
-    "usage: sim [--cluster] SEED | sim [--cluster] --seeds N [--from S] | sim --scale BROKERS PARTITIONS");
+    "usage: sim [--cluster] SEED | sim [--cluster] --seeds N [--from S] | sim --scale BROKERS PARTITIONS"
+    + " | sim [--cluster] --find BUG VIOLATION FROM");
 return 2;
