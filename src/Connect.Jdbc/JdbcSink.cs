@@ -40,8 +40,6 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
 
     public bool KeepsAbsentFields => true;
 
-    public bool TakesUnchanged => true;
-
     public bool TakesVerbatim => true;
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)

@@ -3,7 +3,6 @@ using System.Text.Json;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
-using Millrace.Connect.Transforms;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using MongoDB.Bson;
@@ -56,7 +55,7 @@ internal sealed class CopyReader(MongoConnection mongo) : ISinkReader
         return Members(text, TypeHints.Read(Encoding.UTF8.GetBytes(ExtendedJson.TakeHints() ?? "")));
     }
 
-    private static JsonElement.ObjectEnumerator Updated(SinkRecord record) => DocumentValues
+    private static JsonElement.ObjectEnumerator Updated(SinkRecord record) => DocumentText
         .Parse(record.Value.Struct?.Child("updateDescription")?["updatedFields"].Text ?? "{}").EnumerateObject();
 
     private static string? At(byte[] document, string path)
@@ -69,12 +68,12 @@ internal sealed class CopyReader(MongoConnection mongo) : ISinkReader
             holder = field.Type is BsonType.Document or BsonType.Array ? field.Value : default;
         }
         return field.Field.IsEmpty ? null : Compact(
-            DocumentValues.Parse(Encoding.UTF8.GetString(ExtendedJson.Of(field.Type, field.Value, JsonForm.Update))));
+            DocumentText.Parse(Encoding.UTF8.GetString(ExtendedJson.Of(field.Type, field.Value, JsonForm.Update))));
     }
 
     private static Dictionary<string, string?> Members(string text, Dictionary<int, string> hints)
     {
-        var fields = DocumentValues.Parse(text).EnumerateObject().ToList();
+        var fields = DocumentText.Parse(text).EnumerateObject().ToList();
         var members = fields.GroupBy(field => field.Name, field => field.Value)
             .ToDictionary(same => same.Key, string? (same) => string.Join(',', same.Select(Compact)));
 

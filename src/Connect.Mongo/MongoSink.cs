@@ -60,8 +60,6 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
         _ => false,
     };
 
-    public bool TakesUnchanged => true;
-
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var mongo = await MongoConnection.OpenAsync(new MongoSettings(config, flavor), cancellation);

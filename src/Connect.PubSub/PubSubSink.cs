@@ -58,8 +58,6 @@ public sealed class PubSubSink : ISink
 
     public bool IsKeyed(ConnectorConfig config) => false;
 
-    public bool TakesUnchanged => true;
-
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var topic = new PubSubTopic(config);

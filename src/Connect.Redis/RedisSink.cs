@@ -58,8 +58,6 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
     public bool IsTransient(Exception error) => error is RedisConnectionException
         || (error is RedisServerException && error.Message.Split(' ', '-').Intersect(TransientErrors).Any());
 
-    public bool TakesUnchanged => true;
-
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var redis = await RedisConnection.OpenAsync(new RedisSettings(config), cancellation);

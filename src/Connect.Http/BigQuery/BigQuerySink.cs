@@ -19,8 +19,6 @@ public sealed class BigQuerySink : ISink
     /// <summary>The key names the host that issues tokens. That one is checked when it is connected to.</summary>
     public IEnumerable<string> Hosts(ConnectorConfig config) => [new Uri(config.String("bigquery.endpoint")).IdnHost];
 
-    public bool TakesUnchanged => true;
-
     public bool IsKeyed(ConnectorConfig config) => config.Bool("upsertEnabled");
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)

@@ -46,8 +46,6 @@ public sealed class HttpSink : ISink
 
     public bool IsKeyed(ConnectorConfig config) => false;
 
-    public bool TakesUnchanged => true;
-
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var api = new HttpApi(config);

@@ -24,8 +24,6 @@ public sealed class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : I
 
     public bool DeletesFlaggedRows(ConnectorConfig config) => false;
 
-    public bool TakesUnchanged => true;
-
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         var settings = new SearchSettings(config);

@@ -42,8 +42,6 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
     public IEnumerable<string> Hosts(ConnectorConfig config) => new SnowflakeSettings(config) is var settings
         && settings.UsesOAuth ? [settings.Url.IdnHost, settings.TokenUrl.IdnHost] : [settings.Url.IdnHost];
 
-    public bool TakesUnchanged => true;
-
     public bool IsKeyed(ConnectorConfig config) => false;
 
     public bool UsesVersions(ConnectorConfig config) => true;

@@ -117,8 +117,6 @@ public sealed class IcebergSink : ISink
     public IEnumerable<string> Hosts(ConnectorConfig config) =>
         Urls.Select(config.String).Where(url => url.Length > 0).Select(url => new Uri(url).IdnHost);
 
-    public bool TakesUnchanged => true;
-
     public bool IsKeyed(ConnectorConfig config) => config.Bool(Tables + ".upsert-mode-enabled");
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)

@@ -94,8 +94,6 @@ public abstract class ObjectSink(string compression) : ISink
 
     public abstract IEnumerable<string> Hosts(ConnectorConfig config);
 
-    public bool TakesUnchanged => true;
-
     public bool IsKeyed(ConnectorConfig config) => false;
 
     /// <summary>Partitioners also look for their fields in a key that is a struct.</summary>

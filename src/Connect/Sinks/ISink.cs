@@ -50,9 +50,6 @@ public interface ISink
     /// <summary>Whether an upsert leaves the target's fields that its row lacks as they are.</summary>
     bool KeepsAbsentFields => false;
 
-    /// <summary>Whether a sink that is not keyed gets unchanged fields marked, and not as placeholders.</summary>
-    bool TakesUnchanged => false;
-
     /// <summary>Whether the target can parse a source database's own text of a value.</summary>
     bool TakesVerbatim => false;
 

@@ -116,9 +116,6 @@ public sealed record SinkRecord
 
     public bool IsTombstone => Value.IsNull;
 
-    /// <summary>Whether a field stands for an unchanged TOAST value, so that the target must keep its own.</summary>
-    public bool IsUnavailable(Value field) => field.IsUnchanged;
-
     /// <summary>The value of <see cref="UnchangedColumn"/>: a JSON array of names as text, or null if there are none.
     /// </summary>
     /// <param name="includes">Selects the fields that the target gets; all by default.</param>

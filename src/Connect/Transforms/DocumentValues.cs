@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -11,11 +10,8 @@ namespace Millrace.Connect.Transforms;
 /// </summary>
 /// <param name="arraysAsStructs">Whether an array becomes a struct with the fields _0, _1 and so on.</param>
 /// <param name="adjust">Adjusts the name of a field.</param>
-internal sealed partial class DocumentValues(bool arraysAsStructs, Func<string, string> adjust)
+internal sealed class DocumentValues(bool arraysAsStructs, Func<string, string> adjust)
 {
-    /// <summary>Above the 200 levels that MongoDB can store.</summary>
-    private const int MaxDepth = 256;
-
     private static readonly Schema Text = Schema.String.AsOptional();
 
     /// <summary>The schema of null, which an array's other elements may replace. Compared by reference.</summary>
@@ -26,14 +22,6 @@ internal sealed partial class DocumentValues(bool arraysAsStructs, Func<string, 
     private static readonly Schema Pattern =
         Schema.Struct("io.debezium.mongodb.regex", null, new Field("regex", Text), new Field("options", Text))
             .AsOptional();
-
-    /// <summary>Parses the text of an event, in which NaN and the infinities are bare words.</summary>
-    /// <exception cref="JsonException">The text is not JSON.</exception>
-    public static JsonElement Parse(string json) => JsonElement.Parse(
-        !json.Contains("NaN", StringComparison.Ordinal) && !json.Contains("Infinity", StringComparison.Ordinal) ? json
-            : StringOrWord().Replace(json,
-                found => found.Value[0] == '"' ? found.Value : $$"""{"$numberDouble": "{{found.Value}}"}"""),
-        new JsonDocumentOptions { MaxDepth = MaxDepth });
 
     /// <exception cref="FormatException">An array has elements of different types, or two fields have one name.
     /// </exception>
@@ -162,9 +150,4 @@ internal sealed partial class DocumentValues(bool arraysAsStructs, Func<string, 
 
     private static (Schema, Value) PatternOf(JsonElement pattern, JsonElement options) =>
         (Pattern, Value.Of(new Struct(Pattern, [Value.Of(pattern.ToString()), Value.Of(options.ToString())])));
-
-    [GeneratedRegex("""
-        "(?>[^"\\]+|\\.)*"|NaN|-?Infinity
-        """)]
-    private static partial Regex StringOrWord();
 }

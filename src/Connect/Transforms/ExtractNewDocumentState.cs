@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -78,7 +79,7 @@ internal sealed class ExtractNewDocumentState : ITransform
         var update = envelope.Child("updateDescription");
         var setsWholeFields =
             update is not null && IsEmpty(update["removedFields"]) && IsEmpty(update["truncatedArrays"])
-            && DocumentValues.Parse(update["updatedFields"].Text ?? "{}").EnumerateObject().All(IsWhole);
+            && DocumentText.Parse(update["updatedFields"].Text ?? "{}").EnumerateObject().All(IsWhole);
         return [RecordHeader.Text(PartialRows.Header, setsWholeFields ? PartialRows.Fields : PartialRows.Paths)];
 
         static bool IsEmpty(Value paths) => paths.IsNull || paths.Items.Count == 0;
@@ -92,7 +93,7 @@ internal sealed class ExtractNewDocumentState : ITransform
     {
         var name = envelope.Schema.Name is { } full ? full[..Math.Max(0, full.LastIndexOf('.'))] : record.Topic;
         var whole = envelope[isDeleted ? "before" : "after"].Text;
-        var json = DocumentValues.Parse(whole ?? envelope.Child("updateDescription")?["updatedFields"].Text ?? "{}");
+        var json = DocumentText.Parse(whole ?? envelope.Child("updateDescription")?["updatedFields"].Text ?? "{}");
         if (_refusesIncrements && !isDeleted && whole?.Contains("$timestamp", StringComparison.Ordinal) != false)
             DocumentValues.RefuseIncrements(json);
         var members = MembersOf(_values.Of(json, name).Value.Struct
@@ -133,7 +134,7 @@ internal sealed class ExtractNewDocumentState : ITransform
         ?? [(field, value)];
 
     private static JsonElement? IdOf(ConnectRecord record) =>
-        record.Key.Struct?["id"] is { Kind: DataKind.String } id ? DocumentValues.Parse(id.Text!) : null;
+        record.Key.Struct?["id"] is { Kind: DataKind.String } id ? DocumentText.Parse(id.Text!) : null;
 
     private static IEnumerable<(Field Field, Value Value)> MembersOf(Struct row) => row.Schema.Fields!.Zip(row.Values);
 }

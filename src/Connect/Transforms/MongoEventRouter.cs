@@ -1,5 +1,6 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
@@ -28,7 +29,7 @@ internal sealed class MongoEventRouter(TransformOptions options) : ITransform
             return _router.Apply(record);
         var name = $"{record.Topic}.Value";
         var row = _events.StructOf(name,
-            [.. DocumentValues.Parse(envelope["after"].Text ?? "{}").EnumerateObject().Select(field =>
+            [.. DocumentText.Parse(envelope["after"].Text ?? "{}").EnumerateObject().Select(field =>
             {
                 var (schema, value) = field.Name == _payload && !_expands
                     && field.Value.ValueKind is JsonValueKind.Object or JsonValueKind.Array

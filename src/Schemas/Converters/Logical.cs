@@ -1,64 +1,16 @@
-using System.Numerics;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Schemas.Converters;
 
-/// <summary>What a named schema of Kafka Connect or Debezium means.</summary>
-public enum LogicalType
-{
-    None,
-    Decimal,
-    Date,
-    Time,
-
-    /// <summary>A date and time without a zone.</summary>
-    Timestamp,
-
-    /// <summary>An instant, as an ISO 8601 string with an offset.</summary>
-    ZonedTimestamp,
-
-    /// <summary>A time as a string with an offset.</summary>
-    ZonedTime,
-    Duration,
-    Uuid,
-
-    /// <summary>A string that holds a JSON document.</summary>
-    Json,
-}
-
 /// <summary>
-/// Reads the logical types of Kafka Connect and Debezium for sinks. A value that does not fit its schema throws
+/// Writes values as text or JSON by their logical types. A value that does not fit its schema throws
 /// <see cref="FormatException"/> or <see cref="OverflowException"/>.
 /// </summary>
 public static class Logical
 {
     private static readonly Schema Untyped = Schema.String;
-
-    public static LogicalType TypeOf(Schema? schema) => DataType.Of(schema) switch
-    {
-        { Kind: LogicalKind.Decimal } when schema!.Type != "string" => LogicalType.Decimal,
-        { Kind: LogicalKind.Date, NanosPerUnit: > 0 } => LogicalType.Date,
-        { Kind: LogicalKind.Time, NanosPerUnit: > 0 } => LogicalType.Time,
-        { Kind: LogicalKind.Timestamp, NanosPerUnit: > 0 } => LogicalType.Timestamp,
-        { Kind: LogicalKind.ZonedTimestamp } when schema!.Type == "string" => LogicalType.ZonedTimestamp,
-        { Kind: LogicalKind.ZonedTime } when schema!.Type == "string" => LogicalType.ZonedTime,
-        { Kind: LogicalKind.Duration } => LogicalType.Duration,
-        { Kind: LogicalKind.Uuid } => LogicalType.Uuid,
-        { Kind: LogicalKind.Json } => LogicalType.Json,
-        _ => LogicalType.None,
-    };
-
-    /// <summary>Returns a decimal exactly, as Unscaled * 10^-Scale. It also takes any plain number.</summary>
-    public static (BigInteger Unscaled, int Scale) Decimal(Schema? schema, Value value) =>
-        DataType.Of(schema).ReadNumber(value) is { Special: null } number ? (number.Unscaled, number.Scale)
-            : throw new FormatException("the value is not a decimal number");
-
-    /// <summary>Returns the microseconds of a date, time or duration. Nanoseconds are rounded down.</summary>
-    /// <remarks>A count of microseconds passes as it is, so that the numbers for infinity reach the target.</remarks>
-    public static long Micros(Schema schema, Value value) =>
-        schema.Logical.NanosPerUnit == 1000 ? value.AsInt64 : schema.Logical.ReadTemporal(value).ToUtc().Micros;
 
     /// <summary>Returns a scalar as by <see cref="DataType.Text"/>, and a container as by <see cref="WriteJson"/>.
     /// </summary>

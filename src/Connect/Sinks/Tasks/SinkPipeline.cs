@@ -69,7 +69,6 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
     private readonly ChangeReader _reader = new(config.String("unavailable.value.placeholder"));
     private readonly bool _refusesVerbatim = sink?.TakesVerbatim == false;
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
-    private readonly bool _takesUnchanged = sink?.TakesUnchanged == true;
     private readonly bool _keepsFlaggedRows = config.String("flattened.deletes") is var mode
         && (mode == "default" ? sink?.DeletesFlaggedRows(config) == false : mode == "keep");
     private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FieldsOfValueToKey(config) : [];
@@ -151,7 +150,7 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
             else if (headers[i].Key == ChangeReader.VerbatimHeader)
                 value = ChangeReader.MarkVerbatim(value, headers[i].Value);
         }
-        return _keepsRows || _takesUnchanged ? _reader.MarkUnchanged(value, unchanged) : value;
+        return _reader.MarkUnchanged(value, unchanged);
     }
 
     /// <summary>Checks the record as it was read, because the transforms have replaced its key.</summary>
