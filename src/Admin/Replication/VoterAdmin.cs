@@ -64,7 +64,10 @@ public sealed class VoterAdmin
                 BrokerWait = Wait,
             },
             cancellation);
-        Check(response.ErrorCode, response.ErrorMessage, nodeId);
+
+        // It is a voter at this address already, perhaps by an earlier call that was interrupted.
+        if (response.ErrorCode != ErrorCode.DuplicateVoter)
+            Check(response.ErrorCode, response.ErrorMessage, nodeId);
     }
 
     /// <summary>Removes a voter, whether it runs or not. Waits until that is done.</summary>

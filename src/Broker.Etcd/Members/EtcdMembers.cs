@@ -58,14 +58,24 @@ internal sealed class EtcdMembers(
                 isReported = false;
                 failing.Restart();
             }
-            else if (!isReported && failing.Elapsed > ReportAfter)
+            else if (!isReported && await NewAddressAsync() is var moved
+                && (moved is not null || failing.Elapsed > ReportAfter))
             {
                 isReported = true;
+                var entry = moved is null ? $"{settings.NodeId}@HOST:PORT" : $"{moved}";
                 log.Report(new Problem(Unreachable, ProblemSeverity.Error,
                     $"This voter is not at its address in the list of voters: {problem}.",
-                    $"If it has moved, run 'millrace cluster voter add {settings.NodeId}@HOST:PORT'."));
+                    $"If it has moved, run 'millrace cluster voter add {entry}'."));
             }
         }
+    }
+
+    /// <summary>This voter's entry in its own setting, if that is not the listed one and the node is there.</summary>
+    private async Task<Voter?> NewAddressAsync()
+    {
+        var own = settings.Seed.FirstOrDefault(voter => voter.Id == settings.NodeId);
+        var isNew = own is not null && !settings.Known.InForce.Members.Any(own.HasAddressOf);
+        return isNew && (await ProbeAsync(own!)).Problem is null ? own : null;
     }
 
     private async Task<VoterProbe> ProbeAsync(Voter voter)
@@ -76,6 +86,7 @@ internal sealed class EtcdMembers(
             return new VoterProbe(voter, problem)
             {
                 HasResponse = greeting is not null,
+                OtherNode = greeting?.Node == voter.Id ? null : greeting?.Node,
                 IsVoting = problem is null && greeting!.IsVoting,
             };
         }

@@ -50,13 +50,18 @@ internal sealed class VoterDiscovery(ClusterSettings settings)
             && !it.KnownList.IsSameAs(list));
         var better = list.Epoch > 0 ? OfNewFounding(mine, differing)
             : list.Voters.Count == 0 ? differing.FirstOrDefault()?.KnownList ?? OfBootstrapServers(mine, ofOthers)
-            : cluster is null ? differing.FirstOrDefault()?.KnownList
+            : cluster is null ? OfOtherVoters(list, differing) ?? OfMajority(differing)
             : OfMajority(differing);
         if (better is not null)
             Known.Adopt(better);
         else if (list.Epoch > 0 && AreAtSeed(list, ofMembers, ofOthers))
             Known.Relocate();
     }
+
+    /// <summary>One node does not decide on other addresses alone: it may be the last that has the former setting.
+    /// </summary>
+    private static VoterList? OfOtherVoters(VoterList list, List<Greeting> peers) =>
+        peers.Select(it => it.KnownList).FirstOrDefault(theirs => theirs.Ids != list.Ids);
 
     /// <summary>The setting of a majority of the voters.</summary>
     private static VoterList? OfMajority(List<Greeting> peers) => peers.Select(it => it.KnownList)

@@ -83,7 +83,8 @@ internal sealed class VoterSurvey(
         }
         catch (IOException failure)
         {
-            return new VoterResponse(voter, null, $"voter {voter} cannot be reached ({failure.Message})");
+            var reason = failure is EndOfStreamException ? "it closes the connection" : failure.Message;
+            return new VoterResponse(voter, null, $"voter {voter} cannot be reached ({reason})");
         }
 
         if (voter.Id == mine.Node && theirs.Node == mine.Node && theirs.Process != mine.Process)

@@ -99,6 +99,30 @@ public sealed class VoterChangeTests
     }
 
     [Fact(Explicit = true)]
+    public async Task EmptyVotersKeepTheirNewAddressesAgainstTheSurvivorsSetting()
+    {
+        await using var cluster = await MillraceCluster.Start();
+        await Run(cluster[1], 0, "topic", "create", "t");
+        var lost = cluster.Nodes[1..];
+        await Task.WhenAll(lost.Select(node => node.Kill()));
+        lost.ForEach(node => node.Wipe());
+        lost.ForEach(Move);
+        cluster.Nodes.ForEach(node => node.Settings[VotersKey] = Entries([.. cluster.Nodes]));
+        var started = Task.WhenAll(lost.Select(node => node.Start()));
+        await Poll.Until(
+            () => lost.TrueForAll(node => node.Process.Errors.Contains("the same list", Ordinal)),
+            () => cluster.Errors);
+
+        await cluster[1].Kill();
+        started = Task.WhenAll(started, cluster[1].Start());
+        string[] recover = ["cluster", "recover", "--bootstrap-controller", Address(cluster[1])];
+        await Until(cluster, cluster[1], "majority_lost", [.. recover, "-o", "json"]);
+        await Run(cluster[1], null, [.. recover, "--execute"]);
+        await started;
+        await Run(cluster[2], 0, "topic", "describe", "t");
+    }
+
+    [Fact(Explicit = true)]
     public async Task VotersMoveOneByOneAndAllAtOnceAndOneReturnsFromABackup()
     {
         await using var cluster = await MillraceCluster.Start();
@@ -114,6 +138,7 @@ public sealed class VoterChangeTests
         Move(cluster[3]);
         cluster[3].Settings[VotersKey] = Entries([.. cluster.Nodes]);
         await cluster[3].Start();
+        await Until(cluster, cluster[1], $"voter add {Entries(cluster[3])}", "cluster", "status");
         await Until(cluster, cluster[1], "is a voter at", "cluster", "voter", "add", $"3@{Address(cluster[3])}");
         await Healthy(cluster[1]);
         await cluster[2].Terminate();

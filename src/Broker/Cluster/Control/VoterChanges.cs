@@ -109,8 +109,7 @@ internal sealed class VoterChanges(
             }
             else if (loop.Steady >= deadline)
             {
-                done(Refusals.Undecided(call, ErrorCode.RequestTimedOut, "The change has begun and has not yet ended. "
-                    + "The cluster continues it: see 'millrace cluster status'."));
+                done(Refusals.Undecided(call, ErrorCode.RequestTimedOut, Unfinished(settings.Known.InForce.Change)));
             }
             else
             {
@@ -118,6 +117,11 @@ internal sealed class VoterChanges(
             }
         }
     }
+
+    private static string Unfinished(VoterChange? change) =>
+        "The change has begun and has not yet ended. The cluster continues it: see 'millrace cluster status'."
+        + (change is not { IsAddition: true } ? "" : " An addition waits until all voters run. If one is gone for "
+            + $"good, cancel with {change.CommandToCancel}, and remove that voter first.");
 
     private void Decide(ControllerCall call, VoterRequest request, Action<string> onChanged, Action<IMessage?> done)
     {

@@ -124,6 +124,8 @@ internal sealed record VoterRules(VoterList List, long Epoch)
                 + "Kafka's tool takes it from advertised.listeners.");
         }
 
+        if (ProbeOf(voter)?.OtherNode is { } found)
+            return Invalid($"Node {found} is at {voter.Address}. Did you mean {found}@{voter.Address}?");
         return ProbeOf(voter) is { HasResponse: true, Problem: { } problem }
             ? Invalid($"Another node is at {voter.Address}: {problem}.")
             : null;

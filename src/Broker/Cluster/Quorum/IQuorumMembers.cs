@@ -23,6 +23,9 @@ internal sealed record VoterProbe(Voter Voter, string? Problem)
     /// <summary>Whether any node responded.</summary>
     public bool HasResponse { get; init; }
 
+    /// <summary>The id of the node at the address, if it is not the voter's.</summary>
+    public int? OtherNode { get; init; }
+
     /// <summary>Whether the node's member serves and votes.</summary>
     public bool IsVoting { get; init; }
 }
