@@ -14,7 +14,9 @@ namespace Millrace.Connect.Objects.Columns;
 /// Dates are days and times microseconds. Decimals are unscaled; wide ones and UUIDs are 16 big-endian bytes. A struct
 /// is an array in the order of its columns, which may end early, and a map is an array of such pairs. Immutable.
 /// </summary>
-internal sealed class Cells(Loss allowed)
+/// <param name="allowed">The losses that a value may have.</param>
+/// <param name="isOfTable">False for the columns of plain files, which the user cannot change.</param>
+internal sealed class Cells(Loss allowed, bool isOfTable = true)
 {
     public static Cells Exact { get; } = new(Loss.None);
 
@@ -38,8 +40,8 @@ internal sealed class Cells(Loss allowed)
         }
         catch (FormatException e)
         {
-            throw (e as FieldException)?.In(column.Name)
-                ?? new FieldException(column.Name, TypedTargets.ReasonOf(e));
+            throw (e as FieldException)?.In(column.Name) ?? new FieldException(
+                column.Name, isOfTable ? TypedTargets.ReasonOf(e) : TypedTargets.ReasonInFilesOf(e));
         }
     }
 

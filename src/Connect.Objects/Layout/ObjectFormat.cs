@@ -13,7 +13,7 @@ internal sealed class ObjectFormat(ConnectorConfig config, bool isGzip)
     /// <summary>Whether all records of an object must fit the same columns.</summary>
     public bool HasColumns => Class is "AvroFormat" or "ParquetFormat";
 
-    public Cells Cells { get; } = new(config.AllowedLosses);
+    public Cells Cells { get; } = new(config.AllowedLosses, isOfTable: false);
 
     public bool IsGzip => isGzip && !HasColumns;
 

@@ -28,8 +28,8 @@ public static class Losses
     }
 
     /// <summary>How to make the target take a value that it has refused for these losses.</summary>
-    internal static string RemedyFor(Loss refused) => refused >= Loss.Overflow ? "change the type in the target"
-        : "change the type in the target, or add "
+    internal static string RemedyFor(Loss refused, string change = "change the type in the target") =>
+        refused >= Loss.Overflow ? change : $"{change}, or add "
             + $"{string.Join(',', Names.Where(name => refused.HasFlag(name.Value)).Select(name => name.Key))} "
             + $"to {Property},";
 }

@@ -60,6 +60,11 @@ public static class TypedTargets
     public static string ReasonOf(Exception refusal) => refusal is ConversionException { Loss: < Loss.Overflow } unfit
         ? $"{unfit.Message}; {Losses.RemedyFor(unfit.Loss).TrimEnd(',')}" : refusal.Message;
 
+    /// <summary>The same for files, whose types the user does not choose.</summary>
+    public static string ReasonInFilesOf(Exception refusal) => refusal is not ConversionException unfit
+        ? refusal.Message
+        : $"{unfit.Message}; {Losses.RemedyFor(unfit.Loss, "use a transform or JsonFormat").TrimEnd(',')}";
+
     /// <summary>Reads a value that <see cref="Fit"/> has accepted for bytes. Other text is taken for Base64.</summary>
     public static ReadOnlyMemory<byte> ReadBytes(DataType from, Value value) =>
         from.Kind is LogicalKind.Json or LogicalKind.Xml ? value.Utf8 : value.AsBytes;

@@ -76,6 +76,10 @@ internal sealed class LakeTargets : IAsyncDisposable
     /// <summary>The server's setting that lets the sink write the files.</summary>
     public string Setting => $"connector.allowed.directories={_files.Root}";
 
+    /// <summary>The last state of each row, of which a log has every version.</summary>
+    public static List<Cell> CellsOf(IEnumerable<JsonNode> rows) =>
+        [.. rows.GroupBy(row => Number(row["id"])).Select(same => Latest([.. same.OrderBy(row => Number(row["n"]))]))];
+
     /// <param name="name">The format of the files, or iceberg.</param>
     /// <param name="run">The name of the folder or the namespace.</param>
     public async Task<ValueTarget> OpenAsync(string name, string run)
@@ -124,9 +128,7 @@ internal sealed class LakeTargets : IAsyncDisposable
         return async topic =>
         {
             rows ??= await readAll();
-            return [.. rows.Where(pair => (string?)pair[0] == tableOf(topic)).Select(pair => pair[1]!)
-                .GroupBy(row => Number(row["id"]))
-                .Select(versions => Latest([.. versions.OrderBy(v => Number(v["n"]))]))];
+            return CellsOf(rows.Where(pair => (string?)pair[0] == tableOf(topic)).Select(pair => pair[1]!));
         };
     }
 
@@ -137,5 +139,5 @@ internal sealed class LakeTargets : IAsyncDisposable
         return new Cell(Number(versions[0]["id"]), Number(versions[^1]["n"]), whole?["v"]?.ToString());
     }
 
-    private static long Number(JsonNode? text) => long.Parse((string)text!, CultureInfo.InvariantCulture);
+    private static long Number(JsonNode? text) => long.Parse($"{text}", CultureInfo.InvariantCulture);
 }

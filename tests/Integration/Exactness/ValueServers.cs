@@ -9,6 +9,7 @@ namespace Millrace.Integration.Exactness;
 internal sealed class ValueServers(PrivatePostgres postgres) : IAsyncDisposable
 {
     private readonly LakeTargets _lake = new();
+    private readonly WarehouseStandIns _warehouses = new();
     private MillraceServer? _millrace;
     private PrivateMySql? _mysql;
     private MongoTarget? _mongo;
@@ -45,12 +46,14 @@ internal sealed class ValueServers(PrivatePostgres postgres) : IAsyncDisposable
             ("redis", _) => ValueTargets.Redis(_redis ??= await StoreTarget.StartAsync(new RedisTarget())),
             ("search", _) =>
                 await ValueTargets.SearchAsync(_search ??= await StoreTarget.StartAsync(new SearchTarget())),
+            ("bigquery", _) => await _warehouses.BigQueryAsync(),
+            ("snowflake", _) => await _warehouses.SnowflakeAsync(),
             _ => await _lake.OpenAsync(name, run),
         };
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var server in (IAsyncDisposable?[])[_millrace, _mysql, _mongo, _redis, _search, _lake])
+        foreach (var server in (IAsyncDisposable?[])[_millrace, _mysql, _mongo, _redis, _search, _lake, _warehouses])
             await (server?.DisposeAsync() ?? default);
     }
 

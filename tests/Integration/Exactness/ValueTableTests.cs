@@ -17,7 +17,8 @@ public sealed class ValueTableTests(Servers servers, ITestOutputHelper output)
 
     /// <summary>The only mode whose times and decimals can be read without a schema.</summary>
     private const string TextMode = "isostring string";
-    private const string AllTargets = "copy,postgres,mysql,redis,mongodb,search,parquet,avro,json,iceberg,sql";
+    private const string AllTargets =
+        "copy,postgres,mysql,redis,mongodb,search,parquet,avro,json,iceberg,bigquery,snowflake,sql";
 
     private static readonly Dictionary<string, string> Converters = new()
     {

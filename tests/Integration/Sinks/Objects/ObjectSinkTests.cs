@@ -207,6 +207,7 @@ public sealed class ObjectSinkTests : IAsyncDisposable
         var strict = Sink("format.class=ParquetFormat", "value.converter.schemas.enable=true");
         await strict.RunAsync(0, records);
         Assert.Equal([(0, "t"), (1, "t"), (2, "t"), (3, "t")], strict.Rejected);
+        Assert.All(strict.Reasons, reason => Assert.Contains("use a transform", reason, StringComparison.Ordinal));
 
         var lossy = Sink("format.class=ParquetFormat", "value.converter.schemas.enable=true",
             "conversion.losses.allowed=rounding,infinity");
