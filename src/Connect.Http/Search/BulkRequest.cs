@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Sinks;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Http.Search;
@@ -62,14 +63,23 @@ internal sealed partial class BulkRequest(SearchClient client)
             var reason = SearchClient.ReasonOf(action.Value);
             var field = Field().Match(reason);
             throw new SinkRecordException(
-                Preview().Replace(reason, ""), field.Success ? field.Groups[1].Value : null, record);
+                Preview().Replace(reason, ""), field.Success ? field.Groups[1].Value : LongNumberIn(record), record);
         }
     }
+
+    /// <summary>The server's parser takes numbers of 1,000 digits, and does not name the field of a longer one.
+    /// </summary>
+    private static string? LongNumberIn(SinkRecord record) => record.Row?.Schema.Fields!.Zip(record.Row.Values)
+        .FirstOrDefault(it => !it.Second.IsUnchanged
+            && LongNumber().IsMatch(Logical.Text(it.First.Schema, it.Second) ?? "")).First?.Name;
 
     private static long VersionIn(JsonElement conflict) =>
         StoredVersion().Match(SearchClient.ReasonOf(conflict)) is { Success: true } match
             ? long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
             : throw SearchClient.Failure(409, conflict);
+
+    [GeneratedRegex("(?<![0-9])[0-9]{1000}")]
+    private static partial Regex LongNumber();
 
     /// <summary>The reason begins with the document's id, which may be any text.</summary>
     [GeneratedRegex(@"current version \[([0-9]+)\]", RegexOptions.RightToLeft)]

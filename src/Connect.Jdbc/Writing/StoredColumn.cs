@@ -82,7 +82,13 @@ internal sealed class StoredColumn(Product product, string declared)
         };
         var isPadded = _type is "char" or "nchar" or "bpchar" or "character"
             && !declared.Contains("varying", StringComparison.Ordinal);
-        return new StoredValue(new DataType(Kind) { Bits = isSingle ? 32 : null, IsPadded = isPadded }, value);
+        var hasDecimals = declared is [.. var element, '[', ']'] && NameOf(element) is "numeric" or "money";
+        return new StoredValue(new DataType(Kind)
+        {
+            Bits = isSingle ? 32 : null,
+            IsPadded = isPadded,
+            Element = hasDecimals ? new DataType(LogicalKind.Decimal) : null,
+        }, value);
     }
 
     /// <summary>The type's first word without its schema; empty for an array.</summary>

@@ -65,6 +65,9 @@ internal sealed class LakeTargets : IAsyncDisposable
             files(read)
             """,
         ["iceberg"] = """
+            # pyiceberg's projection turns a null list of structs into an empty one.
+            import pyiceberg.io.pyarrow
+            pyiceberg.io.pyarrow.ArrowProjectionVisitor.list = lambda self, kind, stored, items: stored
             for name in catalog.list_tables(sys.argv[-1]) if (sys.argv[-1],) in catalog.list_namespaces() else []:
                 show([name[-1], form(row)] for row in rows(catalog.load_table(name).scan().to_arrow()))
             """,

@@ -62,7 +62,7 @@ internal static class StoredEquality
                 DataKind.String when type.IsNumeric => StoredNumbers.AreEqual(type, value, stored),
                 DataKind.String => AreEqualTexts(type, value, stored),
                 DataKind.Bytes => value.AsBytes.Span.SequenceEqual(BytesOf(stored.Value)),
-                DataKind.Array => AreEqualItems(schema?.Items, value.Items, StoredContainers.Items(stored)),
+                DataKind.Array => AreEqualItems(schema?.Items, value.Items, stored),
                 DataKind.Map => AreEqualEntries(schema, value.Entries, StoredContainers.Members(stored)),
                 _ => AreEqualFields(value.Struct!, stored),
             },
@@ -125,9 +125,12 @@ internal static class StoredEquality
             || number == StoredNumbers.OfBits(stored.Text);
     }
 
-    private static bool AreEqualItems(Schema? schema, IReadOnlyList<Value> items, IReadOnlyList<Value> stored) =>
-        items.Count == stored.Count
-        && items.Zip(stored).All(pair => AreEqual(schema, pair.First, StoredValue.Of(pair.Second)));
+    private static bool AreEqualItems(Schema? schema, IReadOnlyList<Value> items, StoredValue stored)
+    {
+        var found = StoredContainers.Items(stored);
+        return items.Count == found.Count && items.Zip(found).All(pair => AreEqual(schema, pair.First,
+            stored.Type.Element is { } element ? new StoredValue(element, pair.Second) : StoredValue.Of(pair.Second)));
+    }
 
     private static bool AreEqualEntries(
         Schema? schema, IReadOnlyList<KeyValuePair<Value, Value>> entries, Dictionary<string, Value> stored) =>
