@@ -59,6 +59,10 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     internal Relation Define(CreateStatement statement, CatalogEntry entry) =>
         Definitions.Of(statement, entry, Context);
 
+    /// <summary>Returns the server's connector that writes a stream or table; null if there is none.</summary>
+    internal TopicSource? ConnectorOf(Relation relation) => SourceOf(relation.Topic!) is { } source
+        && (relation.HasChangeEvents || source.WritesRowsTo(relation.Topic!)) ? source : null;
+
     private BindContext ContextAt(int depth) => new(
         name => entries.TryGetValue($"{name}", out var entry) ? RelationOf(entry, depth + 1) : null,
         () => entries.Keys);
@@ -74,6 +78,6 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         if (statement is InsertStatement insert)
             return Definitions.OfInsert(insert, entry, context);
         var relation = Definitions.Of((CreateStatement)statement, entry, context) with { Registry = Registry };
-        return relation.HasChangeEvents ? relation with { Connector = () => SourceOf(relation.Topic!) } : relation;
+        return statement is CreateRelation ? relation with { Connector = () => ConnectorOf(relation) } : relation;
     }
 }

@@ -35,6 +35,9 @@ internal static class LogicalMapping
         _ => SqlType.Text,
     };
 
+    /// <summary>Whether a field comes from a column of type character(n).</summary>
+    public static bool IsPadded(DataType field) => field.SourceType is "BPCHAR" or "CHAR" or "NCHAR";
+
     /// <summary>The schema of a relation's rows within that of its values.</summary>
     public static Schema? RowOf(Relation relation, Schema? value) =>
         relation.IsDebezium && value?.IndexOf("after") is >= 0 and var after ? value.Fields![after].Schema : value;

@@ -41,5 +41,10 @@ internal sealed record Mismatch(string State, string Message, string Hint, bool 
             "Declare the records' key, or different rows would replace each other.", Stops: !table.IsLenient);
     }
 
+    /// <summary>The source's table has no key, so the declared one may be neither unique nor constant.</summary>
+    public static Mismatch OfMissingKey(Relation table) => new(SqlState.InvalidDefinition,
+        $"the events of topic {table.Topic} have no key, so \"{table.Name}\" is wrong if its PRIMARY KEY repeats or "
+            + "changes; give the source's table a key, or set message.key.columns", "", Stops: false);
+
     public SqlException ToError() => new(State, Message) { Hint = Hint };
 }

@@ -21,6 +21,10 @@ internal sealed class MongoDocuments
     private readonly JsonRow _row;
     private readonly JsonOutput _json = new();
 
+    /// <summary>The columns for which some document has had a field of exactly that name.</summary>
+    private readonly HashSet<string> _exact = new(StringComparer.OrdinalIgnoreCase);
+    private FieldMatch? _noted;
+
     public MongoDocuments(Relation relation, IEnumerable<(int Index, Column Column)> columns)
     {
         _fields = new RowFields(relation, columns, null) { AreTyped = !relation.IsLenient };
@@ -37,6 +41,9 @@ internal sealed class MongoDocuments
             var reader = new Utf8JsonReader(_json.Written);
             reader.Read();
             _row.Read(ref reader, row);
+            if (!ReferenceEquals(_row.Match, _noted))
+                _exact.UnionWith(_row.Match.Names.Where(IsColumn));
+            _noted = _row.Match;
         }
         catch (Exception e)
             when (e is JsonException or InvalidOperationException or FormatException or KeyNotFoundException)
@@ -56,6 +63,9 @@ internal sealed class MongoDocuments
             .. ItemsOf(update["removedFields"]).Select(path => path.Text ?? ""),
             .. ItemsOf(update["truncatedArrays"]).Select(array => $"{array.Struct?["field"].Text}."),
         ];
+
+        // An update of the field T is none of the column t, if the documents have both.
+        paths.RemoveAll(path => path.Split('.')[0] is var name && _exact.Contains(name) && !IsColumn(name));
         var parts = _fields.Match([.. paths.Where(path => path.Contains('.')).Select(path => path.Split('.')[0])]);
         if (Array.FindIndex(parts.Columns, column => column >= 0) is >= 0 and var part)
             throw new SqlException(SqlState.InvalidText, $"the update changes a part of field \"{parts.Names[part]}\", "
@@ -83,6 +93,8 @@ internal sealed class MongoDocuments
 
     private static long MicrosOf(JsonElement millis) =>
         long.CreateSaturating(Int128.Parse($"{millis}", CultureInfo.InvariantCulture) * Times.Millisecond);
+
+    private bool IsColumn(string name) => Array.Exists(_fields.Columns, it => it.Column.Name == name);
 
     private void Write(JsonElement value)
     {

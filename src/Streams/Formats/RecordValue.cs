@@ -38,6 +38,9 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
     /// <summary>Whether the value is a change event, and not a plain row or a null.</summary>
     public bool IsEvent { get; private set; }
 
+    /// <summary>Whether the value is an event with a row, and names the connector that wrote it.</summary>
+    public bool IsOfConnector { get; private set; }
+
     /// <summary>A change event's source.ts_ms.</summary>
     public long? SourceTime { get; private set; }
 
@@ -55,6 +58,7 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
     public ChangeOperation Read(ReadOnlySpan<byte> value, bool hasKey, Datum[] row)
     {
         IsEvent = false;
+        IsOfConnector = false;
         Transaction = null;
         SourceTime = null;
         Fields = null;
@@ -73,12 +77,13 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
         ReadOrigin(change);
         if (change.Row is { } after)
         {
+            IsOfConnector = change.Source?.Schema.IndexOf("connector") >= 0;
             var match = fields.Read(after, rowSchema, row);
 
             // A connector writes every column, and other producers may omit those with NULL.
             if (rowSchema?.Fields is not null)
                 Fields = match.Missing.Count == 0 ? match : fields.Match(rowSchema);
-            else if (change.Source?.Schema.IndexOf("connector") >= 0)
+            else if (IsOfConnector)
                 Fields = match;
         }
         else if (!change.Document.IsNull)

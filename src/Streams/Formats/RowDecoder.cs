@@ -53,6 +53,8 @@ internal sealed class RowDecoder
     /// <summary>How the last record differs from the declaration, also if its row could not be decoded.</summary>
     public Mismatch? Mismatch { get; private set; }
 
+    private Mismatch MissingKey => field ??= Mismatch.OfMissingKey(_relation);
+
     private RowDecoder KeyOnly => field ??= new RowDecoder(_relation, _keyColumns);
 
     /// <summary>Announces the records of another fetch, which the connector may have written in other modes.</summary>
@@ -140,6 +142,8 @@ internal sealed class RowDecoder
             }
             if (!ReferenceEquals(_value.Fields, _checked.Fields))
                 _checked = (_value.Fields, _value.Fields is { } fields ? Mismatch.OfValue(_relation, fields) : null);
+            if (_value.IsOfConnector && !record.HasKey && _relation.Kind == ObjectKind.Table)
+                Mismatch = MissingKey;
             Mismatch = Mismatch is { Stops: true } ? Mismatch : _checked.Mismatch ?? Mismatch;
             return operation;
         }

@@ -27,7 +27,9 @@ internal sealed class RowFields
         Columns = [.. columns];
         AreChangeEvents = modes is not null;
         _areFlattened = !relation.IsDebezium;
-        _readers = [.. Columns.Select(it => new ValueReader(it.Column.Type, relation.AllowedLosses, modes))];
+        var key = relation.Key ?? [];
+        _readers = Array.ConvertAll(Columns,
+            it => new ValueReader(it.Column.Type, relation, modes) { IsKey = key.Contains(it.Index) });
         _declared = [.. relation.Columns.Where(column => column.Computed is null).Select(column => column.Name)];
     }
 

@@ -5,6 +5,7 @@ using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 using Millrace.Schemas.Types;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Formats;
@@ -12,11 +13,17 @@ namespace Millrace.Streams.Formats;
 /// <summary>Converts the values of typed records to one SQL type. <see cref="Fit"/> decides whether that is exact.
 /// </summary>
 /// <param name="modes">Null unless the records are change events.</param>
-internal sealed class ValueReader(SqlType type, Loss allowed, EventModes? modes)
+internal sealed class ValueReader(SqlType type, Relation relation, EventModes? modes)
 {
     private readonly DataType _target = LogicalMapping.TargetOf(type);
-    private readonly ValueReader[] _parts = type.Element is { } element ? [new(element, allowed, modes)]
-        : [.. type.Fields.Select(field => new ValueReader(field.Type, allowed, modes))];
+    private readonly ValueReader[] _parts = type.Element is { } element ? [new(element, relation, modes)]
+        : [.. type.Fields.Select(field => new ValueReader(field.Type, relation, modes))];
+
+    /// <summary>Release 0.2.0 rounded no fraction to an integer.</summary>
+    private readonly Loss _allowed = relation.IsLenient && type.IsInteger ? Loss.None : relation.AllowedLosses;
+
+    /// <summary>Whether the column is part of the PRIMARY KEY.</summary>
+    public bool IsKey { get; init; }
 
     /// <param name="schema">Null for a change event without one.</param>
     /// <exception cref="SqlException">The value is none of the type.</exception>
@@ -42,9 +49,6 @@ internal sealed class ValueReader(SqlType type, Loss allowed, EventModes? modes)
             _ => throw new ConversionException(from, _target, Loss.Mismatch),
         };
     }
-
-    /// <summary>PostgreSQL's cast from character(n) removes the padding.</summary>
-    private static bool IsPadded(DataType from) => from.SourceType is "BPCHAR" or "CHAR" or "NCHAR";
 
     private static Datum ToJsonb(Schema? schema, Value value)
     {
@@ -74,7 +78,7 @@ internal sealed class ValueReader(SqlType type, Loss allowed, EventModes? modes)
 
     private Value Checked(DataType from, Value value)
     {
-        Fit.Require(from, value, _target, allowed);
+        Fit.Require(from, value, _target, _allowed);
         return value;
     }
 
@@ -86,8 +90,19 @@ internal sealed class ValueReader(SqlType type, Loss allowed, EventModes? modes)
         if (value.Kind != DataKind.String)
             return Casts.Fit(ToJsonb(schema, value), type);
         var text = Checked(from, value).Utf8.Span;
-        return Utf8.IsValid(text) ? Casts.Fit(Datum.Of(IsPadded(from) ? text.TrimEnd((byte)' ') : text), type)
-            : throw SqlText.Invalid(text, type);
+        return Utf8.IsValid(text) ? Casts.Fit(Datum.Of(Unpadded(from, text)), type) : throw SqlText.Invalid(text, type);
+    }
+
+    /// <summary>
+    /// PostgreSQL's cast from character(n) removes the padding. The state of release 0.2.0 has it, and so has a
+    /// deletion's key, whose schema lacks the source's type.
+    /// </summary>
+    private ReadOnlySpan<byte> Unpadded(DataType from, ReadOnlySpan<byte> text)
+    {
+        if (type.IsPadded || relation.IsLenient || text is not [.., (byte)' '] || !LogicalMapping.IsPadded(from))
+            return text;
+        return IsKey ? throw new FormatException("the source pads this key with spaces; declare it as char(n)")
+            : text.TrimEnd((byte)' ');
     }
 
     private Datum ReadBytes(Schema? schema, DataType from, Value value)
@@ -126,6 +141,10 @@ internal sealed class ValueReader(SqlType type, Loss allowed, EventModes? modes)
     private Datum ReadTime(DataType from, Value value)
     {
         var loss = Fit.Check(from, value, _target);
+
+        // Release 0.2.0 made no date of a timestamp that JSON has as a number.
+        var wasRefused = relation is { IsLenient: true, Encoding: Encoding.Json } && value.Kind == DataKind.Integer;
+        var allowed = wasRefused ? _allowed & ~Loss.Truncation : _allowed;
         if ((loss & ~allowed) != Loss.None)
             throw new ConversionException(from, _target, loss & ~allowed);
         if (loss == Loss.Guess)

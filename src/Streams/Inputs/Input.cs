@@ -96,6 +96,9 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
 
     public bool IsFetched => IsDescribed && Partitions.Values.All(partition => partition.Next >= partition.End);
 
+    /// <inheritdoc cref="Source.UnknownColumn"/>
+    public string? UnknownColumn => source.UnknownColumn;
+
     public string? TopicId { get; private set; }
 
     /// <summary>How the newest row that has been processed differs from the declaration.</summary>

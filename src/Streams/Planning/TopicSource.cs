@@ -32,6 +32,11 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
         }
     }
 
+    /// <summary>Whether it writes a topic that has no change events. A prefix alone may also fit an application's.
+    /// </summary>
+    public bool WritesRowsTo(string topic) => ListsTopic || (topic.Count(c => c == '.') >= 2
+        && Properties.Values.Any(it => it.EndsWith(ExactProfile.Flatten, StringComparison.Ordinal)));
+
     public bool LacksSchemas => "false".Equals(
         ExactProfile.Effective(Properties, "value.converter.schemas.enable"), StringComparison.OrdinalIgnoreCase);
 }

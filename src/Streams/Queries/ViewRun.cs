@@ -233,6 +233,7 @@ internal sealed class ViewRun : IDisposable
         {
             using (startPrevious())
                 start = CatchUp(start, new Positions());
+            RequireWholeRows();
             FencePrevious();
         }
         start = CatchUp(start, new Positions());
@@ -254,6 +255,19 @@ internal sealed class ViewRun : IDisposable
         _writer.IsLive = true;
         Commit(start, force: true);
         return _execution.Feed.Positions();
+    }
+
+    /// <summary>Compaction removes the record that had a value which later updates did not send.</summary>
+    private void RequireWholeRows()
+    {
+        if (_view.AllowsPartial || _execution.StaleRows.IsEmpty
+            || _execution.Feed.Inputs.FirstOrDefault(it => it.UnknownColumn is not null) is not { } input)
+            return;
+        throw new SqlException(SqlState.NotInPrerequisiteState, $"topic {input.Relation.Topic} no longer has the "
+            + $"value of column \"{input.UnknownColumn}\" for some rows, because their last update did not send it")
+        {
+            Hint = "Take a new snapshot of the source, or add WITH (allow_partial = true) to have NULL there.",
+        };
     }
 
     /// <summary>

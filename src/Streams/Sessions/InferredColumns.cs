@@ -1,6 +1,7 @@
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Inputs;
@@ -36,8 +37,20 @@ internal static class InferredColumns
                 Hint = "List the columns. They can be left out only if the records have a schema.",
             };
         var key = schemas.Key is null ? [] : LogicalMapping.FieldsOf(schemas.Key).ToList();
-        return [.. LogicalMapping.FieldsOf(row).UnionBy(key, field => field.Name)
-            .Select(field => new StoredColumn(field.Name, $"{field.Type}", key.Exists(it => it.Name == field.Name)))];
+        return
+        [
+            .. from column in LogicalMapping.FieldsOf(row).UnionBy(key, it => it.Name)
+               let isKey = key.Exists(it => it.Name == column.Name)
+               select new StoredColumn(column.Name, $"{(isKey ? KeyTypeOf(column, row) : column.Type)}", isKey),
+        ];
+    }
+
+    /// <summary>A key keeps its padding, so its type must be the one that ignores that in comparisons.</summary>
+    private static SqlType KeyTypeOf(SqlField column, Schema row)
+    {
+        var type = DataType.Of(row.IndexOf(column.Name) is >= 0 and var at ? row.Fields![at].Schema : null);
+        return column.Type.Kind == TypeKind.Text && LogicalMapping.IsPadded(type)
+            ? SqlType.Text with { IsPadded = true, Precision = type.Length } : column.Type;
     }
 
     private static string Reason(Relation relation, RecordSchemas schemas) => relation.Encoding switch

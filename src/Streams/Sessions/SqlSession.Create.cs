@@ -100,7 +100,9 @@ public sealed partial class SqlSession
             await RequireWholeTablesAsync(plan, statement.Name, cancellation);
         if (isFirstCall && old is null)
             await RequireFreeTopicAsync(relation, catalog, statement.Name.At, cancellation);
-        entry = await CreateChangelogAsync(entry with { Previous = old },
+
+        // The topic stays, so its records keep the form that its consumers know.
+        entry = await CreateChangelogAsync(entry with { Previous = old, Rules = (old ?? entry).Rules },
             plan.Inputs.Append(relation).Select(it => it.Topic!), undo, cancellation);
         if (isFirstCall)
         {

@@ -17,15 +17,13 @@ public sealed partial class SqlSession
     {
         var bare = Definitions.OfOptions(statement) with { Registry = engine.Host.Registry };
         await RequireAsync(TopicOperation.Read, [bare], cancellation);
-        var source = engine.Host.SourceOf(bare.Topic!);
-        var isFlattened = bare.Encoding != Encoding.Raw && source is { ListsTopic: true, OnlyFlattens: true };
-        if (!bare.IsDebezium && !isFlattened)
-            source = null;
-        entry = entry with { Modes = source?.Modes };
+        var source = catalog.ConnectorOf(bare);
+        if (bare.IsDebezium || (bare.Encoding != Encoding.Raw && source is { OnlyFlattens: true }))
+            entry = entry with { Modes = source?.Modes };
         if (statement.Columns.All(column => column.Computed is not null))
             entry = entry with { Columns = await InferredColumns.OfAsync(bare, statement.Name, _router, cancellation) };
         var relation = catalog.Define(statement, entry) with { Registry = engine.Host.Registry };
-        if (source is not null)
+        if (source is not null && source.Properties.ContainsKey("topic.prefix")) // It reads a database.
             await WarnOfSettingsAsync(relation, source, cancellation);
         if (relation.Kind == ObjectKind.Table || relation.HasChangeEvents
             || relation.Encoding is not (Encoding.Json or Encoding.Raw))

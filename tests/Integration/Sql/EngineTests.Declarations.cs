@@ -91,6 +91,23 @@ public sealed partial class EngineTests
     }
 
     [Fact]
+    public async Task AReplacementDoesNotPublishNullForAValueThatTheTopicLacks()
+    {
+        const string Replace = "CREATE OR REPLACE MATERIALIZED VIEW v";
+        await _sql.RunAsync("""
+            CREATE TABLE events (id int PRIMARY KEY, op text, after jsonb);
+            INSERT INTO events VALUES (1, 'u', '{"id": 1, "body": "__debezium_unavailable_value"}');
+            CREATE TABLE texts (id int PRIMARY KEY, body text) WITH (topic = 'events', format = 'debezium-json');
+            CREATE MATERIALIZED VIEW v AS SELECT id FROM texts
+            """);
+        var refusal = await _sql.FailsAsync($"{Replace} AS TABLE texts");
+        Assert.Contains("no longer has the value of column \"body\"", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(["1"], await _sql.RunAsync("TABLE v"));
+        Assert.Equal(["1"], await _sql.RunAsync(
+            $"{Replace} WITH (allow_partial) AS TABLE texts; SELECT id FROM v WHERE body IS NULL"));
+    }
+
+    [Fact]
     public async Task ValuesThatLookAlikeStayApart()
     {
         Assert.Equal(["2|2"], await _sql.RunAsync("""

@@ -36,6 +36,10 @@ public sealed class TypedRowTests(Servers servers)
             server, "strings", "debezium-json", "value.converter.schemas.enable=false decimal.handling.mode=string");
         await FollowAsync(server, "flat", "json", "value.converter.schemas.enable=false transforms=f "
             + "transforms.f.type=io.debezium.transforms.ExtractNewRecordState");
+        await FollowAsync(server, "renamed", "json", "transforms=f,r "
+            + "transforms.f.type=io.debezium.transforms.ExtractNewRecordState transforms.r.renames=other:another "
+            + "transforms.r.replace.null.with.default=false "
+            + "transforms.r.type=org.apache.kafka.connect.transforms.ReplaceField$Value");
 
         using var http = SecuredHttp.Client($"http://{server.Http}");
         await http.Send("PUT /connectors/strings_source/pause");
@@ -56,7 +60,7 @@ public sealed class TypedRowTests(Servers servers)
         var rows = await RunAsync(server, "SELECT *, doc IS NULL AS missing FROM t");
         Assert.DoesNotContain("\"missing\":true", rows, StringComparison.Ordinal);
         await using var connection = await servers.Postgres.HoldAsync(Database, "SELECT 1");
-        foreach (var format in new[] { "json", "json-with-schema", "avro", "protobuf" })
+        foreach (var format in new[] { "json", "json-with-schema", "avro", "protobuf", "json-schema" })
         {
             var view = format.Replace('-', '_') + "_rows";
             await RunAsync(server, $"CREATE MATERIALIZED VIEW {view} WITH (format = '{format}') AS TABLE t");
@@ -84,11 +88,11 @@ public sealed class TypedRowTests(Servers servers)
     private async Task FollowAsync(MillraceServer server, string name, string format, string settings)
     {
         await servers.Postgres.SqlAsync(Database, $"""
-            CREATE TABLE {name} (id int PRIMARY KEY, n int DEFAULT 1, yen numeric(10), code char(3), body text,
-                embedding float8[], seen int);
+            CREATE TABLE {name} (id int, n int DEFAULT 1, yen numeric(10), code char(3), body text,
+                embedding float8[], seen int, PRIMARY KEY (id, code));
             ALTER TABLE {name} ALTER body SET STORAGE EXTERNAL;
-            INSERT INTO {name} SELECT 1, NULL, 1200, 'DE', repeat('x', 9000), array_agg(sin(i)), 0
-            FROM generate_series(1, 1536) i
+            INSERT INTO {name} SELECT id, NULL, 1200, 'DE', repeat('x', 9000), array_agg(sin(i)), 0
+            FROM generate_series(1, 1536) i, generate_series(1, 2) id GROUP BY id
             """);
         var properties = ConnectorUnderTest.Properties(servers.Postgres, Database, $"{Database}_{name}");
         properties.Remove("name");
@@ -102,9 +106,10 @@ public sealed class TypedRowTests(Servers servers)
         await Poll.Until(
             async () => (await SqlClient.ReadAsync(server.Bootstrap, topic)).Count > 0, () => server.Errors);
 
-        // With a schema the columns are inferred, and char(3) becomes text without its padding.
+        // With a schema the columns are inferred.
         var columns = !settings.Contains("schemas.enable=false") ? ""
-            : "(id int PRIMARY KEY, n int, yen numeric(10), code char(3), body text, embedding float8[], seen int)";
+            : "(id int, n int, yen numeric(10), code char(3), body text, embedding float8[], seen int, "
+                + "PRIMARY KEY (id, code))";
         var notices = await NoticesAsync(
             server, $"CREATE TABLE {name} {columns} WITH (topic = '{topic}', format = '{format}')");
         Assert.Contains("skipped.operations=none", notices, StringComparison.Ordinal);
@@ -113,7 +118,7 @@ public sealed class TypedRowTests(Servers servers)
             CREATE MATERIALIZED VIEW {name}_view AS
             SELECT seen, n, yen, length(body), cardinality(embedding) FROM {name} WHERE code = 'DE'
             """);
-        await servers.Postgres.SqlAsync(Database, $"UPDATE {name} SET seen = 1");
+        await servers.Postgres.SqlAsync(Database, $"DELETE FROM {name} WHERE id = 2; UPDATE {name} SET seen = 1");
         var row = "";
         await Poll.Until(async () => (row = await RunAsync(server, $"TABLE {name}_view")).Contains("\"seen\":1"),
             () => $"{row}\n{server.Errors}");

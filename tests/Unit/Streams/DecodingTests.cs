@@ -3,6 +3,7 @@ using Millrace.Schemas.Changes;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Operators;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
@@ -12,6 +13,7 @@ namespace Millrace.Unit.Streams;
 public sealed class DecodingTests
 {
     private const string Micros = """ "type":"int64","name":"io.debezium.time.MicroTimestamp" """;
+    private const string Padded = """ "type":"string","parameters":{"__debezium.source.column.type":"BPCHAR"} """;
     private const string Events = "WITH (format = 'debezium-json')";
 
     [Theory]
@@ -25,11 +27,57 @@ public sealed class DecodingTests
     [InlineData("timestamp", """ "type":"string" """, "\"2024-01-01T00:00:00+01:00\"", "its offset from UTC")]
     public void ATypedValueIsExactOrRefused(string column, string schema, string value, string expected)
     {
-        var record = $$$"""
-            {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"x",{{{schema}}}}]},
-             "payload":{"id":1,"x":{{{value}}}}}
-            """;
-        Assert.Contains(expected, Decode($"(id int PRIMARY KEY, x {column})", record), StringComparison.Ordinal);
+        var row = Decode($"(id int PRIMARY KEY, x {column})", Typed(schema, value));
+        Assert.Contains(expected, row, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AnOptionAllowsOnlyTheLossThatItNames()
+    {
+        const string Table = "(id int PRIMARY KEY, x date) WITH (allowed_losses = ";
+        Assert.Equal("Put 1|1970-01-01", Decode($"{Table}'truncation')", Typed(Micros, "1500")));
+        Assert.Contains("time of day", Decode($"{Table}'rounding')", Typed(Micros, "1500")), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("timestamp(3)", Micros, "1500", "00:00:00.002")]
+    [InlineData("varchar(3)", Padded, "\"DE \"", "1|DE ")]
+    [InlineData("int", """ "type":"double" """, "4.5", "it would be rounded")]
+    [InlineData("date", Micros, "1500", "it would lose its time of day")]
+    public void AReleasedDeclarationKeepsWhatItDid(string column, string schema, string value, string expected)
+    {
+        var relation = RelationOf($"(id int PRIMARY KEY, x {column})", rules: 0);
+        Assert.Contains(
+            expected, Decode(DecoderOf(relation), relation, Typed(schema, value)), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("(id int PRIMARY KEY, x text)", "Put 1|DE")]
+    [InlineData("(id int, x char(3) PRIMARY KEY)", "Put 1|DE ")]
+    [InlineData("(id int, x text PRIMARY KEY)", "declare it as char(n)")]
+    public void AKeyKeepsThePaddingThatItsDeletionHas(string table, string expected) =>
+        Assert.EndsWith(expected, Decode(table, Typed(Padded, "\"DE \"")), StringComparison.Ordinal);
+
+    [Fact]
+    public void AConnectorsEventsWithoutAKeyAreReported()
+    {
+        const string Event = """{"op":"c","source":{"connector":"postgresql"},"after":{"id":1}}""";
+        var relation = RelationOf($"(id int PRIMARY KEY) {Events}");
+        var decoder = DecoderOf(relation);
+        Decode(decoder, relation, Event, """{"id":1}""");
+        Assert.Null(decoder.Mismatch);
+        Decode(decoder, relation, Event);
+        Assert.Contains("have no key", decoder.Mismatch?.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AnUpdateOfAFieldInAnotherCaseLeavesTheColumn()
+    {
+        var relation = RelationOf($"(_id int PRIMARY KEY, t int) {Events}");
+        var decoder = DecoderOf(relation);
+        Decode(decoder, relation, JsonSerializer.Serialize(new { op = "c", after = """{"_id":1,"t":1,"T":2}""" }));
+        var update = new { op = "u", updateDescription = new { updatedFields = """{"T":3}""" } };
+        Assert.Equal("Put 1|unchanged", Decode(decoder, relation, JsonSerializer.Serialize(update), """{"id":"1"}"""));
     }
 
     [Fact]
@@ -117,19 +165,34 @@ public sealed class DecodingTests
         Assert.Equal(expected, string.Join(' ', ExactProfile.Differences(properties).Select(it => it.Property)));
     }
 
-    /// <summary>Returns the kind of change and its row, or the error.</summary>
+    private static string Typed(string schema, string value) => $$$"""
+        {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"x",{{{schema}}}}]},
+         "payload":{"id":1,"x":{{{value}}}}}
+        """;
+
+    private static Relation RelationOf(string table, int rules = CatalogEntry.ExactRules)
+    {
+        var entry = new CatalogEntry("t", ObjectKind.Table, $"CREATE TABLE t {table}", "t") { Rules = rules };
+        return Catalog.Empty.With("t", entry).RelationOf(entry);
+    }
+
+    private static RowDecoder DecoderOf(Relation relation) =>
+        new(relation, Enumerable.Range(0, relation.Columns.Count));
+
     private static string Decode(string table, string value, string key = "", (string, string)? header = null)
     {
-        var entry = new CatalogEntry("t", ObjectKind.Table, $"CREATE TABLE t {table}", "t")
-        {
-            Rules = CatalogEntry.ExactRules,
-        };
-        var relation = Catalog.Empty.With("t", entry).RelationOf(entry);
+        var relation = RelationOf(table);
+        return Decode(DecoderOf(relation), relation, value, key, header);
+    }
+
+    /// <summary>Returns the kind of change and its row, or the error.</summary>
+    private static string Decode(
+        RowDecoder decoder, Relation relation, string value, string key = "", (string, string)? header = null)
+    {
         var row = new Datum[Source.WidthOf(relation)];
         try
         {
-            var kind = new RowDecoder(relation, Enumerable.Range(0, relation.Columns.Count))
-                .Decode(0, ViewTests.RecordOf(value, key, header), row);
+            var kind = decoder.Decode(0, ViewTests.RecordOf(value, key, header), row);
             return $"{kind} " + string.Join('|', relation.Columns.Zip(
                 row, (column, it) => Source.IsUnchanged(it) ? "unchanged" : SqlText.Format(it, column.Type)));
         }
