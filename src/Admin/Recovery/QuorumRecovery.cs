@@ -97,8 +97,9 @@ public sealed class QuorumRecovery(KafkaCluster cluster)
         }
         catch (ClusterUnreachableException away)
         {
-            return new Reply(address, null, null, !away.WasSent ? away.Message
-                : $"{away.Message}. A voter that has not joined its cluster responds only to super.users");
+            var reason = away.Message.Replace("reach a broker", "reach a controller", StringComparison.Ordinal);
+            return new Reply(address, null, null, !away.WasSent ? reason
+                : $"{reason}. A voter that has not joined its cluster responds only to super.users");
         }
     }
 

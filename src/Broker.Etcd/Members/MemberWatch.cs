@@ -19,6 +19,9 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
     /// <summary>Longer than a start or an election, during which a healthy member does not serve.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(10);
 
+    /// <summary>A member that exits again and again, as on a full disk, serves for a moment each time.</summary>
+    private static readonly TimeSpan Probation = TimeSpan.FromSeconds(5);
+
     private static readonly TimeSpan IntervalWhileServing = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IntervalWhileDown = TimeSpan.FromMilliseconds(200);
 
@@ -27,6 +30,7 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
     private volatile string? _whyDown = Starting;
     private volatile bool _isLearner;
     private volatile int _exits;
+    private Stopwatch? _probation; // runs from the first response after an exit; null once that has passed
     private string? _version;
     private bool _isReported;
 
@@ -51,14 +55,15 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
         }
     }
 
-    /// <summary>Reports the problem at once. It lasts until a later process serves.</summary>
+    /// <summary>Reports the problem at once. It lasts until a later process has served for a while.</summary>
     public void ReportExit(string? version, string cause, string remedy)
     {
         lock (_lock)
         {
             _exits++;
             _version = version;
-            Report($"{Name} does not run: {cause}.", remedy);
+            _probation = new Stopwatch();
+            Report($"{Name} does not run: {cause.TrimEnd('.', '?')}.", remedy);
         }
     }
 
@@ -106,6 +111,9 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
 
     private void OnServing()
     {
+        _probation?.Start();
+        if (_probation?.Elapsed < Probation)
+            return;
         Resolve();
         _whyDown = null;
     }
@@ -117,6 +125,7 @@ internal sealed class MemberWatch(EtcdEndpoint member, Func<bool> isExpected, Ac
         if (_whyDown is not null)
             MemberStatus.Report(log, _version ?? "unknown");
         _isReported = false;
+        _probation = null;
         _silence.Reset();
     }
 

@@ -30,6 +30,10 @@ internal sealed class DiskSpace(Func<(long Total, long Free)> measure)
     /// <summary>Whether space should be freed without delay. A follower is close to short when its leader is.</summary>
     public bool IsLow => IsShort || Volatile.Read(ref _free) / 2 < ReservedBytes;
 
+    /// <summary>Whether the free space is well below what the logs may take, so that other files have taken it.
+    /// </summary>
+    public bool IsReserveTaken => Volatile.Read(ref _free) < ReservedBytes / 4;
+
     /// <summary>Sets the reserve. Call it before the logs are written.</summary>
     public void Reserve(long bytes, bool shrinksOnSmallVolumes)
     {

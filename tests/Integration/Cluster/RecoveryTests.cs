@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Millrace.Integration.Broker;
 using Millrace.Integration.Commands;
@@ -47,6 +48,9 @@ public sealed class RecoveryTests
         await load.Stop();
         await Run(cluster, 0, "cluster", "status", "--wait", "100");
         await Task.WhenAll(cluster.Nodes.Select(node => node.Kill()));
+        var waited = Stopwatch.StartNew();
+        await Run(cluster, 3, "cluster", "status", "--wait", "5");
+        Assert.True(waited.Elapsed >= TimeSpan.FromSeconds(5), "--wait gave up while no broker listened.");
         await Task.WhenAll(cluster[2].Start(), cluster[3].Start());
 
         var plan = await AwaitStep(cluster, "was in sync, and ends at offset");

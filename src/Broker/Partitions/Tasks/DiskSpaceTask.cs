@@ -11,7 +11,7 @@ internal sealed class DiskSpaceTask(LogDir directory, RetentionTask retention, A
     private const string DiskFull = "disk_full";
     private const long IntervalMs = 1000;
 
-    private bool _isReported;
+    private Problem? _reported;
 
     public void Start() => directory.Maintenance.Schedule(directory.Maintenance.Steady + IntervalMs, Run);
 
@@ -22,9 +22,9 @@ internal sealed class DiskSpaceTask(LogDir directory, RetentionTask retention, A
         try
         {
             directory.Space.Measure();
-            var isShort = directory.Space.IsShort;
-            if (isShort != _isReported)
-                Report(isShort);
+            var problem = directory.Space.IsShort ? Describe() : null;
+            if (problem != _reported)
+                Report(problem);
             if (directory.Space.IsLow)
                 retention.FreeSpace();
         }
@@ -34,23 +34,29 @@ internal sealed class DiskSpaceTask(LogDir directory, RetentionTask retention, A
         }
     }
 
-    private void Report(bool isShort)
+    private void Report(Problem? problem)
     {
-        _isReported = isShort;
-        if (!isShort)
-        {
+        _reported = problem;
+        if (problem is null)
             log.Resolve(DiskFull, directory.Path);
-            return;
-        }
+        else
+            log.Report(problem);
+    }
 
-        log.Report(new Problem(
+    private Problem Describe()
+    {
+        var reserve = $"the {directory.Space.ReservedBytes >> 20} MiB that log.dirs.reserved.bytes keeps";
+        var state = directory.Space.IsReserveTaken
+            ? $"is full, and files other than the topics' have taken most of {reserve}"
+            : $"is full, but for {reserve}";
+        return new Problem(
             DiskFull, ProblemSeverity.Error,
-            $"The volume of {directory.Path} is full, but for the {directory.Space.ReservedBytes >> 20} MiB that "
-            + "log.dirs.reserved.bytes keeps for the metadata. Producers are refused.",
-            "Enlarge the volume, or lower the retention.ms of a topic whose records you no longer need. Do not delete "
-            + "files in the data directory.")
+            $"The volume of {directory.Path} {state} for the metadata. Producers are refused.",
+            "Enlarge the volume, or move other programs' files off it. If 'du' shows that a topic takes the space, and "
+            + "you no longer need its records on any replica, lower its retention.ms. Do not delete files in the data "
+            + "directory.")
         {
             Subject = directory.Path,
-        });
+        };
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Millrace.Admin.Replication;
+using Millrace.Client;
 using Millrace.Commands.Answers;
 using Millrace.Protocol;
 
@@ -15,7 +16,7 @@ internal static class ClusterStatusCommand
     {
         var wait = new Option<int>("--wait")
         {
-            Description = "Wait up to this long for the cluster to become healthy.",
+            Description = "Wait up to this long for the cluster to respond and become healthy.",
             HelpName = "SECONDS",
         };
         return new ClusterCommand("status",
@@ -23,17 +24,31 @@ internal static class ClusterStatusCommand
             "millrace cluster status", "millrace cluster status --wait 600") { wait }
         .Runs(async run =>
         {
-            var began = TimeProvider.System.GetTimestamp();
-            var status = await run.Cluster.Replication.StatusAsync(run.Cancelled);
-            while (!status.IsHealthy && TimeProvider.System.GetElapsedTime(began).TotalSeconds < run.Get(wait))
-            {
-                await Task.Delay(PollInterval, run.Cancelled);
-                status = await run.Cluster.Replication.StatusAsync(run.Cancelled);
-            }
-
+            var status = await AwaitHealthAsync(run, TimeSpan.FromSeconds(run.Get(wait)));
             Show(status, run.Answer);
             return status.IsHealthy ? ExitCode.Success : ExitCode.Failure;
         });
+    }
+
+    /// <summary>Returns the first healthy status, or else the last one.</summary>
+    private static async Task<ClusterStatus> AwaitHealthAsync(ClusterRun run, TimeSpan wait)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        for (; ; await Task.Delay(PollInterval, run.Cancelled))
+        {
+            try
+            {
+                var status = await run.Cluster.Replication.StatusAsync(run.Cancelled);
+                if (status.IsHealthy || !MayWait())
+                    return status;
+            }
+            catch (ClusterUnreachableException) when (MayWait())
+            {
+                // Brokers that are starting do not listen yet.
+            }
+        }
+
+        bool MayWait() => TimeProvider.System.GetElapsedTime(began) < wait;
     }
 
     private static void Show(ClusterStatus status, Answer answer)

@@ -37,6 +37,18 @@ public sealed class FullDisksTests
         Assert.InRange(_topic.Image(1).LeaderEpoch.Value, 1, 3);
     }
 
+    [Fact]
+    public void TheProblemSaysWhenOtherFilesHaveTakenTheReserve()
+    {
+        Assert.DoesNotContain(_topic[1].Log, BlamesOtherFiles);
+
+        _topic[1].Disk.Capacity = _topic[1].Disk.Used + (Reserved / 8);
+
+        _topic.Cluster.RunUntil(() => _topic[1].Log.Exists(BlamesOtherFiles));
+
+        static bool BlamesOtherFiles(string line) => line.Contains("files other than", StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("retention.ms", false)]
     [InlineData("retention.bytes", false)]
