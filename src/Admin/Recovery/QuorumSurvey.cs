@@ -80,7 +80,7 @@ public sealed record QuorumSurvey(string ClusterId, IReadOnlyList<SurveyedVoter>
         if (absent.Count > 0)
         {
             return ByOperator("voters_down", Problem, $"Start {Nodes(absent)}. A voter whose disk is lost starts with "
-                + "the same settings on a new disk. If it needs another address, give all nodes the new "
+                + "the same settings on a new disk. If it needs another address, restart all nodes with the new "
                 + "controller.quorum.voters. If there is still no quorum then, run this command again.");
         }
 

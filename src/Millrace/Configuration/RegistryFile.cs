@@ -74,6 +74,10 @@ internal static class RegistryFile
                 report.Warn(value, $"no effect, {WhyIgnored(key)}");
         }
 
+        // Kerberos is Confluent's default, and counts only with a protocol that has a login.
+        if (!values.Exists(value => value.Text.TrimStart().StartsWith("SASL_", StringComparison.OrdinalIgnoreCase)))
+            values.RemoveAll(value => value is { Key: RegistryConfigs.Store + "sasl.mechanism", Text: "GSSAPI" });
+
         // The older port gives way to listeners, and Confluent's registry has a port without either.
         var listeners = values.FindAll(value => value.Key == RegistryConfigs.Listeners);
         if (listeners.Count > 1)

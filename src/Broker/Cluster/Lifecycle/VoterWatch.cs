@@ -77,7 +77,8 @@ internal sealed class VoterWatch(
                 : "";
             yield return new Problem("voters_setting_outdated", ProblemSeverity.Warning,
                 $"controller.quorum.voters differs from the cluster's voters, {list.Setting}, which this node follows.",
-                $"Before the next start, set it to those{role}, or replace it by controller.quorum.bootstrap.servers.");
+                $"Before the next start, set it to those{role}, or replace it by controller.quorum.bootstrap.servers. "
+                    + "If it names a new voter or address, run 'millrace cluster voter add' instead.");
         }
 
         if (settings.IsController && list.Find(node) is null)

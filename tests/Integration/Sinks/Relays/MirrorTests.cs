@@ -107,7 +107,8 @@ public sealed class MirrorTests(Servers servers)
     public void EmptyAliasesAndSeparatorKeepTheNames()
     {
         var config = Config(Sink, [.. East, "source.cluster.alias=", "target.cluster.alias=", "clusters=a,b",
-            "replication.policy.separator=", "a.bootstrap.servers=a:1", "topic.creation.default.partitions=-1"]);
+            "replication.policy.separator=", "a.bootstrap.servers=a:1", "topic.creation.default.partitions=-1",
+            "topics=.*"]);
 
         Assert.True(new UserPattern("", config.String("topics.regex")).IsMatch("orders"));
         Assert.Equal("orders", MirrorSink.CopyOf(config, "orders"));
