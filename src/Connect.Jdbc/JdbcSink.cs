@@ -49,7 +49,7 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
     }
 
     public async Task<ISinkTask> OpenAsync(SinkContext context, CancellationToken cancellation) =>
-        new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log, context.Found);
+        new JdbcTask(await ConnectAsync(context.Config, cancellation), context.Partitions, context.Log);
 
     public async Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         IsKeyed(config) ? new JdbcReader(await ConnectAsync(config, cancellation)) : null;

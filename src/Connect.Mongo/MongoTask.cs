@@ -55,7 +55,11 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
     }
 
     public SinkTargetName TargetOf(string topic, Struct? source) =>
-        new(_settings.CollectionOf(topic), _settings.GivenCollectionOf(topic)) { AppliesTruncates = _settings.IsKeyed };
+        new(_settings.CollectionOf(topic), _settings.GivenCollectionOf(topic))
+        {
+            Address = $"{string.Join(',', _settings.Url.Servers)}/{context.Config.String("database")}",
+            AppliesTruncates = _settings.IsKeyed,
+        };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
@@ -67,9 +71,12 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         }
         await CommitAsync(batch.Ranges, async () =>
         {
-            foreach (var topic in records.GroupBy(record => record.Topic))
+            var names = new Dictionary<string, string>();
+            string NameOf(SinkRecord record) => names.TryGetValue(record.Topic, out var known) ? known
+                : names[record.Topic] = _settings.CollectionOf(record.Topic);
+            foreach (var topic in records.GroupBy(NameOf))
             {
-                var name = _settings.CollectionOf(topic.Key);
+                var name = topic.Key;
                 var collection = mongo.Collection(name);
                 await (await _series.OpenAsync(name, cancellation) ? _series.InsertAsync(name, topic, cancellation)
                     : _settings.Events == MongoEvents.None ? WriteAsync(collection, topic, cancellation)

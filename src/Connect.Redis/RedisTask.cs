@@ -33,7 +33,11 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
     }
 
     public SinkTargetName? TargetOf(string topic, Struct? source) => _settings.Mode == RedisMode.Invalidate ? null
-        : new(_settings.Keys.SpaceOf(topic), _settings.Keys.SpaceOf(topic));
+        : new(_settings.Keys.SpaceOf(topic), _settings.Keys.SpaceOf(topic))
+        {
+            Address = $"{string.Join(',', _settings.Servers)}/{redis.Database.Database}",
+            AppliesTruncates = _settings.Mode != RedisMode.Stream,
+        };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {

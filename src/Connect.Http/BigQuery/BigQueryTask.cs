@@ -59,7 +59,11 @@ internal sealed class BigQueryTask : ISinkTask
     }
 
     public SinkTargetName TargetOf(string topic, Struct? source) =>
-        new($"{_settings.TableOf(topic)}", _settings.GivenTableOf(topic)) { AppliesTruncates = _settings.Deletes };
+        new($"{_settings.TableOf(topic)}", _settings.GivenTableOf(topic))
+        {
+            Address = "BigQuery",
+            AppliesTruncates = _settings.Deletes,
+        };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {

@@ -22,7 +22,11 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
     private readonly int _bulkBytes = settings.Config.Int("bulk.size.bytes");
 
     public SinkTargetName TargetOf(string topic, Struct? source) =>
-        new(settings.IndexOf(topic), settings.GivenIndexOf(topic)) { AppliesTruncates = settings.HasKeys(topic) };
+        new(settings.IndexOf(topic), settings.GivenIndexOf(topic))
+        {
+            Address = string.Join(',', settings.Nodes),
+            AppliesTruncates = settings.HasKeys(topic),
+        };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {

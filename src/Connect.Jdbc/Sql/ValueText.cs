@@ -45,7 +45,7 @@ internal sealed partial class ValueText(SqlDialect dialect, TimeZoneInfo zone, L
     private string CheckedVerbatim(DataType from, string text, DataType to)
     {
         if (!IsSourceType(from, to))
-            throw new FormatException(Value.VerbatimProblem);
+            throw new FormatException($"a value of type {from} does not fit type {to}: {Value.VerbatimProblem}");
         var limited = to.Kind == LogicalKind.Array ? to.Element : to;
         if (limited is not ({ IsNumeric: true } or { IsTemporal: true }))
             return text;

@@ -53,7 +53,10 @@ internal sealed record RecordField(string Name, Schema Schema, Func<SinkRecord, 
         List<RecordField> all = [.. fields.Select(field => field with { IsKey = true })];
         if (settings.Keys != KeyMode.None && all.Count == 0)
             throw new SinkRecordException(
-                $"the record has no key where {settings.KeyModeProperty} looks for it", record: record);
+                $"the record has no key where {settings.KeyModeProperty} looks for it", record: record)
+            {
+                Remedy = "give the source table a primary key, or set message.key.columns in the source,",
+            };
         return names.Count == 0 || settings.Keys == KeyMode.None ? all
             : [.. names.Select(name => all.Find(field => field.Name == name) ?? throw new SinkRecordException(
                 $"{settings.KeyFieldsProperty} names this field, which the record does not have", name, record))];

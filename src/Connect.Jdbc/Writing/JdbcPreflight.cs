@@ -40,6 +40,9 @@ internal static class JdbcPreflight
                     new Finding("table_missing", $"table {name} does not exist, and the user may not create it",
                     "create it, or create its schema and grant the user the right to create tables there"));
         }
+
+        // A foreign key within one table holds, because its records are applied in order.
+        reactions.RemoveAll(it => it.SeesEachRow && it.Name.StartsWith("foreign key", StringComparison.Ordinal));
         if (reactions.ConvertAll(reaction => reaction.Name).Distinct().ToList() is [_, ..] found)
             findings.Add(Hint("foreign_keys_and_triggers", $"the target has {string.Join(", ", found.Take(MaxNamed))}"
                 + (found.Count > MaxNamed ? $" and {found.Count - MaxNamed} more" : "")

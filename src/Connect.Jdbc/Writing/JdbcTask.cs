@@ -18,11 +18,10 @@ internal sealed class JdbcTask : ISinkTask
     private readonly Widening? _widening;
     private readonly OffsetTable? _offsets;
 
-    public JdbcTask(
-        Database database, IReadOnlyList<TopicPartition> partitions, Action<Notice> log, Action<Finding>? found = null)
+    public JdbcTask(Database database, IReadOnlyList<TopicPartition> partitions, Action<Notice> log)
     {
         (_database, _partitions) = (database, partitions);
-        _tables = new Tables(database, log) { NewColumns = found is null ? null : new NewColumns(found) };
+        _tables = new Tables(database, log);
         _planner = new BatchPlanner(database, _tables, log);
         _widening = database.Settings.AddsColumns ? new Widening(database, _tables, log) : null;
         _offsets = database.Settings.OffsetsTable.Length > 0 ? new OffsetTable(database, _tables) : null;
@@ -39,6 +38,7 @@ internal sealed class JdbcTask : ISinkTask
         var given = $"{_database.Settings.Names.Given(topic, source)}";
         return new(_database.IgnoresCaseOfTables ? table.ToLowerInvariant() : table, given)
         {
+            Address = $"{_database.Settings.Url}/{_database.Settings.Url.Database}",
             AppliesTruncates = _database.Settings.Truncates,
         };
     }

@@ -25,9 +25,6 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
 
     public ValueText Text { get; } = new(database.Dialect, database.Settings.Zone, database.Settings.AllowedLosses);
 
-    /// <summary>Receives the findings about columns whose older rows may differ from the source's.</summary>
-    public NewColumns? NewColumns { get; init; }
-
     public TableName OffsetsName => Qualified(TableName.Of(_settings.OffsetsTable.Split('.')));
 
     public TableName NameOf(string topic, Struct? source)
@@ -137,8 +134,6 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
             throw new SinkRecordException($"the record has no field for a column of table {name}", record: record);
         if (bound.Find(b => b.Field.IsKey && b.Column is not { IsComputed: false }).Field is { } key)
             throw new SinkRecordException($"table {name} has no writable column for this key field", key.Name, record);
-        if (shape.Operation is Operation.Upsert or Operation.Update)
-            NewColumns?.Bound(table!, record, written.Select(b => b.Column!));
         if (_layouts.Count > MaxCached)
             _layouts.Clear();
         Column[] columns = [.. written.Select(b => b.Column!)];
@@ -172,8 +167,6 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
                     $"table {name} has no such column. Set {_settings.EvolveSetting}, or add it: {sql}", field.Name,
                         record);
             ReportStandInDefault(name, column, field);
-            if (_settings.IsKeyed && !field.Schema.IsInferred)
-                NewColumns?.Added(name, column);
         }
         return table;
     }

@@ -48,6 +48,8 @@ internal sealed class NumberTypes(PostgresValueModes modes)
         }
         var precision = ((typMod - TypModHeader) >> 16) & 0xFFFF;
         var scale = Scale(typMod);
+        if (modes.IsExact && scale < 0)
+            precision -= scale; // the schema's scale is 0, so its precision must count the zeros
         return new ColumnType(Decimal(scale, precision),
             (text, output) => WriteFinite(text, output, (t, o) => NumericText.WriteUnscaled(t, Math.Max(scale, 0), o)),
             "\"AA==\"", NoPlaceholder);

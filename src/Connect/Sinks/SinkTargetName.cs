@@ -5,6 +5,9 @@ namespace Millrace.Connect.Sinks;
 /// <param name="Given">The name before the sink or the target has changed its case or its characters.</param>
 public sealed record SinkTargetName(string Stored, string Given)
 {
+    /// <summary>The server and database, so that other connectors of the same table are known.</summary>
+    public string? Address { get; init; }
+
     /// <summary>Whether a truncate removes rows there.</summary>
     public bool AppliesTruncates { get; init; } = true;
 }

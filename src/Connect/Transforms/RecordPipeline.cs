@@ -13,6 +13,7 @@ namespace Millrace.Connect.Transforms;
 internal sealed class RecordPipeline
 {
     private readonly TransformChain? _transforms;
+    private readonly string[] _keyFields;
     private readonly bool _tolerates;
     private readonly Action<Notice> _log;
     private readonly bool _isWritten;
@@ -25,6 +26,7 @@ internal sealed class RecordPipeline
     public RecordPipeline(ConnectorConfig config, Action<Notice> log, Action<Finding>? found = null)
     {
         _transforms = TransformChain.Of(config.All, log, found);
+        _keyFields = FillerKeys.FieldsOf(config);
         _tolerates = config.String("errors.tolerance") == "all";
         _log = log;
         _isWritten = !config.ChangesRecords();
@@ -154,9 +156,14 @@ internal sealed class RecordPipeline
     {
         try
         {
-            return _transforms is null ? record
-                : _transforms.Apply(record) is { } changed ? UnchangedHeader.Rewrite(_transforms, record, changed)
-                : null;
+            if (_transforms is null)
+                return record;
+            if (_transforms.Apply(record) is not { } changed)
+                return null;
+            if (FillerKeys.Find(record.Key, record.Value, _keyFields) is { } filler)
+                throw new ConnectorException($"topic {record.Topic}, field {filler}: {FillerKeys.Problem}",
+                    "remove ValueToKey, or set REPLICA IDENTITY FULL on the table and take a new snapshot");
+            return UnchangedHeader.Rewrite(_transforms, record, changed);
         }
         catch (Exception e) when (_tolerates)
         {

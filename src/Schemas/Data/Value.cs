@@ -39,7 +39,8 @@ public readonly struct Value : IEquatable<Value>
 {
     /// <summary>Why a target refuses a <see cref="DataKind.Verbatim"/>.</summary>
     public const string VerbatimProblem = "only a column of the source's own type holds this value, which is NaN, a "
-        + "date that no calendar has, a time beyond 64 bits, or an array with other bounds or dimensions";
+        + "date that no calendar has, a time beyond 64 bits, or an array with other bounds or dimensions. For NaN, "
+        + "set decimal.handling.mode=string in the source";
 
     private readonly object? _object;
 

@@ -57,7 +57,7 @@ public static class SchemaTypes
         Connect + "Decimal" => new(LogicalKind.Decimal)
         {
             Scale = Number(schema, "scale"),
-            Precision = Number(schema, "connect.decimal.precision"),
+            Precision = Number(schema, "connect.decimal.precision") is > 0 and var digits ? digits : null,
             IsUnscaledBytes = schema.Type == "bytes",
         },
         Data + "VariableScaleDecimal" => new(LogicalKind.Decimal),

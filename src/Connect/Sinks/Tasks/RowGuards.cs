@@ -6,7 +6,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 internal sealed class RowGuards(ISink sink, SinkContext context, RequestRouter router)
 {
     private readonly SharedTargets _targets = new(sink, context, router);
-    private readonly KeyFields? _keys = sink.IsKeyed(context.Config) ? new(sink, context, router) : null;
+    private readonly ChangedFields? _fields = sink.IsKeyed(context.Config) ? new(sink, context, router) : null;
 
     /// <summary>Null if the target keeps every record, so that their order does not matter.</summary>
     public GrownTopics? Grown { get; } =
@@ -17,7 +17,7 @@ internal sealed class RowGuards(ISink sink, SinkContext context, RequestRouter r
         ISinkTask task, IReadOnlyList<SubscribedTopic> topics, SinkBatch batch, CancellationToken cancellation)
     {
         await _targets.CheckAsync(task, topics, batch, cancellation);
-        if (_keys is not null && !batch.IsReplay)
-            await _keys.CheckAsync(batch, cancellation);
+        if (_fields is not null && !batch.IsReplay)
+            await _fields.CheckAsync(batch, cancellation);
     }
 }

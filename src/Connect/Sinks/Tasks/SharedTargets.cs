@@ -7,8 +7,8 @@ using Millrace.Schemas.Data;
 namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>
-/// Knows which topics and source tables write to each table of the target. It learns that from the task's records, and
-/// from the first record of each topic, which covers other tasks and earlier runs. Owned by one task.
+/// Knows which topics and source tables write to each table of the target. It learns that from the task's records, from
+/// <see cref="TableWriters"/>, and from the first record of each topic, for rows that 0.2.0 wrote. Owned by one task.
 /// 1. A truncate is refused if its table has rows from elsewhere.
 /// 2. Nothing is written to a table for which two different names stand.
 /// </summary>
@@ -23,6 +23,8 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
     private readonly Dictionary<string, List<Origin>> _writers = [];
     private readonly HashSet<string> _sampled = [];
     private readonly HashSet<string> _reported = [];
+    private readonly HashSet<Origin> _recorded = [];
+    private readonly TableWriters _cluster = new(context, router);
     private readonly bool _isKeyed = sink.IsKeyed(context.Config);
     private IReadOnlyList<SubscribedTopic>? _sampledFor;
 
@@ -45,8 +47,25 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
                 await SampleAsync(task, topics, cancellation);
             foreach (var other in _writers.GetValueOrDefault(target.Stored) ?? [])
                 Compare(origin, target, other, truncates ? record : null);
+            if (truncates)
+            {
+                if (await _cluster.FindOtherAsync(target, origin.Topic, origin.Table, cancellation) is { } writer)
+                    throw Refusal(record, target, writer);
+            }
+            else if (!_recorded.Contains(origin))
+            {
+                foreach (var topic in topics.Where(topic => topic.Name == origin.Topic))
+                    await _cluster.AddAsync(target, topic, origin.Table, cancellation);
+                _recorded.Add(origin);
+            }
         }
     }
+
+    private static SinkRecordException Refusal(SinkRecord truncate, SinkTargetName target, string other) =>
+        new($"a truncate would empty {target.Stored}, which also has the rows of {other}", record: truncate)
+        {
+            Remedy = "delete the truncated rows from the target, move the sink's offset past the truncate,",
+        };
 
     private static bool HasOrigin(SinkRecord record) => record.Kind != ChangeKind.Skip && !record.IsTombstone;
 
@@ -70,11 +89,7 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
         var isOtherTopic = other.Topic != origin.Topic;
         var isOtherTable = other.Table is not null && origin.Table is not null && other.Table != origin.Table;
         if (truncate is not null && (isOtherTopic || isOtherTable))
-            throw new SinkRecordException(
-                $"a truncate would empty {target.Stored}, which also has the rows of {other}", record: truncate)
-            {
-                Remedy = "delete the truncated rows from the target, move the sink's offset past the truncate,",
-            };
+            throw Refusal(truncate, target, $"{other}");
         if (isOtherTopic && _isKeyed && _reported.Count < MaxOrigins && _reported.Add(target.Stored))
             context.Found?.Invoke(new Finding("target_shared",
                 $"topics {other.Topic} and {origin.Topic} both write to {target.Stored}. They have no common order, so "
@@ -101,6 +116,7 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
             _targets.Clear();
             _writers.Clear();
             _sampled.Clear();
+            _recorded.Clear();
         }
         if (target is not null && !_writers.TryAdd(target.Stored, [origin]))
             _writers[target.Stored].Add(origin);

@@ -71,7 +71,7 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
     private readonly bool _keepsFlaggedRows = config.String("flattened.deletes") is var mode
         && (mode == "default" ? sink?.DeletesFlaggedRows(config) == false : mode == "keep");
-    private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FieldsOfValueToKey(config) : [];
+    private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FillerKeys.FieldsOf(config) : [];
     private readonly long _epoch = config.Long("version.epoch") << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
 
@@ -105,8 +105,8 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
                 });
                 if (changed is null)
                     return new(partition, raw.Offset + 1);
-                if (_keyFields.Length > 0)
-                    RefuseFillerKey(key.Value, value.Value);
+                if (FillerKeys.Find(key.Value, value.Value, _keyFields) is { } filler)
+                    throw Fillers.Refusal(filler, null);
                 changed = isMarked ? UnchangedFields.Confined(changed) : changed;
                 (topic, timestamp, headers) = (changed.Topic, changed.Timestamp ?? timestamp, changed.Headers);
                 (key, value) = ((changed.KeySchema, changed.Key), (changed.ValueSchema, changed.Value));
@@ -153,28 +153,14 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
         return _reader.MarkUnchanged(value, unchanged);
     }
 
-    /// <summary>Checks the record as it was read, because the transforms have replaced its key.</summary>
-    private void RefuseFillerKey(Value key, Value value)
-    {
-        if (ChangeReader.Read(value) is { Operation: ChangeOperation.Delete } delete)
-            Fillers.RefuseAsKey(delete.Row ?? delete.Before, key, delete.Source, _keyFields);
-    }
-
-    private static string[] FieldsOfValueToKey(ConnectorConfig config) =>
-    [
-        .. config.List("transforms")
-            .Where(name => config.All.GetValueOrDefault($"transforms.{name}.type", "").Trim()
-                .EndsWith("ValueToKey", StringComparison.Ordinal))
-            .SelectMany(name => config.All.GetValueOrDefault($"transforms.{name}.fields", "")
-                .Split(',', StringSplitOptions.TrimEntries)),
-    ];
-
     private static void RefuseVerbatim(Struct row)
     {
         for (var i = 0; i < row.Values.Count; i++)
         {
             if (row.Values[i].Kind == DataKind.Verbatim)
-                throw new FieldException(row.Schema.Fields![i].Name, Value.VerbatimProblem);
+                throw new FieldException(row.Schema.Fields![i].Name,
+                    $"the target has no type for this value of type {row.Schema.Fields[i].Schema.Logical}: "
+                    + Value.VerbatimProblem);
         }
     }
 

@@ -26,6 +26,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
     private readonly Dictionary<TopicPartition, long> _durable = [];
     private readonly Dictionary<TopicPartition, long> _committed = [];
     private readonly HashSet<string> _truncated = [];
+    private readonly VersionConflicts _conflicts = new(router);
+    private List<TopicPartition> _grown = [];
     private Task _committing = Task.CompletedTask;
     private long _committedAt;
 
@@ -55,7 +57,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         var feeding = Task.CompletedTask;
         try
         {
-            var grown = Guards.Grown is null ? [] : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
+            _grown = Guards.Grown is null ? [] : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
             var starts = await Starts.FindAsync(task, origins, context.Partitions, Topics, ended);
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
@@ -66,7 +68,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var feed = new SinkFeed(router, isolation, pipeline, context.Config.Int("batch.size"));
             var token = reading.Token;
             var positions = starts.ToDictionary(start => start.Key, start => start.Value.Start);
-            var stages = grown is [] ? null : Guards.Grown!.StagesAsync(grown, token);
+            var stages = _grown is [] ? null : Guards.Grown!.StagesAsync(_grown, token);
             feeding = Task.Run(() => feed.RunAsync(positions, stages, token), token);
             await WriteAsync(task, feed, ended, abort.Token);
         }
@@ -97,7 +99,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         {
             Confirm = () => ConfirmAsync(abort),
             Check = batch => Guards.CheckAsync(task, Topics, batch, abort),
-            Conflicts = new VersionConflicts(router),
+            Conflicts = _conflicts,
             Written = Written,
             Tolerates = context.Config.ToleratesErrors,
         };
@@ -130,8 +132,10 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
     {
         await ConfirmAsync(cancellation);
         var hasAdvanced = false;
-        foreach (var (id, offset) in await task.FlushAsync(isFinal, cancellation) ?? _written)
+        foreach (var (id, flushed) in await task.FlushAsync(isFinal, cancellation) ?? _written)
         {
+            // A stage of a grown topic ends only when its offsets are committed.
+            var offset = _grown.Contains(id) ? flushed : _conflicts.Settled(id, flushed);
             if (_durable.TryGetValue(id, out var before) && offset > before)
                 (_durable[id], hasAdvanced) = (offset, true);
         }

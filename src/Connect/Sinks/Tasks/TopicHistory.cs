@@ -26,12 +26,15 @@ internal sealed record TopicIdentity(int Epoch, string Id, int Count)
 /// Keeps the identity of each topic that a sink has read, in a compacted topic under the key "TOPIC GROUP". The group's
 /// offsets cannot keep it alone, because brokers delete them with their topic.
 /// </summary>
-internal sealed class TopicHistory(RequestRouter router, ConnectorConfig config, Action<Notice> log)
+/// <param name="group">Replaces the connector's group in the keys, for entries that all connectors share.</param>
+internal sealed class TopicHistory(
+    RequestRouter router, ConnectorConfig config, Action<Notice> log, string? group = null)
 {
     public const string Topic = "millrace-sink-topics";
     private const int TimeoutMs = 30_000;
     private const int RecordsAtOnce = 500;
     private static readonly TopicPartition Partition = new(Topic, 0);
+    private readonly string _group = group ?? config.GroupId;
     private bool _exists;
     private bool _isRefused;
 
@@ -54,8 +57,8 @@ internal sealed class TopicHistory(RequestRouter router, ConnectorConfig config,
             await foreach (var (_, record) in router.ScanAsync(
                 [(Partition, ranges[0].Next, ranges[0].End!.Value)], cancellation))
             {
-                if (Encoding.UTF8.GetString(record.Key ?? []).Split(' ', 2) is [var topic, var group]
-                    && group == config.GroupId)
+                if (Encoding.UTF8.GetString(record.Key ?? []).Split(' ', 2) is [var topic, var owner]
+                    && owner == _group)
                     found[topic] = TopicIdentity.Parse(Encoding.UTF8.GetString(record.Value ?? []));
             }
         });
@@ -84,7 +87,7 @@ internal sealed class TopicHistory(RequestRouter router, ConnectorConfig config,
         using var batch = new RecordBatchBuilder();
         foreach (var (topic, identity) in identities)
             batch.AppendNullable(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
-                Encoding.UTF8.GetBytes($"{topic} {config.GroupId}"),
+                Encoding.UTF8.GetBytes($"{topic} {_group}"),
                 identity is null ? null : Encoding.UTF8.GetBytes($"{identity}"), []);
         var request = new ProduceRequest
         {

@@ -22,11 +22,11 @@ internal sealed class VersionConflicts(RequestRouter router)
     {
         foreach (var (record, version) in batch.Conflicts)
         {
-            var conflict = new Conflict(record.Id, version);
+            var conflict = new Conflict(record.Id, record.Offset, version);
             if (conflict.Offset >= _ends.GetValueOrDefault(record.Partition))
                 await ReadEndAsync(record.Partition, cancellation);
             if (conflict.Epoch != record.Version >> SinkRecord.OffsetBits || conflict.Offset >= _ends[record.Partition])
-                throw conflict.Failure("");
+                throw conflict.Failure();
             if (_open.Count < MaxOpen)
                 _open[(record.Partition, record.Key.Text)] = conflict;
         }
@@ -38,6 +38,10 @@ internal sealed class VersionConflicts(RequestRouter router)
             && range.To >= end))
             await ExpireAsync(range, cancellation);
     }
+
+    /// <summary>Limits an offset to commit, so that a new session meets each open conflict again.</summary>
+    public long Settled(TopicPartition partition, long offset) => _open.Count == 0 ? offset
+        : _open.Where(open => open.Key.Partition == partition).Select(open => open.Value.Ignored).Append(offset).Min();
 
     private void Resolve(SinkRecord record)
     {
@@ -64,7 +68,7 @@ internal sealed class VersionConflicts(RequestRouter router)
         {
             conflict.Deadline ??= _ends[range.Partition];
             if (range.To >= conflict.Deadline)
-                throw conflict.Failure(", and then reset the connector's offsets or take an incremental snapshot");
+                throw conflict.Failure();
         }
     }
 
@@ -72,8 +76,9 @@ internal sealed class VersionConflicts(RequestRouter router)
         _ends[partition] = (await router.AllOffsetsAsync([partition], OffsetSpec.Latest, cancellation))[partition];
 
     /// <param name="Record">The id of the record that was ignored.</param>
+    /// <param name="Ignored">That record's offset.</param>
     /// <param name="Version">The version that the target has.</param>
-    private sealed record Conflict(string Record, long Version)
+    private sealed record Conflict(string Record, long Ignored, long Version)
     {
         public long Epoch => Version >> SinkRecord.OffsetBits;
 
@@ -82,9 +87,9 @@ internal sealed class VersionConflicts(RequestRouter router)
         /// <summary>The offset before which a record of the key must come.</summary>
         public long? Deadline { get; set; }
 
-        public ConnectorException Failure(string further) => new(
+        public ConnectorException Failure() => new(
             $"the target has ignored record {Record}, because its key has version {Version} there, which is not from "
             + "this partition. Another cluster, topic, partition or program has written it",
-            $"set version.epoch={Epoch + 1}{further}");
+            $"set version.epoch={Epoch + 1}");
     }
 }

@@ -104,7 +104,8 @@ internal sealed class MemorySink : ISink
             Task.FromResult<IReadOnlyDictionary<TopicPartition, long>>(
                 target.Locked(() => target._offsets.ToDictionary()));
 
-        public SinkTargetName TargetOf(string topic, Struct? source) => new(topic.ToLowerInvariant(), topic);
+        public SinkTargetName TargetOf(string topic, Struct? source) =>
+            new(topic.ToLowerInvariant(), topic) { Address = "memory" };
 
         public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
         {

@@ -1,5 +1,6 @@
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
+using Millrace.Integration.Sinks.Jdbc;
 using static System.StringComparison;
 using static Millrace.Integration.Connect.SinkRuntime.SinkRig;
 
@@ -27,32 +28,53 @@ public sealed class RowGuardTests
         await rig.PutAsync("topics=orders,Orders", "transforms=one", "transforms.one.type=RegexRouter",
             "transforms.one.regex=.*", "transforms.one.replacement=orders");
         await rig.WrittenAsync(2);
-        Assert.Contains(rig.Log, line => line.Contains("publish.via.partition.root", Ordinal));
+        Assert.Contains(rig.Log, line => line.Contains("target_shared", Ordinal)
+            && line.Contains("publish.via.partition.root", Ordinal));
     }
 
     [Fact]
     public async Task ATruncateKeepsTheRowsOfAnotherTableInItsTopicAlsoInAReplay()
     {
         await using var rig = await StartAsync();
-        await rig.ProduceAsync([("1", Event("c", "shard1", after: """{"n":1}""")), (null, Event("t", "shard2"))]);
+        await rig.ProduceAsync([("1", Event("c", "shard1", "{}")), ("2", Event("c", "shard2", "{}"))]);
+        await rig.PutAsync();
+        await rig.WrittenAsync(2);
+        await rig.Worker.TargetAsync(Name, TargetState.Stopped);
+        await rig.ProduceAsync([(null, Event("t", "shard1"))]);
         await rig.PutAsync("errors.tolerance=all", "errors.deadletterqueue.topic.name=dead");
+        await rig.Worker.TargetAsync(Name, TargetState.Started);
         await rig.UntilAsync(() => rig.Report.Sink?.DeadLetters == 1);
         await rig.Worker.ReplayAsync(Name, null);
-        Assert.Equal([ChangeKind.Upsert], rig.Target.Written.Select(record => record.Kind));
+        Assert.DoesNotContain(rig.Target.Written, record => record.Kind == ChangeKind.Truncate);
     }
 
     [Fact]
-    public async Task AKeyThatChangesWhileTheSinkIsStoppedIsAFinding()
+    public async Task ATruncateKeepsTheRowsOfAnotherConnector()
     {
         await using var rig = await StartAsync();
-        await rig.ProduceAsync([("""{"id":1}""", """{"id":1}""")]);
-        await rig.PutAsync(JsonKeys);
+        await rig.Broker.CreateTopicAsync("more");
+        await rig.ProduceAsync(Rows(0, 1), "more");
+        await rig.PutAsync("topics=more", "consumer.override.group.id=other", "transforms=one",
+            "transforms.one.type=RegexRouter", "transforms.one.regex=.*", "transforms.one.replacement=orders");
+        await rig.WrittenAsync(1);
+        await rig.ProduceAsync([(null, Event("t", "orders"))]);
+        await rig.PutAsync();
+        Assert.Contains("topic more, from the consumer group other", await rig.FailureAsync(), Ordinal);
+    }
+
+    [Fact]
+    public async Task FieldsThatChangeWhileTheSinkIsStoppedAreFindings()
+    {
+        await using var rig = await StartAsync();
+        await rig.ProduceAsync([("""{"id":1}""", TypedRow.With("id int32 1"))]);
+        await rig.PutAsync([.. JsonKeys, "value.converter.schemas.enable=true"]);
         await rig.WrittenAsync(1);
         await rig.Worker.TargetAsync(Name, TargetState.Stopped);
-        await rig.ProduceAsync([("""{"id":1,"shop":2}""", """{"id":1,"shop":2}""")]);
+        await rig.ProduceAsync([("""{"id":1,"shop":2}""", TypedRow.With("id int32 1", "shop int32 2"))]);
         await rig.Worker.TargetAsync(Name, TargetState.Started);
         await rig.WrittenAsync(2);
         Assert.Single(rig.Log, line => line.Contains("changes from (id) to (id, shop)", Ordinal));
+        Assert.Single(rig.Log, line => line.Contains("column_added: column shop is new", Ordinal));
     }
 
     [Fact]
@@ -72,7 +94,7 @@ public sealed class RowGuardTests
     /// <summary>The target ignores the first of the keys 0, 1 and 0 for a version.</summary>
     [Theory]
     [InlineData(2, null)]
-    [InlineData(3, "set version.epoch=1, and then reset")]
+    [InlineData(3, "set version.epoch=1")]
     [InlineData(5000, "set version.epoch=1")]
     public async Task AVersionConflictNeedsALaterRecordOfItsKey(long version, string? remedy)
     {

@@ -59,8 +59,6 @@ internal sealed class JdbcRig : IAsyncDisposable
 
     public List<string> Log { get; } = [];
 
-    public List<Finding> Findings { get; } = [];
-
     /// <summary>Opens a session.</summary>
     public Func<Task<Database>> Connect { get; set; }
 
@@ -82,7 +80,7 @@ internal sealed class JdbcRig : IAsyncDisposable
     /// <summary>Opens a task and claims the partition. The caller owns the task.</summary>
     public async Task<(JdbcTask Task, long? Stored)> OpenAsync()
     {
-        var task = new JdbcTask(await Connect(), [Partition], notice => Log.Add(notice.Text), Findings.Add);
+        var task = new JdbcTask(await Connect(), [Partition], notice => Log.Add(notice.Text));
         var stored = await task.StoredOffsetsAsync(Cancellation);
         return (task, stored.TryGetValue(Partition, out var offset) ? offset : null);
     }

@@ -147,16 +147,12 @@ public sealed partial class WritingTests
     }
 
     [Fact]
-    public async Task AColumnThatIsNewInTheSourceIsAFinding()
+    public async Task ADecimalWithPrecisionZeroHasNoLimit()
     {
-        await using var rig = new JdbcRig(await databases.OfAsync("postgres"), WithSchemas);
-        await rig.WriteAsync(rig.Record(1, TypedRow.With("a int32 1", "b int32 1")));
-        await rig.WriteAsync(rig.Record(2, TypedRow.With("a int32 1")));
-        Assert.Empty(rig.Findings);
-
-        await rig.WriteAsync(rig.Record(3, TypedRow.With("a int32 1", "b int32 1", "c int32 1")));
-        Assert.Equal(["b", "c"], rig.Findings.Select(finding => finding.Problem.Split(' ')[1]).Order());
-        Assert.All(rig.Findings, finding => Assert.Contains("incremental snapshot", finding.Cure, Ordinal));
+        var target = await databases.OfAsync("postgres");
+        await using var rig = new JdbcRig(target, WithSchemas);
+        await rig.WriteAsync(rig.Record(1, TypedRow.With("v 0,3 \"BNI=\"")));
+        Assert.Equal(["1.234"], await TextsAsync(target, rig, "v", "id = 1"));
     }
 
     private static Task<string[]> TextsAsync(SqlTarget target, JdbcRig rig, string column, string condition) =>

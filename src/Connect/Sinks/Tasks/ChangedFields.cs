@@ -1,0 +1,94 @@
+using Millrace.Client;
+using Millrace.Client.Routing;
+using Millrace.Schemas.Data;
+
+namespace Millrace.Connect.Sinks.Tasks;
+
+/// <summary>
+/// Reports a topic whose key gets other fields, or whose rows get a new one. The source sends no events for the rows
+/// that exist, so the target keeps them under their old keys, or without the field. Owned by one task.
+/// </summary>
+internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRouter router)
+{
+    /// <summary>Enough offsets to find a record among transaction markers.</summary>
+    private const int LookBack = 16;
+    private const int MaxReported = 10_000;
+    private readonly Dictionary<TopicPartition, Shape> _last = [];
+    private readonly HashSet<(string Topic, string? Field)> _reported = [];
+
+    public async Task CheckAsync(SinkBatch batch, CancellationToken cancellation)
+    {
+        // The fields may have changed while the task was down, so each partition begins with its last written records.
+        var unknown = batch.Ranges.Where(range => range.From > 0 && !_last.ContainsKey(range.Partition)).ToList();
+        if (unknown.Count > 0)
+        {
+            var pipeline = new SinkPipeline(context.Config, _ => { }, sink);
+            await foreach (var (id, raw) in router.ScanAsync(
+                unknown.Select(range => (range.Partition, Math.Max(0, range.From - LookBack), range.From)),
+                cancellation))
+            {
+                if (pipeline.Convert(id, raw).Record is { Kind: not ChangeKind.Skip } record)
+                    ShapeOf(id).Take(record);
+            }
+        }
+        foreach (var range in batch.Ranges)
+            ShapeOf(range.Partition);
+        var (partition, shape) = (default(TopicPartition), default(Shape));
+        foreach (var record in batch.Records)
+        {
+            if (record.Kind == ChangeKind.Skip)
+                continue;
+            if (shape is null || partition != record.Partition)
+                (partition, shape) = (record.Partition, ShapeOf(record.Partition));
+            var (key, row) = (shape.Key, shape.Row);
+            shape.Take(record);
+            if (key is not null && !ReferenceEquals(key, shape.Key))
+                CompareKeys(record, NamesOf(key), NamesOf(shape.Key!));
+            if (row is not null && !ReferenceEquals(row, shape.Row))
+                CompareRows(record, row, shape.Row!);
+        }
+    }
+
+    private static string NamesOf(Schema key) => string.Join(", ", key.Fields!.Select(field => field.Name));
+
+    private Shape ShapeOf(TopicPartition partition) =>
+        _last.TryGetValue(partition, out var shape) ? shape : _last[partition] = new Shape();
+
+    private void CompareKeys(SinkRecord record, string before, string now)
+    {
+        if (before != now && _reported.Add((record.Partition.Topic, null)))
+            context.Found?.Invoke(new Finding("key_changed",
+                $"the key of topic {record.Partition.Topic} changes from ({before}) to ({now}) at offset "
+                + $"{record.Offset} of partition {record.Partition.Partition}, so later records may not find the rows "
+                + "that were written before",
+                "change the target's primary key likewise. If it has none, empty it and take an incremental snapshot")
+            { Severity = Severity.Hint });
+    }
+
+    private void CompareRows(SinkRecord record, Schema before, Schema now)
+    {
+        foreach (var field in now.Fields!.Where(field => before.IndexOf(field.Name) < 0))
+        {
+            if (_reported.Count < MaxReported && _reported.Add((record.Partition.Topic, field.Name)))
+                context.Found?.Invoke(new Finding("column_added",
+                    $"column {field.Name} is new in topic {record.Partition.Topic}, so its value in older rows may "
+                    + "differ from the source's", "take an incremental snapshot of the source table")
+                { Severity = Severity.Hint });
+        }
+    }
+
+    /// <summary>The last schemas in a partition. Rows without a declared schema may each have other fields.</summary>
+    private sealed class Shape
+    {
+        public Schema? Key { get; private set; }
+
+        public Schema? Row { get; private set; }
+
+        public void Take(SinkRecord record)
+        {
+            Key = record.Key.Struct?.Schema ?? Key;
+            if ((record.Row ?? record.Before)?.Schema is { IsInferred: false } row)
+                Row = row;
+        }
+    }
+}
