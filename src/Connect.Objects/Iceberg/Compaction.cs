@@ -45,7 +45,7 @@ internal sealed class Compaction(Table table, TableFiles files, TableContent con
         var data = all.FindAll(file => file.Content == 0);
         var deletes = all.FindAll(file => file.Content == 1);
         var candidates = data.Where(content.CanRemove).OrderBy(file => file.Bytes).ToList();
-        var isScattered = deletes.Count > Math.Min(data.Count, Snapshot.MaxDeleteFiles);
+        var isScattered = deletes.Count > data.Count;
         if (deletes.Sum(file => file.Rows) > MaxCells || (!isScattered && Choose(candidates, []).Count == 0))
             return;
         var deleted = await content.ReadDeletesAsync(deletes, cancellation);

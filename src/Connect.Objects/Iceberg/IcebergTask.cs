@@ -43,9 +43,11 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     {
         foreach (var delete in batch.Records.Where(record => _settings.Upserts && record.IsOfDeletedRow))
         {
-            if (!_settings.IsRouted && _settings.OfTopic(delete.Topic).SelectMany(_settings.IdColumns).ToList()
-                is [_, ..] ids)
-                Fillers.RefuseAsKey(delete, ids);
+            var fields = _settings.OfTopic(delete.Topic).SelectMany(_settings.IdColumns).ToList();
+            if (_settings.IsRouted)
+                fields.Add(_settings.RouteField);
+            if (fields.Count > 0)
+                Fillers.RefuseAsKey(delete, fields);
         }
         foreach (var record in batch.Records)
         {
@@ -113,6 +115,10 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             return names;
         if (!record.IsTombstone)
         {
+            // A skipped change would leave its row as it was.
+            if (_settings.Upserts)
+                throw new FieldException(_settings.RouteField, "the route field has no value. A delete has it only if "
+                    + "it is in the key, or the source table has REPLICA IDENTITY FULL");
             LeaveOut(record, "the route field has no value");
             return [];
         }
@@ -128,7 +134,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     {
         var config = context.Config;
         if (config.String("errors.tolerance") == "all" && config.String("errors.deadletterqueue.topic.name") != "")
-            throw new FieldException(config.String("iceberg.tables.route-field"), reason);
+            throw new FieldException(_settings.RouteField, reason);
         if (!_hasNotedUnrouted)
             context.Log($"records such as {record.Id.As("record")} are left out: {reason.As("reason")}. To keep them, "
                 + $"set errors.tolerance=all and errors.deadletterqueue.topic.name");

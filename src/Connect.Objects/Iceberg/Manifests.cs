@@ -12,8 +12,8 @@ internal sealed record ContentFile(int Content, string Path, int SpecId, Value P
 {
     public string Format { get; init; } = "PARQUET";
 
-    /// <summary>Of a new delete file: the first and the last data file that it has rows of.</summary>
-    public (string First, string Last)? Paths { get; init; }
+    /// <summary>Of a new delete file: the data file that it has rows of.</summary>
+    public string? Referenced { get; init; }
 
     /// <summary>The manifest's row of a file that was read from one, with its inherited numbers filled in.</summary>
     public Value Entry { get; init; }
@@ -148,10 +148,10 @@ internal static class Manifests
         if (status != FileStatus.Added)
             return Row(Value.Of((int)status), status == FileStatus.Deleted ? Value.Of(snapshot) : file.Entry.At(1),
                 file.Entry.At(2), file.Entry.At(3), file.Entry.At(4));
-        var referenced = file.Paths is var (first, last) && first == last ? Value.Of(first) : default;
+        var referenced = file.Referenced is { } data ? Value.Of(data) : default;
         return Row(Value.Of((int)status), Value.Of(snapshot), default, default,
             Row(Value.Of(file.Content), Value.Of(file.Path), Value.Of(file.Format), file.Partition, Value.Of(file.Rows),
-                Value.Of(file.Bytes), Bound(file.Paths?.First), Bound(file.Paths?.Last), referenced));
+                Value.Of(file.Bytes), Bound(file.Referenced), Bound(file.Referenced), referenced));
 
         static Value Bound(string? path) => path is null ? default
             : Value.OfItems([Row(Value.Of(PathId), Value.OfBytes(Value.Of(path).Utf8))]);

@@ -34,8 +34,6 @@ internal sealed record SnapshotChanges(string Operation, List<Value> Kept, List<
 /// <summary>One attempt to add a snapshot to the state of a table that was loaded.</summary>
 internal sealed class Snapshot(Table table, TableFiles files, CancellationToken cancellation)
 {
-    /// <summary>The most delete files that a snapshot adds to one partition.</summary>
-    public const int MaxDeleteFiles = 16;
     private readonly long _id = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) & long.MaxValue;
 
     /// <summary>Writes one data file for each partition.</summary>
@@ -57,26 +55,19 @@ internal sealed class Snapshot(Table table, TableFiles files, CancellationToken 
     };
 
     /// <summary>
-    /// Writes a position delete file for each data file, or for each range of paths if there are many. Its bounds tell
-    /// readers, and the compactions of other engines, that it does not concern any other file.
+    /// Writes a position delete file for each data file. It names that file, so readers, and the compactions of other
+    /// engines, know that it does not concern any other.
     /// </summary>
     public async Task<List<ContentFile>> WriteDeletesAsync(IEnumerable<(ContentFile File, int Position)> rows)
     {
         var written = new List<ContentFile>();
-        foreach (var same in rows.GroupBy(row => (row.File.SpecId, row.File.Partition)))
+        foreach (var same in rows.GroupBy(row => row.File.Path))
         {
-            var targets = same.GroupBy(row => row.File.Path, row => row.Position)
-                .OrderBy(target => target.Key, StringComparer.Ordinal).ToList();
-            foreach (var range in targets.Chunk((targets.Count + MaxDeleteFiles - 1) / MaxDeleteFiles))
-            {
-                var positions = from target in range
-                                let path = Value.Of(target.Key)
-                                from position in target.Order()
-                                select Value.OfItems([path, Value.Of(position)]);
-                var file =
-                    await WriteAsync(1, same.Key.SpecId, same.Key.Partition, Manifests.Positions, [.. positions]);
-                written.Add(file with { Paths = (range[0].Key, range[^1].Key) });
-            }
+            var target = same.First().File;
+            var path = Value.Of(target.Path);
+            var positions = same.Select(row => row.Position).Order().Select(at => Value.OfItems([path, Value.Of(at)]));
+            var file = await WriteAsync(1, target.SpecId, target.Partition, Manifests.Positions, [.. positions]);
+            written.Add(file with { Referenced = target.Path });
         }
         return written;
     }

@@ -88,6 +88,7 @@ internal sealed class Table
 
     public PartitionSpec Spec(int id) => new(id, Find("partition-specs", "spec-id", id)["fields"]!.AsArray(), Root);
 
-    private JsonNode Find(string list, string key, long id) =>
-        _metadata[list]!.AsArray().First(item => $"{item![key]}" == $"{id}")!;
+    /// <summary>The newest item is the usual one. The id of a schema that is not parsed is an int.</summary>
+    private JsonNode Find(string list, string key, long id) => _metadata[list]!.AsArray()
+        .Last(item => (item![key]!.AsValue().TryGetValue(out long wide) ? wide : (int)item[key]!) == id)!;
 }

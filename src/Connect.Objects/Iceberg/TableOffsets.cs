@@ -12,11 +12,12 @@ namespace Millrace.Connect.Objects.Iceberg;
 internal sealed class TableOffsets(string connector, Table? table, OriginCheck? origins)
 {
     private const string Prefix = "millrace.offset.";
+    private const string OriginPrefix = "millrace.origin.";
     private readonly Dictionary<TopicPartition, Mark> _marks = [];
 
     public static string KeyOf(string connector, TopicPartition id) => $"{Prefix}{connector}.{id}";
 
-    public static string OriginKeyOf(string connector, TopicPartition id) => $"millrace.origin.{connector}.{id}";
+    public static string OriginKeyOf(string connector, TopicPartition id) => $"{OriginPrefix}{connector}.{id}";
 
     /// <summary>Whether the table already has a record.</summary>
     /// <exception cref="ConnectorException">The stored offset is a position in another topic of that name.</exception>
@@ -62,14 +63,8 @@ internal sealed class TableOffsets(string connector, Table? table, OriginCheck? 
 
     /// <summary>The property of another topic that has rows in a table, by any connector; null if there is none.
     /// </summary>
-    public string? OfOtherTopic(Table current, string topic) => current.Properties.Keys.FirstOrDefault(key =>
-    {
-        var source = key[..Math.Max(0, key.LastIndexOf('-'))];
-        var own = $"{Prefix}{connector}.";
-        return key.StartsWith(own, StringComparison.Ordinal) ? source != own + topic
-            : key.StartsWith(Prefix, StringComparison.Ordinal)
-                && !source.EndsWith($".{topic}", StringComparison.Ordinal);
-    });
+    public string? OfOtherTopic(Table current, string topic) => current.Properties.Keys
+        .FirstOrDefault(key => key.StartsWith(Prefix, StringComparison.Ordinal) && !IsOf(topic, key, current));
 
     /// <summary>Another topic that has pending rows; null if there is none.</summary>
     public string? OtherPendingTopic(string topic) => _marks.Where(pair => pair.Value.IsChanged)
@@ -79,6 +74,18 @@ internal sealed class TableOffsets(string connector, Table? table, OriginCheck? 
     {
         foreach (var mark in _marks.Values.Where(mark => mark.IsChanged))
             (mark.Stored, mark.IsChanged) = (mark.ToString(), false);
+    }
+
+    /// <summary>A connector's name may have dots too, so another's topic is certain only with its origin.</summary>
+    private bool IsOf(string topic, string key, Table current)
+    {
+        var source = key[..Math.Max(0, key.LastIndexOf('-'))];
+        if (source == $"{Prefix}{connector}.{topic}")
+            return true;
+        if (origins is not null && current.Properties.TryGetValue(OriginPrefix + key[Prefix.Length..], out var origin))
+            return origins.IsSameTopic(topic, origin) && source.EndsWith($".{topic}", StringComparison.Ordinal);
+        return !key.StartsWith($"{Prefix}{connector}.", StringComparison.Ordinal)
+            && source.EndsWith($".{topic}", StringComparison.Ordinal);
     }
 
     private sealed class Mark(string? stored)

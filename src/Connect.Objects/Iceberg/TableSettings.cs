@@ -14,7 +14,6 @@ internal sealed class TableSettings(ConnectorConfig config)
     private const string Topic = "${topic}";
     private readonly IReadOnlyList<string> _tables = config.List(Tables);
     private readonly Dictionary<string, string[]> _ofTopic = [];
-    private readonly string _routeField = config.String(Tables + ".route-field");
     private readonly Dictionary<string, UserPattern> _routes = config.Family("iceberg.table.")
         .Where(p => p.Key.EndsWith(".route-regex", StringComparison.Ordinal))
         .ToDictionary(p => p.Key["iceberg.table.".Length..^".route-regex".Length],
@@ -36,7 +35,9 @@ internal sealed class TableSettings(ConnectorConfig config)
 
     public bool IsDynamic => _tables.Count == 0;
 
-    public bool IsRouted => _routeField.Length > 0;
+    public string RouteField { get; } = config.String(Tables + ".route-field");
+
+    public bool IsRouted => RouteField.Length > 0;
 
     /// <summary>The tables whose names do not depend on a record.</summary>
     public IEnumerable<string> Fixed => _tables.Where(name => !name.Contains(Topic, StringComparison.Ordinal))
@@ -51,12 +52,12 @@ internal sealed class TableSettings(ConnectorConfig config)
     {
         if (!IsRouted)
             return OfTopic(record.Topic);
-        if (record.Find(_routeField)?.Value.Text is not { } route)
+        if (record.Find(RouteField)?.Value.Text is not { } route)
             return null;
         if (_tables.Count > 0)
             return [.. OfTopic(record.Topic).Where(name => _routes.GetValueOrDefault(name)?.IsMatch(route) == true)];
         return IsName(route) ? [route.ToLowerInvariant()]
-            : throw new FieldException(_routeField, "the value is not NAMESPACE.TABLE of letters, digits, _ and -");
+            : throw new FieldException(RouteField, "the value is not NAMESPACE.TABLE of letters, digits, _ and -");
     }
 
     public string[] OfTopic(string topic) => _ofTopic.TryGetValue(topic, out var names) ? names : _ofTopic[topic] =

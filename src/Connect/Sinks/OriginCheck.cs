@@ -21,6 +21,10 @@ public sealed class OriginCheck
     /// <summary>The text to store with a topic's offsets or versions.</summary>
     public string Of(string topic) => $"{_origins[topic]}";
 
+    /// <summary>Whether a stored text names the topic that the task reads.</summary>
+    public bool IsSameTopic(string topic, string stored) =>
+        TopicOrigin.Parse(stored)?.IsSameTopic(_origins[topic]) == true;
+
     /// <summary>Requires that new versions are above those that another topic has left.</summary>
     /// <param name="topic">The topic that the task reads.</param>
     /// <param name="stored">The target's text; null if it has none.</param>

@@ -29,12 +29,15 @@ public sealed partial class IcebergTests
             'merged_files': len(list(catalog.load_table('db.merged').scan().plan_files()))}])
         """;
 
-    /// <summary>Prints the median seconds of pyiceberg's read of the table and of a fresh one.</summary>
+    /// <summary>Prints the median seconds of pyiceberg's read of the table and of a fresh one.
+    /// MILLRACE_COMMITS sets another number of commits.</summary>
     [Fact(Explicit = true)]
     public async Task ATableOfAThousandCommitsIsReadBesideAFreshOne()
     {
         await using var server = await PrivateSeaweed.StartAsync();
-        string[] records = [.. Enumerable.Range(0, 1000).Select(n => Upsert(n % 100, n))];
+        var commits =
+            int.TryParse(Environment.GetEnvironmentVariable("MILLRACE_COMMITS"), out var given) ? given : 1000;
+        string[] records = [.. Enumerable.Range(0, commits).Select(n => Upsert(n % 100, n))];
         await Sink(server, "iceberg.tables=db.fresh", Upserts).RunAsync(0, records);
         var sink = Sink(server, "iceberg.tables=db.old", Upserts, AtOnce);
         await using (var task = (await sink.OpenAsync()).Task)
@@ -55,7 +58,7 @@ public sealed partial class IcebergTests
         TestContext.Current.TestOutputHelper!.WriteLine(
             $"CPU seconds to load and to scan: {results[1].ToJsonString()}, fresh {results[2].ToJsonString()}");
         Assert.Empty(sink.Notices);
-        Assert.Equal(Enumerable.Range(900, 100), results[0].AsArray().Select(n => (int)n!));
+        Assert.Equal(Enumerable.Range(commits - 100, 100), results[0].AsArray().Select(n => (int)n!));
     }
 
     /// <summary>Tables of small commits keep their rows, and have few files, manifests and snapshots.</summary>

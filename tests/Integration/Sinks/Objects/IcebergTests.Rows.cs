@@ -80,6 +80,11 @@ public sealed partial class IcebergTests
         var keeping = Sink(server, [.. properties, "errors.tolerance=all", "errors.deadletterqueue.topic.name=strays"]);
         await keeping.RunAsync(3, strays);
         Assert.Equal([(3, "to"), (4, "to")], keeping.Rejected);
+
+        var keyed = Sink(server, [.. properties, Upserts]);
+        await keyed.RunAsync(5,
+            Keyed("""{"id":3}""", """{"op":"d","source":{"db":"d"},"before":{"id":3},"after":null}"""));
+        Assert.Equal([(5, "to")], keyed.Rejected);
         return """[{"id":3,"to":"db.routed"}]""";
     }
 
