@@ -103,7 +103,7 @@ internal sealed class RowFields
         try
         {
             if (Overrides.Count > 0 && Overrides.TryGetValue(field, out var text))
-                row[index] = text is null ? Source.Unchanged : SqlText.Parse(text, column.Type);
+                row[index] = text is null ? Source.Unchanged : ParseVerbatim(text, column.Type);
             else
                 row[index] = IsPlaceholder(value) ? Source.Unchanged : _readers[found].Read(schema, value);
         }
@@ -122,9 +122,30 @@ internal sealed class RowFields
 
     public static SqlException Failed(Column column, Exception error)
     {
-        var remedy = error is ConversionException { Loss: < Loss.Infinity }
-            ? "; declare a type that holds it, or set the option allowed_losses" : "";
+        var hasYear = column.Type.Kind == TypeKind.Date || column.Type.IsTimestamp;
+        var remedy = error switch
+        {
+            ConversionException { Loss: < Loss.Infinity } =>
+                "; declare a type that holds it, or set the option allowed_losses",
+            ConversionException { Loss: < Loss.Mismatch } when hasYear =>
+                "; SQL has the years 1 to 9999, and a column of type text takes any time",
+            _ => "",
+        };
         var state = (error as SqlException)?.State ?? SqlState.InvalidText;
         return new SqlException(state, $"column \"{column.Name}\": {error.Message}{remedy}");
+    }
+
+    /// <summary>Reads the database's text of a value that its event type does not hold.</summary>
+    private static Datum ParseVerbatim(string text, SqlType type)
+    {
+        try
+        {
+            return SqlText.Parse(text, type);
+        }
+        catch (SqlException e)
+        {
+            throw new SqlException(e.State, $"type {type} does not hold the source's value, such as NaN or an array "
+                + "with other bounds or dimensions; a column of type text does");
+        }
     }
 }

@@ -15,6 +15,8 @@ namespace Millrace.Streams.Formats;
 /// <param name="modes">Null unless the records are change events.</param>
 internal sealed class ValueReader(SqlType type, Relation relation, EventModes? modes)
 {
+    private const int MaxBits = 83_886_080; // PostgreSQL's
+
     private readonly DataType _target = LogicalMapping.TargetOf(type);
     private readonly ValueReader[] _parts = type.Element is { } element ? [new(element, relation, modes)]
         : [.. type.Fields.Select(field => new ValueReader(field.Type, relation, modes))];
@@ -82,8 +84,15 @@ internal sealed class ValueReader(SqlType type, Relation relation, EventModes? m
         return value;
     }
 
+    /// <summary>An event has the bits as a little-endian number. Its length is huge for a type without one.</summary>
+    private static string BitsOf(DataType from, Value value) =>
+        string.Concat(Enumerable.Reverse(value.AsBytes.ToArray()).Select(part => $"{part:B8}")).TrimStart('0')
+            .PadLeft(from.Length is > 0 and <= MaxBits ? from.Length.Value : 1, '0');
+
     private Datum ReadText(Schema? schema, DataType from, Value value)
     {
+        if (from.Kind == LogicalKind.Bits && !relation.IsLenient)
+            return Casts.Fit(Datum.Of(BitsOf(from, value)), type);
         if (from.IsEncoded(value) || value.Kind is not (DataKind.String or DataKind.Array or DataKind.Map
             or DataKind.Struct))
             return Casts.Fit(Datum.Of(from.Text(Checked(from, value))), type);

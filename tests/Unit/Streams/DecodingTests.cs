@@ -23,6 +23,9 @@ public sealed class DecodingTests
     [InlineData("timestamp", """ "type":"int64" """, "1500", "its unit is unknown")]
     [InlineData("real", """ "type":"double" """, "0.123456789012", "it would be rounded")]
     [InlineData("bytea", """ "type":"string" """, "\"abcd\"", "whether it is Base64")]
+    [InlineData("text", """ "type":"bytes","name":"io.debezium.data.Bits","parameters":{"length":"10"} """,
+        "\"BQ==\"", "1|0000000101")]
+    [InlineData("timestamp", Micros, "253402300800000000", "SQL has the years 1 to 9999")]
     [InlineData("numeric", """ "type":"string" """, "\"1200\"", "1|1200")]
     [InlineData("timestamp", """ "type":"string" """, "\"2024-01-01T00:00:00+01:00\"", "its offset from UTC")]
     public void ATypedValueIsExactOrRefused(string column, string schema, string value, string expected)
