@@ -19,6 +19,13 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
 
     public OriginalProperties Original => MongoOriginals.All;
 
+    public IReadOnlyDictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
+    {
+        var properties = new Dictionary<string, string>(given);
+        OriginalTolerance.Translate(properties, report, "mongo.errors.tolerance", "all", "data");
+        return properties;
+    }
+
     public void Check(ConnectorConfig config, ConfigReport report)
     {
         foreach (var (key, _) in config.Family(MongoProperties.Override).Where(p => !MongoProperties.IsOverride(p.Key)))

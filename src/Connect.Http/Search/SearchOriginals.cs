@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Http.Search;
 
@@ -47,7 +48,7 @@ internal static class SearchOriginals
             "cipher.suites", "provider", "keymanager.algorithm=SunX509", "trustmanager.algorithm=PKIX",
             "secure.random.implementation", "engine.factory.class"));
 
-    /// <summary>Leaves out the values with which the originals switch a limit off.</summary>
+    /// <summary>Leaves out the values with which the originals switch a limit off, and reads their tolerance.</summary>
     public static IReadOnlyDictionary<string, string> Translate(
         IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
@@ -57,6 +58,8 @@ internal static class SearchOriginals
             if (given.GetValueOrDefault(key)?.Trim() == unlimited && properties.Remove(key))
                 report.Warn(key, "there is always a limit, so the default applies");
         }
+        OriginalTolerance.Translate(properties, report, "behavior.on.malformed.documents", "ignore", "warn", "report");
+        OriginalTolerance.Translate(properties, report, "drop.invalid.message", "true");
         return properties;
     }
 

@@ -47,7 +47,7 @@ public sealed class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : I
                 findings.Add(AliasFinding(index, count));
             if (count > 0 && IsKeyed(config) && await new SourceFilter(client, index).IsSetAsync(cancellation))
                 findings.Add(new Finding("source_excludes_fields", $"index {index} leaves fields out of _source, so an "
-                    + "update that lacks one of them is refused, or with write.method=upsert removes it",
+                    + "update that lacks one of them is refused",
                     "keep all fields in _source, or set REPLICA IDENTITY FULL on the table")
                 { Severity = Severity.Hint });
         }

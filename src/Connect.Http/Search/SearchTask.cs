@@ -154,8 +154,11 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
         var filter = new SourceFilter(client, index);
         foreach (var (record, id) in upserts)
         {
-            if (stored.TryGetValue(id, out var members) && settings.HasKeys(record.Topic))
-                await filter.CheckAsync(record, members, cancellation);
+            if (!stored.TryGetValue(id, out var members) || !settings.HasKeys(record.Topic))
+                continue;
+            await filter.CheckAsync(record, members, cancellation);
+            if (settings.Merges)
+                await filter.CheckMergeAsync(record, cancellation);
         }
         var merges = settings.Merges;
         foreach (var (record, id) in deletes.Concat(upserts))

@@ -12,6 +12,7 @@ namespace Millrace.Connect.Http.Search;
 internal sealed class SourceFilter(SearchClient client, string index)
 {
     private JsonNode? _mapping;
+    private List<string>? _filtered;
 
     public async Task<bool> IsSetAsync(CancellationToken cancellation)
     {
@@ -34,6 +35,18 @@ internal sealed class SourceFilter(SearchClient client, string index)
                     + $"_source in index {index}. Keep the field there, or set REPLICA IDENTITY FULL on the table",
                     field.Name, record);
         }
+    }
+
+    /// <summary>Checks that a record which is merged into a stored document has each field that _source lacks.
+    /// </summary>
+    /// <exception cref="SinkRecordException">Writing the document would remove a value from the index.</exception>
+    public async ValueTask CheckMergeAsync(SinkRecord record, CancellationToken cancellation)
+    {
+        _filtered ??= await IsSetAsync(cancellation) && _mapping!["properties"] is JsonObject mapped
+            ? [.. mapped.Select(field => field.Key).Where(IsFiltered)] : [];
+        if (_filtered.Find(name => record.Row?.Schema.IndexOf(name) < 0) is { } absent)
+            throw new SinkRecordException($"index {index} leaves this field out of _source, so write.method=upsert "
+                + "cannot keep it. Keep the field there, or send it in each record", absent, record);
     }
 
     /// <summary>A pattern is a path with asterisks, and applies to everything below it.</summary>

@@ -4,6 +4,7 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Stored;
+using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Writing;
@@ -30,6 +31,16 @@ internal sealed class JdbcReader(Database database) : ISinkReader
         {
             return default; // the sink has refused the record, so it has no row
         }
+    }
+
+    public string ShownKeyOf(SinkRecord record)
+    {
+        var parts = RecordField.KeysOf(_settings, record).Select(field => Shown(field.Schema, field.Read(record)));
+        return string.Join(", ", parts)
+            + (_settings.Names.UsesSource ? $" of table {_tables.NameOf(record.Topic, record.Source)}" : "");
+
+        static string Shown(Schema? schema, Value value) =>
+            value.IsUnchanged || value.Verbatim is not null ? $"{value}" : Logical.Text(schema, value) ?? "null";
     }
 
     /// <summary>Without deletes, a flattened row with __deleted is written like any other.</summary>

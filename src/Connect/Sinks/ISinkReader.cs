@@ -15,6 +15,9 @@ public interface ISinkReader : IAsyncDisposable
     /// <summary>What identifies a record's row in the target; null if it has no row.</summary>
     Value KeyOf(SinkRecord record) => record.Key;
 
+    /// <summary>The key as a report shows it; null for the text of <see cref="KeyOf"/>.</summary>
+    string? ShownKeyOf(SinkRecord record) => null;
+
     /// <summary>Whether the target has a row after this record.</summary>
     bool LeavesRow(SinkRecord record) => record.Kind == ChangeKind.Upsert;
 

@@ -18,6 +18,9 @@ internal enum Family
     Interval,
     Json,
 
+    /// <summary>A nested document. The lake's readers print each of its numbers as text.</summary>
+    Document,
+
     /// <summary>A geometric value or a vector: its numbers in their order.</summary>
     Numbers,
 
@@ -40,7 +43,7 @@ internal sealed record ColumnCase(string Type, Family Family, params string[] Va
     public bool IsArray => Type.EndsWith("[]", StringComparison.Ordinal);
 
     public string Table => "t_" + string.Concat(Type.Replace("[]", "s", StringComparison.Ordinal)
-        .Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
+        .Select(c => char.IsAsciiLetterOrDigit(c) ? char.ToLowerInvariant(c) : '_'));
 
     /// <summary>The values of the rows, from the id 0 on.</summary>
     public IEnumerable<string> Rows => ["NULL", .. Values, .. Large is null ? [] : (string[])[Large]];

@@ -48,6 +48,8 @@ internal static partial class Forms
         Family.Time => Times(TimeParts.AsText(found)).Contains(Time(expected)),
         Family.Interval => Interval(expected) == Interval(TimeParts.AsText(found)),
         Family.Json => Json(JsonNode.Parse(expected)) == Json(JsonNode.Parse(found)),
+        Family.Document => Json(JsonNode.Parse(expected))
+            == Json(JsonNode.Parse(Regex.Replace(found, "\"([0-9.]+)\"", "$1"))),
         Family.Members => Members(expected).SequenceEqual(Members(found)),
         Family.Numbers => Coordinates(expected).SetEquals(Coordinates(found)),
         _ => false,

@@ -75,6 +75,19 @@ public sealed class OriginalPropertiesTests
             ["topic.to.external.resource.mapping"] = "",
         }).String("topic.index.map"));
 
+    [Theory]
+    [InlineData("elasticsearch-sink.txt", "behavior.on.malformed.documents=WARN", "all")]
+    [InlineData("elasticsearch-sink.txt", "behavior.on.malformed.documents=fail", "none")]
+    [InlineData("opensearch-sink.txt", "drop.invalid.message=true errors.tolerance=none", "none")]
+    [InlineData("mongodb-sink.txt", "mongo.errors.tolerance=all", "all")]
+    public void AnOriginalsOwnToleranceApplies(string file, string properties, string tolerance)
+    {
+        var valid = File.ReadLines(Path.Combine(Folder, file)).TakeWhile(line => line != Separator);
+        var given = Pairs(valid.Concat(properties.Split(' '))).ToDictionary(pair => pair[0], pair => pair[1]);
+
+        Assert.Equal(tolerance, Plugins.All.Validate(given).String("errors.tolerance"));
+    }
+
     private static IEnumerable<string[]> Pairs(IEnumerable<string> lines) =>
         lines.Where(line => line is [not '#', ..]).Select(line => line.Split('=', 2));
 

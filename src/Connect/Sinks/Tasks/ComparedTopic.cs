@@ -29,6 +29,9 @@ internal sealed class ComparedTopic
 
     public Dictionary<string, string> Differences { get; } = [];
 
+    /// <summary>The readable forms of the keys that differ, where the reader has those.</summary>
+    public Dictionary<string, string> ShownKeys { get; } = [];
+
     /// <summary>The target's rows that have a compared key.</summary>
     public long Found { get; set; }
 

@@ -61,8 +61,11 @@ internal sealed class RowComparison(ISinkReader reader, ChangeReader placeholder
             {
                 topic.Found += found[i] is null ? 0 : 1;
                 topic.Unknown += expected[i]?.Count(field => field.Value.IsUnchanged) ?? 0;
-                if (Difference(chunk[i], expected[i], found[i]) is { } difference)
-                    topic.Differences[chunk[i].Key] = difference;
+                if (Difference(chunk[i], expected[i], found[i]) is not { } difference)
+                    continue;
+                topic.Differences[chunk[i].Key] = difference;
+                if (reader.ShownKeyOf(chunk[i].Record) is { } shown)
+                    topic.ShownKeys[chunk[i].Key] = shown;
             }
         }
         catch (Exception e) when (RecordFailure.IsOfRecord(e))

@@ -158,7 +158,7 @@ internal sealed class SinkVerification(
     private long Report(string name, ComparedTopic topic, bool isOfSource)
     {
         foreach (var (key, difference) in topic.Differences.Take(MaxShown))
-            report($"{name}: key {key} {difference}");
+            report($"{name}: key {topic.ShownKeys.GetValueOrDefault(key, key)} {difference}");
         var compared = isOfSource ? $"{topic.Scanned.Count} rows of the source" : $"{topic.Keys.Count} keys";
         report($"{name}: {compared}, {topic.Differences.Count} differ"
             + (topic.Extra == 0 ? ""

@@ -41,7 +41,8 @@ internal sealed class SourceComparison : IAsyncDisposable
     {
         (_source, _sink, _config, _report) = (source, sink, config, report);
         var plugin = source.Plugin as ICapturePlugin ?? throw new ConnectorException(
-            $"connector {Name} captures no database", "name a CDC source, or compare the target with the topics");
+            $"the tables of connector {Name} cannot be scanned, because it reads no database's log",
+            "name a CDC source, or compare the target with the topics");
         _exactConfig = ExactConfig();
         _published = Scanner(source.Config);
         _exact = Scanner(_exactConfig);
@@ -89,7 +90,8 @@ internal sealed class SourceComparison : IAsyncDisposable
         {
             _isStalled = true;
             Unjudged++;
-            _report($"connector {Name} lags, so a difference may be a change that it has not sent: {stalled.Message}");
+            _report($"connector {Name} lags, so a difference may be a change that it has not sent: "
+                + stalled.Message.ReplaceLineEndings(" "));
         }
     }
 
@@ -120,7 +122,8 @@ internal sealed class SourceComparison : IAsyncDisposable
             {
                 Failed.UnionWith(comparison?.Topics ?? []);
                 Unjudged++;
-                _report($"{table}: not compared: {e.Message}");
+                _report($"{table}: not compared: " + (e is not OverflowException ? e.Message
+                    : "a value is out of the range of its type in the events; set event.profile=exact in the source"));
             }
         }
     }

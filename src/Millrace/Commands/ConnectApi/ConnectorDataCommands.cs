@@ -10,6 +10,9 @@ namespace Millrace.Commands.ConnectApi;
 /// <summary><c>millrace connector offsets|verify|dead-letters|replay</c>.</summary>
 internal static class ConnectorDataCommands
 {
+    /// <summary>A longer report of verify ends with its total.</summary>
+    private const int ShortReportLines = 20;
+
     public static Command Offsets()
     {
         var reset = new Option<bool>("--reset") { Description = "Delete all offsets, so that it starts from scratch." };
@@ -69,6 +72,8 @@ internal static class ConnectorDataCommands
                     text.WriteLine($"({omitted} earlier lines are omitted)");
                 foreach (var line in result["report"]!.AsArray())
                     text.WriteLine(TerminalText.Line($"{line}"));
+                if (result["report"]!.AsArray().Count > ShortReportLines)
+                    text.WriteLine($"In all, {result["differences"]} differ or cannot be judged.");
             });
             return result["differences"]!.GetValue<long>() == 0 ? ExitCode.Success : ExitCode.Failure;
         });

@@ -22,7 +22,13 @@ public sealed class SearchReportTests(SearchReportTests.Server server) : IClassF
         var refusal = await Assert.ThrowsAsync<SinkRecordException>(
             () => WriteAsync(task, rig.Record("1", $$"""{"n":3,"body":"{{ContractRow.Unavailable}}"}""")));
 
-        Assert.Equal("body", refusal.Field);
+        await using var merging = new StoreRig(new SearchSink(), (await server.StartAsync()).Properties,
+            "write.method=upsert", $"name={rig.Topic}", $"topics={rig.Topic}");
+        var merger = await merging.OpenAsync();
+        var unmerged = await Assert.ThrowsAsync<SinkRecordException>(
+            () => WriteAsync(merger, rig.Record("1", """{"n":4}""")));
+
+        Assert.Equal(("body", "body"), (refusal.Field, unmerged.Field));
         Assert.Equal(["1"], await IdsAsync(rig.Topic, "body:needle AND title:kept AND n:2"));
     }
 
