@@ -36,6 +36,8 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink
 
     public bool IsKeyed(ConnectorConfig config) => new JdbcSettings(config, flavor).IsKeyed;
 
+    public bool KeysByOffset(ConnectorConfig config) => new JdbcSettings(config, flavor).Keys == KeyMode.Kafka;
+
     public bool DeletesFlaggedRows(ConnectorConfig config) => config.Bool("delete.enabled");
 
     public bool KeepsAbsentFields => true;

@@ -53,6 +53,8 @@ internal sealed class MongoSettings
     /// <summary>Whether a key has one document. Otherwise each record's whole value is a new document.</summary>
     public bool IsKeyed => _strategy is not ("BsonOidStrategy" or "KafkaMetaDataStrategy");
 
+    public bool KeysByOffset => _strategy == "KafkaMetaDataStrategy";
+
     /// <summary>The name of a topic's collection before its dots are replaced.</summary>
     public string GivenCollectionOf(string topic) => FormatOf(topic).Replace(Topic, topic, StringComparison.Ordinal);
 

@@ -48,6 +48,8 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
 
     public bool IsKeyed(ConnectorConfig config) => new MongoSettings(config, flavor).IsKeyed;
 
+    public bool KeysByOffset(ConnectorConfig config) => new MongoSettings(config, flavor).KeysByOffset;
+
     public bool TakesDocumentEvents(ConnectorConfig config) =>
         new MongoSettings(config, flavor).Events == MongoEvents.Debezium;
 

@@ -32,6 +32,21 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
         return new Dictionary<TopicPartition, long>(_written);
     }
 
+    public async Task<Dictionary<TopicPartition, long>> VersionsWithoutOriginAsync(
+        IReadOnlyList<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        var highest = new Dictionary<TopicPartition, long>();
+        var fields = partitions.Select(partition => (RedisValue)$"{partition}").ToArray();
+        foreach (var keys in (_settings.IsCluster ? redis.AllOffsetKeys : []).Chunk(KeysPerScript))
+        {
+            var slots = await Task.WhenAll(keys.Select(key => redis.Database.HashGetAsync(key, fields)))
+                .WaitAsync(cancellation);
+            foreach (var (id, text) in slots.SelectMany(slot => partitions.Zip(slot)).Where(it => !it.Second.IsNull))
+                highest[id] = Math.Max(highest.GetValueOrDefault(id), WriteScript.Position(text.ToString()));
+        }
+        return highest;
+    }
+
     public SinkTargetName? TargetOf(string topic, Struct? source) => _settings.Mode == RedisMode.Invalidate ? null
         : new(_settings.Keys.SpaceOf(topic), _settings.Keys.SpaceOf(topic))
         {

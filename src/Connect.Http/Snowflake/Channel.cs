@@ -29,6 +29,10 @@ internal sealed class Channel(string table, string name, string topic, SinkConte
     /// <summary>The rows that are not sent yet, as NDJSON.</summary>
     public List<byte> Unsent { get; } = [];
 
+    /// <summary>The version of a channel's token; null if it has no token, or one with an origin.</summary>
+    public static long? VersionWithoutOrigin(JsonNode? status) =>
+        status?["last_committed_offset_token"] is { } token && !$"{token}".Contains(' ') ? Number(token) : null;
+
     /// <param name="response">The response to Open Channel.</param>
     /// <param name="first">The first token that the task has for the channel.</param>
     public void Opened(JsonObject response, long first)

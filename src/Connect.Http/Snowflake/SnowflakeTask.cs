@@ -75,6 +75,23 @@ internal sealed class SnowflakeTask : ISinkTask
         return _durable;
     }
 
+    /// <summary>Looks only at the topics' own tables, and not at those that a transform routes to.</summary>
+    public async Task<Dictionary<TopicPartition, long>> VersionsWithoutOriginAsync(
+        IReadOnlyList<TopicPartition> partitions, CancellationToken cancellation)
+    {
+        var versions = new Dictionary<TopicPartition, long>();
+        foreach (var table in partitions.GroupBy(id => _settings.TableOf(id.Topic)))
+        {
+            var statuses = await _api.StatusAsync(table.Key, table.Select(_settings.ChannelOf), cancellation);
+            foreach (var id in table)
+            {
+                if (Channel.VersionWithoutOrigin(statuses[_settings.ChannelOf(id)]) is { } version)
+                    versions[id] = version;
+            }
+        }
+        return versions;
+    }
+
     /// <summary>Drops the partitions' channels, whose tokens would make the tasks skip what they read again.</summary>
     public async Task SetOffsetsAsync(
         IReadOnlyDictionary<TopicPartition, long?> offsets, CancellationToken cancellation)

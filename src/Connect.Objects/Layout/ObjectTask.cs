@@ -90,7 +90,7 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
         {
             var key = _partitioner.StateKeyOf(id);
             var old = await StateOfAsync(id, cancellation);
-            var resets = old.Resets + (old.Next is null ? 0 : 1);
+            var resets = old.Resets + (old.Version is null ? 0 : 1);
             foreach (var other in await Writers.OthersAsync(id.Topic, cancellation))
             {
                 var theirs = await PartitionState.ReadAsync(store, _partitioner.StateKeyOf(id, other), cancellation);

@@ -107,6 +107,8 @@ internal sealed class PartitionWriter(IObjectStore store, ObjectFormat format, P
             return;
         var objects = _objects[.._closed];
         var keys = objects.SelectMany(open => open.Keys).ToList();
+        if (keys is [var first, ..] && stateKey is not null && Durable == 0 && _state is { Next: null, Resets: 0 })
+            await RequireAbsentAsync(first, cancellation);
 
         // A repeated range has other objects if the configuration has changed, or the topic was compacted.
         var stale = _state.Objects.Except(keys).ToList();
@@ -135,6 +137,19 @@ internal sealed class PartitionWriter(IObjectStore store, ObjectFormat format, P
         catch (FormatException)
         {
             return false;
+        }
+    }
+
+    /// <summary>Finds the objects of a writer that has left no <see cref="TopicWriters"/>, such as release 0.2.0.
+    /// </summary>
+    private async Task RequireAbsentAsync(string key, CancellationToken cancellation)
+    {
+        if (await store.ExistsAsync(key, cancellation))
+        {
+            throw new ConnectorException(
+                $"another connector has written the object {key}, which this one would overwrite",
+                "give this connector another topics.dir. To write all records again beside those objects, stop it and "
+                + "reset its offsets");
         }
     }
 

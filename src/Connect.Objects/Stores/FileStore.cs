@@ -42,6 +42,9 @@ internal sealed class FileStore(string root) : IObjectStore
         return true;
     }, cancellation);
 
+    public Task<bool> ExistsAsync(string key, CancellationToken cancellation) =>
+        Run(key, path => File.Exists(path), cancellation);
+
     public Task<(byte[] Content, string Version)?> ReadAsync(string key, CancellationToken cancellation) =>
         Run<(byte[] Content, string Version)?>(key, path => !Directory.Exists(path) ? null
             : Directory.GetFiles(path, "*" + Head) is [var head]

@@ -11,6 +11,10 @@ internal interface IObjectStore : IDisposable
 
     Task PutAsync(string key, ArraySegment<byte> content, CancellationToken cancellation);
 
+    /// <summary>Whether <see cref="PutAsync"/> has written an object. It may download it, so call it rarely.</summary>
+    async Task<bool> ExistsAsync(string key, CancellationToken cancellation) =>
+        await ReadAsync(key, cancellation) is not null;
+
     /// <summary>Deletes an object, if it exists.</summary>
     Task DeleteAsync(string key, CancellationToken cancellation);
 

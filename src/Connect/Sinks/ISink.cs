@@ -38,6 +38,9 @@ public interface ISink
     /// <summary>Whether the sink looks at <see cref="SinkRecord.Key"/>. If not, no key can make a bad record.</summary>
     bool UsesKeys(ConnectorConfig config) => true;
 
+    /// <summary>Whether a row's key is its record's topic, partition and offset, which a new topic repeats.</summary>
+    bool KeysByOffset(ConnectorConfig config) => false;
+
     /// <summary>Whether the target compares <see cref="SinkRecord.Version"/>.</summary>
     bool UsesVersions(ConnectorConfig config) => false;
 

@@ -29,6 +29,14 @@ public interface ISinkTask : IAsyncDisposable
     /// <param name="source">The source block of a change event.</param>
     SinkTargetName? TargetOf(string topic, Struct? source) => null;
 
+    /// <summary>
+    /// For a target that skips records by their versions: the highest version of each partition that is stored without
+    /// an origin, as release 0.2.0 stored them. Called before the connector first reads a topic.
+    /// </summary>
+    Task<Dictionary<TopicPartition, long>> VersionsWithoutOriginAsync(
+        IReadOnlyList<TopicPartition> partitions, CancellationToken cancellation) =>
+        Task.FromResult(new Dictionary<TopicPartition, long>());
+
     /// <summary>Writes a batch. It is durable on return, unless <see cref="FlushAsync"/> says otherwise.</summary>
     /// <exception cref="SinkRecordException">
     /// The target refuses a record. Nothing of the batch was applied, or applying it again is harmless.

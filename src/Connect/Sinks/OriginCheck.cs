@@ -60,14 +60,14 @@ public sealed class OriginCheck
     }
 
     /// <summary>Requires that the connector's offsets in the target are positions in this topic.</summary>
-    internal void RequireForOffsets(string topic, string? stored)
+    internal void RequireForOffsets(string topic, string? stored, string resetRemedy)
     {
         if (TopicOrigin.Parse(stored) is { } before && !before.IsSameTopic(_origins[topic]))
         {
             throw new ConnectorException(
                 $"the target's offsets of connector {_connector} belong to {Describe(topic, before)}",
                 "if a connector of this name still runs in another cluster, give this one another name. Otherwise "
-                + $"stop it and reset its offsets (millrace connector offsets {_connector})");
+                + resetRemedy);
         }
     }
 

@@ -43,7 +43,10 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             router, _config.GroupId, Time("session.timeout.ms"), Time("max.poll.interval.ms"));
         try
         {
-            var starts = new StartOffsets(router, _config, sink.UsesVersions(_config), context.Log);
+            var starts = new StartOffsets(router, _config, sink.UsesVersions(_config), context.Log)
+            {
+                KeysByOffset = sink.KeysByOffset(_config),
+            };
             var guards = new RowGuards(sink, context, router);
             while (true)
             {

@@ -17,8 +17,15 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
     private readonly TopicHistory _history = new(router, config, log);
     private readonly int _epoch = config.Int("version.epoch");
 
+    /// <inheritdoc cref="ISink.KeysByOffset"/>
+    public bool KeysByOffset { get; init; }
+
     private string ResetRemedy =>
-        $"stop the connector and reset its offsets (millrace connector offsets {config.Name})";
+        $"stop the connector and reset its offsets (millrace connector offsets {config.Name})" + KeysAdvice;
+
+    private string KeysAdvice => KeysByOffset
+        ? ". First give it another table or collection: its keys are offsets, so it would overwrite the old rows"
+        : "";
 
     /// <summary>The text beside each committed offset: what the offset is a position in.</summary>
     public string MetadataOf(SubscribedTopic topic) => $"{IdentityOf(topic)}";
@@ -39,8 +46,12 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
         var committed = await new GroupOffsets(router, config.GroupId).FetchAsync(cancellation);
         var unproven = stored
             .Where(it => it.Value > 0 && !committed.ContainsKey(it.Key) && !named.ContainsKey(it.Key.Topic)).ToList();
+        var unread = partitions.Select(id => id.Topic).Except(committed.Keys.Select(id => id.Topic)).Except(named.Keys)
+            .ToHashSet();
+        var ofVersions = await OffsetsOfVersionsAsync(task, topics.Where(it => unread.Contains(it.Name)), cancellation);
+        unproven.AddRange(ofVersions);
         if (unproven.Count > 0)
-            await CheckUnprovenAsync(unproven, mayStop: task.Origins is not null, cancellation);
+            await CheckUnprovenAsync(unproven, mayStop: task.Origins is not null || ofVersions.Count > 0, cancellation);
         await CheckIdentitiesAsync(topics, committed, stored, cancellation);
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
@@ -80,9 +91,21 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
             if (usesVersions)
                 origins.RequireForVersions(topic, origin, "the target");
             else
-                origins.RequireForOffsets(topic, origin);
+                origins.RequireForOffsets(topic, origin, ResetRemedy);
         }
         return named.Where(it => TopicOrigin.Parse(it.Value) is not null).ToDictionary();
+    }
+
+    /// <summary>The offsets up to which versions without an origin would make the target skip records.</summary>
+    private async Task<Dictionary<TopicPartition, long>> OffsetsOfVersionsAsync(
+        ISinkTask task, IEnumerable<SubscribedTopic> topics, CancellationToken cancellation)
+    {
+        const long OffsetMask = (1L << SinkRecord.OffsetBits) - 1;
+        if (topics.SelectMany(topic => topic.Partitions).ToList() is not [_, ..] partitions)
+            return [];
+        var versions = await task.VersionsWithoutOriginAsync(partitions, cancellation);
+        return versions.Where(it => it.Value >> SinkRecord.OffsetBits >= _epoch)
+            .ToDictionary(it => it.Key, it => it.Value & OffsetMask);
     }
 
     /// <summary>
@@ -100,8 +123,8 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
                 throw new ConnectorException(
                     $"the target has offset {offset} of {id}, but connector {config.Name} has never read that topic in "
                     + "this cluster, so it would skip records",
-                    "if a connector of this name runs in another cluster, give this one another name. Otherwise "
-                    + $"{ResetRemedy}, or set them there to continue");
+                    "if a connector of this name runs in another cluster, give this one another name. If the offset is "
+                    + $"right, set it as the connector's. Otherwise {ResetRemedy}");
             }
 
             log($"the target has offset {offset.As("offset")} of {id.ToString().As("partition")}, but the "

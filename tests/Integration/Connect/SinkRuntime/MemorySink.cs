@@ -33,6 +33,9 @@ internal sealed class MemorySink : ISink
     /// <summary>False leaves the target as release 0.2.0 left it.</summary>
     public bool KeepsOrigins { get; set; }
 
+    /// <summary>Versions that release 0.2.0 has left.</summary>
+    public Dictionary<TopicPartition, long> OldVersions { get; } = [];
+
     public IReadOnlyList<SinkRecord> Written => Locked(() => _written.ToList());
 
     public IReadOnlyList<int> Batches => Locked(() => _batches.ToList());
@@ -96,6 +99,10 @@ internal sealed class MemorySink : ISink
         public Task<Dictionary<string, string>> ReadOriginsAsync(
             IReadOnlyList<string> topics, CancellationToken cancellation) =>
             Task.FromResult(target.Locked(() => target._origins.Where(it => topics.Contains(it.Key)).ToDictionary()));
+
+        public Task<Dictionary<TopicPartition, long>> VersionsWithoutOriginAsync(
+            IReadOnlyList<TopicPartition> partitions, CancellationToken cancellation) =>
+            Task.FromResult(target.OldVersions);
 
         public Task WriteOriginAsync(string topic, string origin, CancellationToken cancellation) =>
             Task.FromResult(target.Locked(() => target._origins[topic] = origin));

@@ -31,4 +31,19 @@ public sealed class OriginTests
         await first.WrittenAsync(5);
         Assert.Equal([0, 1, 2, 3, 4], target.Written.Select(record => record.Row!["n"].AsInt64));
     }
+
+    [Fact]
+    public async Task VersionsWithoutAnOriginStopANewConnectorUntilItsEpochIsHigher()
+    {
+        var target = new MemorySink { IsVersioned = true, OldVersions = { [new("orders", 0)] = 2 } };
+        await using var rig = await StartAsync(target: target);
+        await rig.ProduceAsync(Rows(0, 5));
+
+        await rig.PutAsync();
+
+        await rig.UntilAsync(() => rig.Report.State == "FAILED" || target.Written.Count > 0);
+        Assert.Contains("has never read that topic", rig.Report.Trace, StringComparison.Ordinal);
+        await rig.PutAsync("version.epoch=1");
+        await rig.WrittenAsync(5);
+    }
 }

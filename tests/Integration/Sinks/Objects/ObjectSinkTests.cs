@@ -86,17 +86,22 @@ public sealed class ObjectSinkTests : IAsyncDisposable
             await ListAsync(_files));
     }
 
-    [Fact]
-    public async Task ARenamedConnectorStopsAndOverwritesNothingAfterAReset()
+    [Theory]
+    [InlineData(true, "connector lake has written")]
+    [InlineData(false, "another connector has written")]
+    public async Task ARenamedConnectorStopsAndOverwritesNothingAfterAReset(bool hasOrigin, string problem)
     {
         await Sink().RunAsync(0, "1");
-        await using (var task = (await Sink().OpenAsync()).Task)
+        if (hasOrigin)
+        {
+            await using var task = (await Sink().OpenAsync()).Task;
             await task.Origins!.WriteOriginAsync("t", "any", Cancellation);
+        }
         var renamed = Sink("name=other");
 
         var refusal = await Assert.ThrowsAsync<ConnectorException>(() => renamed.RunAsync(0, "2"));
 
-        Assert.StartsWith("connector lake has written", refusal.Problem, StringComparison.Ordinal);
+        Assert.StartsWith(problem, refusal.Problem, StringComparison.Ordinal);
         await renamed.ResetAsync();
         await renamed.RunAsync(0, "2");
         Assert.Equal(["partition=0/t+0+0000000000+r1.json 2", "partition=0/t+0+0000000000.json 1"],
