@@ -26,13 +26,13 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("CleanerIgnoresReplicas", "a deleted key is back", 2)]
     [InlineData("ReserveIgnored", "have taken the reserve", 15)]
     [InlineData("FollowerPromotesItself", "two leaders", 1)]
-    [InlineData("NoDivergenceCheck", "the replicas differ", 21)]
+    [InlineData("NoDivergenceCheck", "the replicas differ", 161)]
     [InlineData("RemoteMarkersAlwaysCommit", "committed copy", 6)]
     [InlineData("VoterChangesAreNotCompared", "a change of the voters is lost", 3)]
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
     [InlineData("RestoredEtcdIsTrusted", "was given twice", 39)]
     [InlineData("RestoredDiskIsTrusted", "are lost on leader", 13)]
-    [InlineData("CopiesLookLikeCrashes", "are lost on leader", 34)]
+    [InlineData("CopiesLookLikeCrashes", "are lost on leader", 220)]
     [InlineData("RebuildIgnoresLogs", "are lost on leader", 10)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));

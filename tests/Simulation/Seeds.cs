@@ -1,3 +1,4 @@
+using Millrace.Simulation.Cluster;
 using Millrace.Simulation.Machine;
 
 namespace Millrace.Simulation;
@@ -54,11 +55,14 @@ internal static class Seeds
     public static (Seed Seed, string Failure)? FirstToFind(PlantedBug bug, string expected, Seed first, int count)
     {
         (Seed, string)? found = null;
+
+        // Only joint restores make copies, so the search for this bug stays among their seeds.
+        var step = bug == PlantedBug.CopiesLookLikeCrashes ? JointRestores.Period : 1;
         OnThreads(1, () =>
         {
             for (var i = 0; i < count && found is null; i++)
             {
-                var seed = first with { Number = first.Number + i };
+                var seed = first with { Number = first.Number + (i * step) };
                 if (One(seed, bug, null).Failure is { } failure && failure.Contains(expected, StringComparison.Ordinal)
                     && One(seed, PlantedBug.None, null).Failure is null)
                     found = (seed, failure);

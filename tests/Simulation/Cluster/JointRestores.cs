@@ -12,6 +12,9 @@ namespace Millrace.Simulation.Cluster;
 /// </summary>
 internal sealed class JointRestores(World world, Members members)
 {
+    /// <summary>One seed in so many has this fault.</summary>
+    public const int Period = 6;
+
     private const int MaxGapMs = 2500;
 
     private readonly Dictionary<SimNode, NodeBackup> _backups = [];
@@ -20,7 +23,7 @@ internal sealed class JointRestores(World world, Members members)
     private List<SimNode> _restored = [];
 
     /// <summary>Whether the seed has this fault. It then has no other that takes records from a disk.</summary>
-    public static bool Applies(World world) => world.Seed % 6 == 4;
+    public static bool Applies(World world) => world.Seed % Period == 4;
 
     /// <summary>Takes backups and restores them in turn, until the world is quiet.</summary>
     public void Start() => After(world.Chance.Next(MaxGapMs), () =>
