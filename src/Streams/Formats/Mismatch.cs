@@ -20,7 +20,8 @@ internal sealed record Mismatch(string State, string Message, string Hint, bool 
         var keys = (relation.Key ?? []).Select(index => relation.Columns[index].Name);
         if (relation.Plan is not null || value.Missing.FirstOrDefault(it => !keys.Contains(it.Name)) is not { } column)
             return null;
-        var hint = $"{SqlException.Nearest(column.Name, value.Names)} Its fields are {string.Join(", ", value.Names)}. "
+        var unused = value.Names.Except(relation.Columns.Select(it => it.Name)).ToList();
+        var hint = $"{SqlException.Nearest(column.Name, unused)} Its fields are {string.Join(", ", value.Names)}. "
             + "Declare the columns that the source has now; for one that was just added, take a new snapshot.";
         return new Mismatch(SqlState.UndefinedColumn,
             $"a record of topic {relation.Topic} has no field for column \"{column.Name}\" of \"{relation.Name}\"",
