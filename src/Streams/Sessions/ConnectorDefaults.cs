@@ -45,6 +45,9 @@ internal static class ConnectorDefaults
                 + "a view WITH (format = 'avro') or 'json-with-schema' keeps them");
             types = null;
         }
+        if (GroupKeyOf(input) is [_, ..] groups && given.ContainsValue("record_key"))
+            notice("a table's primary key cannot be NULL, so the sink fails at a group in which one of "
+                + $"({string.Join(", ", groups)}) is NULL; if that can happen, group by coalesce(...) in the view");
         foreach (var part in new[] { "key.converter", "value.converter" }.Where(part => !given.ContainsKey(part)))
         {
             defaults[part] = RegistryRecords.ConverterOf(input);
@@ -55,6 +58,11 @@ internal static class ConnectorDefaults
         }
         return defaults;
     }
+
+    /// <summary>The names of a view's key columns, if it has a GROUP BY.</summary>
+    private static List<string> GroupKeyOf(Relation input) =>
+        input.Plan?.Root.Nodes.OfType<AggregateNode>().Any() == true
+            ? [.. (input.Key ?? []).Select(index => input.Columns[index].Name)] : [];
 
     /// <summary>Whether a source would write a column's default in place of NULL, without having been asked to.
     /// </summary>

@@ -33,12 +33,13 @@ public sealed partial class SqlSession
 
     private async Task WarnOfSettingsAsync(Relation relation, TopicSource source, CancellationToken cancellation)
     {
-        var encoded = relation.Columns.Where(column => column.Computed is null).FirstOrDefault(column =>
+        var encoded = relation.Columns.Where(column => column.Computed is null).Where(column =>
             (column.Type.Kind == TypeKind.Numeric && source.Modes.Decimals == "precise")
-            || column.Type.Kind is TypeKind.Time or TypeKind.Timestamp);
-        if (relation.Encoding == Encoding.Json && source.LacksSchemas && encoded is not null)
-            Notice($"connector {source.Name} has value.converter.schemas.enable=false, so columns such as "
-                + $"\"{encoded.Name}\" are read wrongly unless they have the database's precision and scale");
+            || column.Type.Kind is TypeKind.Time or TypeKind.Timestamp).Select(it => $"\"{it.Name}\"").ToList();
+        if (relation.Encoding == Encoding.Json && source.LacksSchemas && encoded.Count > 0)
+            Notice($"connector {source.Name} has value.converter.schemas.enable=false, so the values of "
+                + $"{string.Join(", ", encoded)} are read wrongly unless each is declared with the database's "
+                + "precision and scale, as in timestamp(3) or numeric(10, 2)");
         if (relation.Kind != ObjectKind.Table)
             return;
         foreach (var setting in ExactProfile.Differences(source.Properties))

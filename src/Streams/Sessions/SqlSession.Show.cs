@@ -68,10 +68,14 @@ public sealed partial class SqlSession
             return SqlResult.Of("SHOW", ColumnsOf(statement)!, (await QueriesAsync(cancellation))
                 .Select(status => Array.ConvertAll(QueryColumns, it => it.Value(status))));
         var objects = (await ObjectsAsync(cancellation)).Where(it => kinds.Contains(it.Entry.Kind)).ToList();
+        var catalog = await engine.CatalogAsync(cancellation);
         foreach (var (entry, _) in objects.Where(it => it.Entry.Kind is ObjectKind.Sink or ObjectKind.Source))
         {
             if (engine.Host.ConnectorStateOf(entry.Name) is { } state and not "RUNNING")
                 Notice($"connector {entry.Name} is {state}; see: millrace connector status {entry.Name}");
+            if (entry.Input is { } name && catalog.Entries.TryGetValue(name, out var input)
+                && IsInDoubt(catalog.RelationOf(input), catalog))
+                Notice($"the target of sink {entry.Name} may be out of date, as \"{name}\" is; see SHOW QUERIES");
         }
         return TextRows("SHOW", statement, objects.Select(
             it => new[] { it.Entry.Name, Words(it.Entry.Kind).ToLowerInvariant(), it.Relation.Topic, it.Entry.Owner }));
