@@ -168,6 +168,10 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
             var (record, key) = chunk[i];
             var kept = stored?[i] is { } reading ? await reading : null;
             var isIncomplete = stored?[i] is not null && kept is null;
+            var isNewKey = isIncomplete && (record.Operation == "c"
+                || record.Headers.Any(header => header.Name == "__debezium.oldkey"));
+            if (isNewKey && _settings.TtlOf(record) < 0)
+                Documents.RefuseIfPartial(record);
             if (!keeps || record.Kind == ChangeKind.Delete || isIncomplete)
                 script.Delete(key);
             else

@@ -120,7 +120,10 @@ internal sealed class IndexMapping(SearchClient client, string index, SinkContex
         LogicalKind.Integer or LogicalKind.Duration => new() { ["type"] = "long" },
         LogicalKind.Float or LogicalKind.Decimal when schema.Type != "string" => new() { ["type"] = "double" },
         LogicalKind.Bytes or LogicalKind.Bits => new() { ["type"] = "binary" },
-        LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp =>
+
+        // Debezium's IsoDate ends in Z, which the server's format of dates does not take.
+        LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp
+            when schema.Logical.Subtype != "IsoDate" =>
             new() { ["type"] = "date", ["ignore_malformed"] = _allowed.HasFlag(Loss.Infinity) },
         _ => new()
         {

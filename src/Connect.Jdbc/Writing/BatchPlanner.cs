@@ -16,6 +16,8 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
 {
     private readonly JdbcSettings _settings = database.Settings;
     private readonly HashSet<ChangeKind> _reported = [];
+    private readonly Tombstones? _tombstones = database.Settings is
+        { Deletes: true, Names.UsesSource: true, Keys: not KeyMode.RecordValue } ? new(log) : null;
     private readonly UnchangedValues _unchanged = new(database);
 
     /// <summary>The tables as the last plan has seen them, even if it was not completed.</summary>
@@ -29,7 +31,8 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
 
         // The tombstone after a delete event has neither a row nor a source.
         ChangeKind.Delete when settings.Deletes => record.IsTombstone
-            && (settings.Keys == KeyMode.RecordValue || settings.Names.UsesSource) ? null : Operation.Delete,
+            && (settings.Keys == KeyMode.RecordValue || (settings.Names.UsesSource && record.Source is null))
+            ? null : Operation.Delete,
 
         // Without deletes, a flattened row with __deleted is written like any other: a soft delete.
         ChangeKind.Delete when record.Row is null || record.Operation is not null => null,
@@ -49,7 +52,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
         Used.Clear();
         for (var place = 0; place < records.Count; place++)
         {
-            var record = records[place];
+            var record = _tombstones?.Located(records[place]) ?? records[place];
             var applied = OperationOf(_settings, record);
             if (applied is null)
                 ReportSkipped(record);

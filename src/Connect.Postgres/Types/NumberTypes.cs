@@ -42,8 +42,9 @@ internal sealed class NumberTypes(PostgresValueModes modes)
         {
             var schema = Schema.Struct("io.debezium.data.VariableScaleDecimal", 1,
                 new Field("scale", Schema.Int32), new Field("value", Schema.Bytes));
+            ValueWriter writer = modes.IsExact ? NumericText.WriteWithScale : NumericText.WriteVariableScale;
             return new ColumnType(schema with { Doc = "Variable scaled decimal" },
-                (text, output) => WriteFinite(text, output, NumericText.WriteVariableScale),
+                (text, output) => WriteFinite(text, output, writer),
                 "{\"scale\":0,\"value\":\"AA==\"}", NoPlaceholder, HasDefaults: false);
         }
         var precision = ((typMod - TypModHeader) >> 16) & 0xFFFF;

@@ -38,14 +38,18 @@ internal static class NumericText
     }
 
     /// <summary>Unbounded numeric: its own scale with trailing zeros of the fraction removed.</summary>
-    public static void WriteVariableScale(ReadOnlySpan<byte> text, JsonOutput output)
+    public static void WriteVariableScale(ReadOnlySpan<byte> text, JsonOutput output) =>
+        WriteWithScale(text.Contains((byte)'.') ? text.TrimEnd((byte)'0') : text, output);
+
+    /// <summary>Writes a VariableScaleDecimal with the scale of the text, so that trailing zeros stay.</summary>
+    public static void WriteWithScale(ReadOnlySpan<byte> text, JsonOutput output)
     {
         var point = text.IndexOf((byte)'.');
-        var fraction = point < 0 ? [] : text[(point + 1)..].TrimEnd((byte)'0');
+        var fraction = point < 0 ? [] : text[(point + 1)..];
         output.Raw("{\"scale\":"u8);
         output.Long(fraction.Length);
         output.Raw(",\"value\":"u8);
-        WriteUnscaled(point < 0 ? text : text[..(point + 1 + fraction.Length)], fraction.Length, output);
+        WriteUnscaled(text, fraction.Length, output);
         output.Raw((byte)'}');
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Runtime;
@@ -7,6 +8,9 @@ namespace Millrace.Connect.Runtime;
 public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> installed)
 {
     private const string Property = "connector.class";
+
+    /// <summary>A sink's tasks find their connector through the plugin, so both must get the same one.</summary>
+    private readonly ConcurrentDictionary<string, IConnectorPlugin> _sinks = new();
 
     public IReadOnlyList<InstalledPlugin> Installed => installed;
 
@@ -33,8 +37,9 @@ public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> insta
     public IConnectorPlugin Of(IReadOnlyDictionary<string, string> properties)
     {
         var name = properties.GetValueOrDefault(Property, installed[0].Class);
-        return Named(name)?.Load() ?? throw new ConfigException(
+        var found = Named(name) ?? throw new ConfigException(
             Property, name, $"is not known; use {string.Join(" or ", installed.Select(plugin => plugin.Class))}");
+        return found.Type == ConnectorType.Sink ? _sinks.GetOrAdd(found.Class, _ => found.Load()) : found.Load();
     }
 
     /// <exception cref="ConfigException">Lists every invalid property.</exception>

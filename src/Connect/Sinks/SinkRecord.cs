@@ -112,7 +112,7 @@ public sealed record SinkRecord
     public Struct? Before { get; }
 
     /// <summary>The envelope's source block.</summary>
-    public Struct? Source { get; }
+    public Struct? Source { get; init; }
 
     public bool IsTombstone => Value.IsNull;
 

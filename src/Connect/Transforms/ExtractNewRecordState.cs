@@ -14,6 +14,7 @@ internal sealed class ExtractNewRecordState : ITransform
     private static readonly Schema DeletedSchema = Schema.String.AsOptional();
 
     private readonly SchemaCache _schemas = new();
+    private readonly Action<Finding>? _found;
     private readonly string _deletes;
     private readonly bool _rewrites;
     private readonly string? _topicField;
@@ -26,6 +27,7 @@ internal sealed class ExtractNewRecordState : ITransform
 
     public ExtractNewRecordState(TransformOptions options)
     {
+        _found = options.Found;
         _deletes = DeleteModeOf(options);
         if (options.Flag("operation.header", false))
             options.Refuse("operation.header", "was removed from Debezium; use add.headers=op");
@@ -56,6 +58,11 @@ internal sealed class ExtractNewRecordState : ITransform
             record = record with { Headers = [.. record.Headers, .. _headers.Select(h => h.Header(envelope))] };
         if (envelope.Child("after") is { } after)
             return Unwrapped(record, envelope, after, deleted: false);
+        if (envelope["op"].Text == "t")
+            _found?.Invoke(new Finding("truncate_skipped",
+                $"ExtractNewRecordState has dropped a truncate in topic {record.Topic}, so copies keep its rows",
+                "delete those rows from the target. To apply truncates, give the sink the events without flattening")
+            { Severity = Severity.Hint });
         if (envelope["op"].Text != "d" || _deletes == "drop")
             return null;
         return _rewrites && envelope.Child("before") is { } before

@@ -1,12 +1,13 @@
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Schemas.Data;
+using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
 /// <summary>
-/// Reports a topic whose key gets other fields, or whose rows get a new one. The source sends no events for the rows
-/// that exist, so the target keeps them under their old keys, or without the field. Owned by one task.
+/// Reports a topic whose key gets other fields, or whose rows get a new one or another type. The source sends no events
+/// for the rows that exist, so the target keeps them as they were. Owned by one task.
 /// </summary>
 internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRouter router)
 {
@@ -14,7 +15,7 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
     private const int LookBack = 16;
     private const int MaxReported = 10_000;
     private readonly Dictionary<TopicPartition, Shape> _last = [];
-    private readonly HashSet<(string Topic, string? Field)> _reported = [];
+    private readonly HashSet<(string Topic, string? Change)> _reported = [];
 
     public async Task CheckAsync(SinkBatch batch, CancellationToken cancellation)
     {
@@ -65,13 +66,20 @@ internal sealed class ChangedFields(ISink sink, SinkContext context, RequestRout
             { Severity = Severity.Hint });
     }
 
+    /// <summary>A type that does not hold all values of the former one means that the source has rewritten them.
+    /// </summary>
     private void CompareRows(SinkRecord record, Schema before, Schema now)
     {
-        foreach (var field in now.Fields!.Where(field => before.IndexOf(field.Name) < 0))
+        foreach (var field in now.Fields!)
         {
-            if (_reported.Count < MaxReported && _reported.Add((record.Partition.Topic, field.Name)))
-                context.Found?.Invoke(new Finding("column_added",
-                    $"column {field.Name} is new in topic {record.Partition.Topic}, so its value in older rows may "
+            var former = before.IndexOf(field.Name) is var at and >= 0 ? before.Fields![at].Schema.Logical : null;
+            var type = field.Schema.Logical;
+            if (former is not null && (former == type || former.IsInferred || type.IsInferred || type.Covers(former)))
+                continue;
+            var change = former is null ? "is new" : $"changes from {former} to {type}";
+            if (_reported.Count < MaxReported && _reported.Add((record.Partition.Topic, $"{field.Name} {change}")))
+                context.Found?.Invoke(new Finding(former is null ? "column_added" : "column_changed",
+                    $"column {field.Name} {change} in topic {record.Partition.Topic}, so its value in older rows may "
                     + "differ from the source's", "take an incremental snapshot of the source table")
                 { Severity = Severity.Hint });
         }

@@ -43,6 +43,11 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
             if (Learn(task, origin, record.Source) is not { } target)
                 continue;
             var truncates = record.Kind == ChangeKind.Truncate && target.AppliesTruncates;
+            if (record.Kind == ChangeKind.Truncate && !truncates && _isKeyed)
+                context.Found?.Invoke(new Finding("truncate_skipped",
+                    $"a truncate in topic {origin.Topic} was skipped, so {target.Stored} keeps its rows",
+                    "delete those rows from the target, and enable truncates in the sink")
+                { Severity = Severity.Hint });
             if (truncates || (topics.Count > 1 && !ReferenceEquals(_sampledFor, topics)))
                 await SampleAsync(task, topics, cancellation);
             foreach (var other in _writers.GetValueOrDefault(target.Stored) ?? [])

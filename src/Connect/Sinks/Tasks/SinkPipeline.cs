@@ -57,7 +57,9 @@ internal readonly record struct SinkItem(
 /// <param name="log">Receives the transforms' log lines.</param>
 /// <param name="sink">Says which records it takes. Keys that it and the transforms do not use stay null and unread.
 /// </param>
-internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, ISink? sink = null)
+/// <param name="found">Receives the transforms' findings.</param>
+internal sealed class SinkPipeline(
+    ConnectorConfig config, Action<Notice> log, ISink? sink = null, Action<Finding>? found = null)
 {
     private readonly IRecordConverter? _keys =
         sink?.UsesKeys(config) != false || TransformsMayUseKeys(config) ? config.KeyConverter() : null;
@@ -65,7 +67,7 @@ internal sealed class SinkPipeline(ConnectorConfig config, Action<Notice> log, I
     private readonly PartialRows? _partialRows = sink?.IsKeyed(config) == true ? new(sink.KeepsAbsentFields) : null;
     private readonly IRecordConverter _values = config.ValueConverter();
     private readonly IRecordConverter _headers = config.HeaderConverter();
-    private readonly TransformChain? _transforms = TransformChain.Of(config.All, log);
+    private readonly TransformChain? _transforms = TransformChain.Of(config.All, log, found);
     private readonly ChangeReader _reader = new(config.String("unavailable.value.placeholder"));
     private readonly bool _refusesVerbatim = sink?.TakesVerbatim == false;
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;

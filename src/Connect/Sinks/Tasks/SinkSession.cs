@@ -64,7 +64,8 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             await CommitAsync(ended);
             var isolation = context.Config.String(SinkProperties.Consumer + "isolation.level") == "read_committed"
                 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
-            var pipeline = new SinkPipeline(context.Config, context.Log, sink);
+            var pipeline = new SinkPipeline(
+                context.Config, context.Log, sink, sink.IsKeyed(context.Config) ? context.Found : null);
             var feed = new SinkFeed(router, isolation, pipeline, context.Config.Int("batch.size"));
             var token = reading.Token;
             var positions = starts.ToDictionary(start => start.Key, start => start.Value.Start);

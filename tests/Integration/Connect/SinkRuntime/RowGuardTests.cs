@@ -66,15 +66,17 @@ public sealed class RowGuardTests
     public async Task FieldsThatChangeWhileTheSinkIsStoppedAreFindings()
     {
         await using var rig = await StartAsync();
-        await rig.ProduceAsync([("""{"id":1}""", TypedRow.With("id int32 1"))]);
+        await rig.ProduceAsync([("""{"id":1}""", TypedRow.With("id int32 1", "n int64 1"))]);
         await rig.PutAsync([.. JsonKeys, "value.converter.schemas.enable=true"]);
         await rig.WrittenAsync(1);
         await rig.Worker.TargetAsync(Name, TargetState.Stopped);
-        await rig.ProduceAsync([("""{"id":1,"shop":2}""", TypedRow.With("id int32 1", "shop int32 2"))]);
+        await rig.ProduceAsync([("""{"id":1,"shop":2}""", TypedRow.With("id int64 1", "n int32 1", "shop int32 2"))]);
         await rig.Worker.TargetAsync(Name, TargetState.Started);
         await rig.WrittenAsync(2);
         Assert.Single(rig.Log, line => line.Contains("changes from (id) to (id, shop)", Ordinal));
         Assert.Single(rig.Log, line => line.Contains("column_added: column shop is new", Ordinal));
+        await rig.UntilAsync(() => rig.Report.Findings.Select(finding => finding.Name).Order()
+            .SequenceEqual(["column_added", "column_changed", "key_changed"]));
     }
 
     [Fact]

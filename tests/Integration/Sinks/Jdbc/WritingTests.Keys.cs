@@ -75,6 +75,18 @@ public sealed partial class WritingTests
     }
 
     [Fact]
+    public async Task ATombstoneWithoutItsDeleteFindsTheTableOfItsTopic()
+    {
+        var target = await databases.OfAsync("postgres");
+        await using var rig = new JdbcRig(target, "collection.name.format=${source.table}");
+        SinkRecord Created(int id) => rig.Record(id,
+            $$"""{"before":null,"after":{"id":{{id}} },"source":{"table":"{{rig.Table}}"},"op":"c"}""");
+        await rig.WriteAsync(Created(1), Created(2));
+        await rig.WriteAsync(rig.Record(1, null));
+        Assert.Equal(["2"], await target.LinesAsync($"SELECT id FROM {rig.Table}"));
+    }
+
+    [Fact]
     public async Task ADeleteNeverUsesAFillerAsItsKey()
     {
         var target = await databases.OfAsync("postgres");

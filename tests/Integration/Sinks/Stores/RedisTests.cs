@@ -60,6 +60,12 @@ public sealed class RedisTests
         Assert.InRange((await redis.Database.KeyTimeToLiveAsync("k:1"))!.Value.TotalSeconds, 3000, 3600);
         await Assert.ThrowsAsync<SinkRecordException>(() => WriteAsync(task, rig.Record(null, "{}")));
 
+        await using var lasting = Rig(redis, "redis.keyspace=lasting");
+        var moved = lasting.Record("4",
+            $$"""{"before":null,"after":{"big":"{{Toast}}"},"source":{"db":"d"},"op":"c"}""");
+        var writer = await lasting.OpenAsync();
+        Assert.Equal("big", (await Assert.ThrowsAsync<SinkRecordException>(() => WriteAsync(writer, moved))).Field);
+
         await using var invalidation = Rig(redis, "redis.keyspace=k", "redis.type=DEL");
         await WriteAsync(await invalidation.OpenAsync(), invalidation.Record("1", """{"n":3}"""));
         Assert.Equal([null, "text"], (await redis.Database.StringGetAsync(["k:1", "k:2"])).Select(v => (string?)v));

@@ -1,0 +1,55 @@
+using Millrace.Connect.Sinks;
+using Millrace.Protocol;
+using Millrace.Schemas.Data;
+
+namespace Millrace.Connect.Jdbc.Writing;
+
+/// <summary>
+/// Finds the table of a tombstone if the event's source names the tables. Most tombstones follow their delete event,
+/// but those of a resync are alone. Owned by one task.
+/// </summary>
+internal sealed class Tombstones(Action<Notice> log)
+{
+    private const int MaxTopics = 10_000;
+    private static readonly string[] TableParts = ["table", "schema", "db"];
+
+    /// <summary>The source of each topic's events; null for a topic that has several tables.</summary>
+    private readonly Dictionary<string, Struct?> _sources = [];
+    private SinkRecord? _previous;
+    private bool _hasReported;
+
+    /// <summary>Returns a tombstone that is alone with its topic's source, and any other record as it is.</summary>
+    public SinkRecord Located(SinkRecord record)
+    {
+        var previous = _previous?.Partition == record.Partition ? _previous : null;
+        _previous = record;
+        if (record is { Kind: not ChangeKind.Skip, Source: { } source })
+            Remember(record.Topic, source);
+        if (!record.IsTombstone || (previous is { Operation: "d" } && previous.Key == record.Key))
+            return record;
+        if (_sources.GetValueOrDefault(record.Topic) is { } known)
+            return record with { Source = known };
+        if (previous is not null && previous.Offset < record.Offset && !_hasReported)
+        {
+            _hasReported = true;
+            log($"Skipped the tombstone {record.Id.As("record")} and others like it, so their rows stay: without a "
+                + $"delete event, their table is unknown. Name the tables by their topics, and reset the offsets");
+        }
+        return record;
+    }
+
+    private void Remember(string topic, Struct source)
+    {
+        if (!_sources.TryGetValue(topic, out var known))
+        {
+            if (_sources.Count < MaxTopics)
+                _sources[topic] = source;
+            return;
+        }
+        foreach (var part in TableParts)
+        {
+            if (known is not null && known[part] != source[part])
+                _sources[topic] = null;
+        }
+    }
+}
