@@ -39,10 +39,15 @@ internal sealed class Variants(SnowflakeSettings settings, Cells cells)
             value.WriteJson(output);
     }
 
-    /// <summary>Null for a value that stays a number, as Debezium's own times do.</summary>
+    /// <summary>Null for a value that stays a number, as Debezium's own finite times do.</summary>
     private string? TimeText(Schema? schema, Value value)
     {
-        if (!_writesTimes || schema?.Logical is not { IsConnectTime: true } type)
+        if (!_writesTimes || schema?.Logical is not { NanosPerUnit: > 0 } type)
+            return null;
+        if (type.Kind is LogicalKind.Date or LogicalKind.Timestamp && type.ReadTemporal(value).Infinity is var sign
+            && sign != 0)
+            return sign > 0 ? "infinity" : "-infinity";
+        if (!type.IsConnectTime)
             return null;
         if (type.Kind is not (LogicalKind.Date or LogicalKind.Time) && settings.IsClassic)
             return value.Text;

@@ -147,7 +147,7 @@ internal static partial class Forms
             {
                 { Value: null } or { Key: "srid" or "extensions" } => [],
                 { Key: "wkb" } => WkbCoordinates(Bytes(member.Value.ToString())),
-                _ => Coordinates(member.Value.ToJsonString()),
+                _ => Coordinates(member.Value.ToString()),
             })];
         return [.. RealPattern().Matches(text).Select(number => Real(number.Value))];
     }

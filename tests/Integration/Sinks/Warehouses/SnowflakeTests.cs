@@ -59,6 +59,16 @@ public sealed class SnowflakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task AnInfiniteTimeIsNoNumberInAVariant()
+    {
+        _scene.Properties["value.converter.schemas.enable"] = "true";
+        await _scene.WriteAsync(
+            await _scene.OpenAsync(), 0, Objects.AllTypes.Typed("end:Date=2146033979", "begin:Date=1"));
+
+        Assert.Equal("""{"end":"infinity","begin":1}""", _fake.Tables["T1"].Rows[0]["RECORD_CONTENT"]!.ToJsonString());
+    }
+
+    [Fact]
     public async Task ABinaryColumnIsWrittenOnlyInANamedFormat()
     {
         Schematize();
