@@ -17,6 +17,9 @@ internal sealed class JdbcReader(Database database) : ISinkReader
     private readonly JdbcSettings _settings = database.Settings;
     private readonly Tables _tables = new(database, _ => { }, mayChange: false);
 
+    /// <summary>The tables of the records read so far, by topic, if the events name the tables.</summary>
+    private readonly Dictionary<string, HashSet<TableName>> _tablesOf = [];
+
     public Value KeyOf(SinkRecord record)
     {
         try
@@ -59,6 +62,8 @@ internal sealed class JdbcReader(Database database) : ISinkReader
             try
             {
                 var operation = BatchPlanner.OperationOf(_settings, record) ?? Operation.Delete;
+                if (_settings.Names.UsesSource && record.Source is not null)
+                    TablesOf(record.Topic).Add(_tables.NameOf(record.Topic, record.Source));
                 if (await _tables.BindAsync(record, operation, cancellation) is { } layout
                     && new Row(record, layout) is var row)
                     lookups.Add(new Lookup($"{index}", row, database.Dialect.HasKey(row)));
@@ -87,15 +92,25 @@ internal sealed class JdbcReader(Database database) : ISinkReader
 
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation)
     {
-        if (!_settings.Names.IsPerTopic || _settings.Mode != InsertMode.Upsert || !_settings.Deletes)
+        HashSet<TableName> names = _settings.Names.IsPerTopic ? [_tables.NameOf(topic, null)] : TablesOf(topic);
+        var isShared = _tablesOf.Any(other => other.Key != topic && other.Value.Overlaps(names));
+        if (names.Count == 0 || isShared || _settings.Mode != InsertMode.Upsert || !_settings.Deletes)
             return null;
-        var name = _tables.NameOf(topic, null);
-        return await database.DescribeAsync(name, cancellation) is null ? 0 : long.Parse((await database.QueryAsync(
-            $"SELECT COUNT(*) FROM {database.Dialect.Quote(name)}", cancellation))[0][0]!,
-                CultureInfo.InvariantCulture);
+        var count = 0L;
+        foreach (var name in names)
+        {
+            if (await database.DescribeAsync(name, cancellation) is null)
+                continue;
+            var rows = await database.QueryAsync($"SELECT COUNT(*) FROM {database.Dialect.Quote(name)}", cancellation);
+            count += long.Parse(rows[0][0]!, CultureInfo.InvariantCulture);
+        }
+        return count;
     }
 
     public ValueTask DisposeAsync() => database.DisposeAsync();
+
+    private HashSet<TableName> TablesOf(string topic) =>
+        _tablesOf.TryGetValue(topic, out var names) ? names : _tablesOf[topic] = [];
 
     /// <summary>A key that the database cannot parse fails its statement. Its record then counts as missing.</summary>
     private async Task<List<string?[]>> QueryAsync(string[] selects, CancellationToken cancellation)

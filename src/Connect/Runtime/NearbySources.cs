@@ -25,6 +25,7 @@ public static class NearbySources
             [.. connectors.Sources().Where(source => topics.Exists(source.Writes)).Select(source => source.Name)];
         return names.Count > 0 ? names : throw new ConnectorException(
             $"no source connector of this server is known to write the topics of {sink}",
-            "name it with --source-connector, or with source_connector in the request");
+            "name it with --source-connector, or with source_connector in the request. The sink of a view can be "
+            + "compared only with its topic");
     }
 }

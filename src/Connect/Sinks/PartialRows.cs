@@ -8,7 +8,8 @@ namespace Millrace.Connect.Sinks;
 /// lacks are unchanged, which only a target that updates single columns can apply. Owned by one thread at a time.
 /// </summary>
 /// <param name="keepsAbsentFields">Whether the target leaves the fields that a row lacks as they are.</param>
-internal sealed class PartialRows(bool keepsAbsentFields)
+/// <param name="appends">Whether the target appends each row, and names its unchanged fields.</param>
+internal sealed class PartialRows(bool keepsAbsentFields, bool appends = false)
 {
     /// <summary>The header of such a row, with <see cref="Fields"/> or <see cref="Paths"/>.</summary>
     public const string Header = "__millrace.partial";
@@ -32,11 +33,11 @@ internal sealed class PartialRows(bool keepsAbsentFields)
     {
         if (record is not { Kind: ChangeKind.Upsert, Row: { } row })
             return record;
-        if (keepsAbsentFields)
+        if (keepsAbsentFields || appends)
             Remember(record.Topic, row.Schema);
-        if (KindOf(record) is not { } kind)
+        if (KindOf(record) is not { } kind || (appends && kind != Fields))
             return record;
-        if (!keepsAbsentFields || kind != Fields)
+        if (!appends && (!keepsAbsentFields || kind != Fields))
             throw new FieldException(null, "it is a partial update of a MongoDB document, which this target cannot "
                 + "apply. Set capture.mode=change_streams_update_full in the source. Its updates are then partial only "
                 + "if a later event deletes the document, and errors.tolerance=all can skip those");

@@ -81,7 +81,7 @@ internal sealed class LakeTargets : IAsyncDisposable
 
     /// <summary>The last state of each row, of which a log has every version.</summary>
     public static List<Cell> CellsOf(IEnumerable<JsonNode> rows) =>
-        [.. rows.GroupBy(row => Number(row["id"])).Select(same => Latest([.. same.OrderBy(row => Number(row["n"]))]))];
+        [.. rows.GroupBy(IdOf).Select(same => Latest([.. same.OrderBy(row => Number(row["n"]))]))];
 
     /// <param name="name">The format of the files, or iceberg.</param>
     /// <param name="run">The name of the folder or the namespace.</param>
@@ -138,9 +138,12 @@ internal sealed class LakeTargets : IAsyncDisposable
     /// <summary>A log has every version of a row, and an unchanged value is that of the version before.</summary>
     private static Cell Latest(List<JsonNode> versions)
     {
-        var whole = versions.FindLast(row => (string?)row["__unchanged"] != """["v"]""");
-        return new Cell(Number(versions[0]["id"]), Number(versions[^1]["n"]), whole?["v"]?.ToString());
+        var whole = versions.FindLast(row => !$"{row["__unchanged"]}".Contains("\"v\"", StringComparison.Ordinal));
+        return new Cell(IdOf(versions[0]), Number(versions[^1]["n"]), whole?["v"]?.ToString());
     }
+
+    /// <summary>A partial update of MongoDB has only _id.</summary>
+    private static long IdOf(JsonNode row) => Number(row["id"] ?? row["_id"]);
 
     private static long Number(JsonNode? text) => long.Parse($"{text}", CultureInfo.InvariantCulture);
 }

@@ -56,6 +56,14 @@ public sealed class SourceVerificationTests(Servers servers)
             "t: 4 rows of the source, 3 differ",
         ], lines.Where(line => !line.StartsWith("note: ", StringComparison.Ordinal)));
 
+        await PutAsync(http, "named", SqlTarget.Upserting(target.Url, target.User),
+            $"topics={_name}.public.unread", "collection.name.format=${source.table}");
+        await Poll.Until(async () => (lines = await VerifyAsync(http, "", "named")) is [var only]
+            && only.EndsWith("1 keys, 0 differ", StringComparison.Ordinal), () => string.Join('\n', lines));
+        await servers.Postgres.SqlAsync($"{_name}_copy", "INSERT INTO unread VALUES (-1)");
+        Assert.EndsWith("the target has 1 rows that are not in the topic",
+            Assert.Single(await VerifyAsync(http, "", "named")), StringComparison.Ordinal);
+
         await http.PutAsync("source/stop", null);
         await servers.Postgres.SqlAsync(_name, "INSERT INTO t (id) VALUES (5)");
         await using var command =
@@ -68,9 +76,9 @@ public sealed class SourceVerificationTests(Servers servers)
         await http.DeleteAsync("source?purge=true");
     }
 
-    private static async Task<List<string>> VerifyAsync(HttpClient http, string query)
+    private static async Task<List<string>> VerifyAsync(HttpClient http, string query, string sink = "sink")
     {
-        using var response = await http.PostAsync($"sink/verify{query}", null);
+        using var response = await http.PostAsync($"{sink}/verify{query}", null);
         var body = await response.Content.ReadAsStringAsync();
         Assert.True(response.IsSuccessStatusCode, body);
         return [.. JsonNode.Parse(body)!["report"]!.AsArray().Select(line => (string)line!)];

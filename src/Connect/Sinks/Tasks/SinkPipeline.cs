@@ -64,7 +64,8 @@ internal sealed class SinkPipeline(
     private readonly IRecordConverter? _keys =
         sink?.UsesKeys(config) != false || TransformsMayUseKeys(config) ? config.KeyConverter() : null;
     private readonly bool _takesDocuments = sink?.TakesDocumentEvents(config) == true;
-    private readonly PartialRows? _partialRows = sink?.IsKeyed(config) == true ? new(sink.KeepsAbsentFields) : null;
+    private readonly PartialRows? _partialRows = sink?.IsKeyed(config) == true ? new(sink.KeepsAbsentFields)
+        : sink is not null && FlattensDocuments(config) ? new(keepsAbsentFields: false, appends: true) : null;
     private readonly IRecordConverter _values = config.ValueConverter();
     private readonly IRecordConverter _headers = config.HeaderConverter();
     private readonly TransformChain? _transforms = TransformChain.Of(config.All, log, found);
@@ -140,6 +141,9 @@ internal sealed class SinkPipeline(
             return new(partition, raw.Offset + 1, Failure: new RecordFailure(partition, raw, stage, culprit, e));
         }
     }
+
+    private static bool FlattensDocuments(ConnectorConfig config) => config.Family("transforms.")
+        .Any(property => property.Value.Trim().EndsWith(nameof(ExtractNewDocumentState), StringComparison.Ordinal));
 
     /// <summary>Marks the unchanged and the verbatim fields, before a transform can rename or convert them.</summary>
     private Value WithNotes(Value value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)

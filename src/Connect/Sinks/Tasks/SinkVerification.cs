@@ -52,6 +52,8 @@ internal sealed class SinkVerification(
         {
             if (scanned is null || topic.Keys.Values.All(last => scanned.Contains(last.Partition.Topic)))
                 topic.Counted = await reader.CountAsync(name, cancellation);
+            if (topic.Counted is null)
+                report($"note: {name}: the target's rows are not counted, so one that no record names is not found");
         }
         foreach (var source in sources)
             await source.AwaitTopicsAsync(cancellation);
