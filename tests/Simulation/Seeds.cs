@@ -56,8 +56,8 @@ internal static class Seeds
     {
         (Seed, string)? found = null;
 
-        // Only joint restores make copies, so the search for this bug stays among their seeds.
-        var step = bug == PlantedBug.CopiesLookLikeCrashes ? JointRestores.Period : 1;
+        // Other seeds show this bug too rarely, so its search stays among those with recent copies.
+        var step = bug == PlantedBug.CopiesLookLikeCrashes ? JointRestores.RecentPeriod : 1;
         OnThreads(1, () =>
         {
             for (var i = 0; i < count && found is null; i++)

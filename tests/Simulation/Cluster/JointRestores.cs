@@ -12,9 +12,13 @@ namespace Millrace.Simulation.Cluster;
 /// </summary>
 internal sealed class JointRestores(World world, Members members)
 {
-    /// <summary>One seed in so many has this fault.</summary>
-    public const int Period = 6;
+    /// <summary>
+    /// In one seed of so many, the copies are so recent that they lack records but no metadata, and the other nodes
+    /// return late. Only the copies' fingerprints then tell them from crashes.
+    /// </summary>
+    public const int RecentPeriod = 120;
 
+    private const int RecentMs = 400;
     private const int MaxGapMs = 2500;
 
     private readonly Dictionary<SimNode, NodeBackup> _backups = [];
@@ -22,15 +26,22 @@ internal sealed class JointRestores(World world, Members members)
     /// <summary>The nodes of the last restore, until they are in sync again.</summary>
     private List<SimNode> _restored = [];
 
+    private bool _isCrashDue;
+
+    private bool AreCopiesRecent => world.Seed % RecentPeriod == RecentPeriod - 2;
+
     /// <summary>Whether the seed has this fault. It then has no other that takes records from a disk.</summary>
-    public static bool Applies(World world) => world.Seed % Period == 4;
+    public static bool Applies(World world) => world.Seed % 6 == 4;
 
     /// <summary>Takes backups and restores them in turn, until the world is quiet.</summary>
     public void Start() => After(world.Chance.Next(MaxGapMs), () =>
     {
         if (world.IsQuiet)
             return;
-        Inject();
+        if (AreCopiesRecent)
+            InjectRecent();
+        else
+            Inject();
         Start();
     });
 
@@ -54,6 +65,30 @@ internal sealed class JointRestores(World world, Members members)
 
         if (_backups.Count < 2 || world.Chance.Next(2) == 0)
             return;
+        CrashAll();
+    }
+
+    private void InjectRecent()
+    {
+        if (_isCrashDue || !world.Nodes.All(IsInSync))
+            return;
+        foreach (var node in world.Nodes)
+        {
+            node.Say("is backed up");
+            _backups[node] = node.Backup();
+        }
+
+        _isCrashDue = true;
+        After(RecentMs, () =>
+        {
+            _isCrashDue = false;
+            if (!world.IsQuiet)
+                CrashAll();
+        });
+    }
+
+    private void CrashAll()
+    {
         members.IsHeld = _ => true;
         foreach (var node in world.Nodes)
             members.Crash(node, cutsPower: true);
@@ -80,14 +115,16 @@ internal sealed class JointRestores(World world, Members members)
             world.Sometimes.Count(Rare.SeveralNodesRestored);
         var voters = world.Scenario.Cluster!.Voters;
         var isMajority = 2 * restored.Count(node => node.Id <= voters) > voters;
-        if (isMajority && newest.Exists(it => !restored.Contains(it.Node)) && world.Chance.Next(3) > 0)
+        var mayRebuild = isMajority && !AreCopiesRecent;
+        if (mayRebuild && newest.Exists(it => !restored.Contains(it.Node)) && world.Chance.Next(3) > 0)
         {
             members.Store.Restore([]);
             world.Trace.Line("etcd is empty");
             world.Sometimes.Count(Rare.LogsAndControllersRestored);
         }
 
-        var heldUntil = world.Time.Now + world.Chance.Next(Nemesis.MaxDurationMs);
+        var heldUntil = world.Time.Now
+            + (AreCopiesRecent ? Nemesis.MaxDurationMs : world.Chance.Next(Nemesis.MaxDurationMs));
         members.IsHeld = node => !restored.Contains(node) && world.Time.Now < heldUntil;
     }
 
