@@ -1,4 +1,3 @@
-using System.Globalization;
 using Millrace.Connect.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;

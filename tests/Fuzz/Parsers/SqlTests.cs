@@ -179,7 +179,7 @@ public sealed partial class SqlTests
         }
         dataflow.Flush();
         Assert.All(output.Drain(), change => new RowEncoder(plan.Columns).Encode(change.After!));
-        return ViewRun.ShapeOf(plan).Length > 0;
+        return UndeclaredState.ShapeOf(plan).Length > 0;
     }
 
     private static void Push(Source source, Random random)

@@ -1,7 +1,6 @@
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Records;
-using Millrace.Protocol.Wire;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Chaos;

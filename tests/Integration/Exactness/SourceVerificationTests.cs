@@ -64,7 +64,7 @@ public sealed class SourceVerificationTests(Servers servers)
         Assert.EndsWith("the target has 1 rows that are not in the topic",
             Assert.Single(await VerifyAsync(http, "", "named")), StringComparison.Ordinal);
 
-        await http.PutAsync("source/stop", null);
+        await http.PutAsync("source/stop", null, TestContext.Current.CancellationToken);
         await servers.Postgres.SqlAsync(_name, "INSERT INTO t (id) VALUES (5)");
         await using var command =
             MillraceServer.Run("connector", "verify", "sink", "--source-connector", "source", "--http", server.Http);
@@ -73,7 +73,7 @@ public sealed class SourceVerificationTests(Servers servers)
         Assert.True(await command.Exit(deadline.Token) == 1
             && output.Contains("connector source lags", StringComparison.Ordinal)
             && output.Contains("t: key 5 is missing in the target", StringComparison.Ordinal), output + command.Errors);
-        await http.DeleteAsync("source?purge=true");
+        await http.DeleteAsync("source?purge=true", TestContext.Current.CancellationToken);
     }
 
     private static async Task<List<string>> VerifyAsync(HttpClient http, string query, string sink = "sink")

@@ -1,6 +1,5 @@
 using Millrace.Commands.Subjects;
 using Millrace.Configuration;
-using Millrace.Shared;
 
 namespace Millrace.Unit.Configuration;
 

@@ -1,7 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql;
 using Millrace.Connect.MySql.Config;
-using Millrace.Shared;
 
 namespace Millrace.Unit.MySql;
 

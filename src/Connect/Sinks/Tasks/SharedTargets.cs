@@ -1,7 +1,6 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
-using Millrace.Protocol;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Sinks.Tasks;

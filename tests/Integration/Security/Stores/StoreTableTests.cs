@@ -31,7 +31,7 @@ public sealed class StoreTableTests
                 await connecting;
             var presented = await accepting;
             await deadline.CancelAsync();
-            await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The witness does not respond.
+            _ = await Record.ExceptionAsync(() => connecting); // The witness does not respond.
 
             // MongoDB's driver takes a certificate without its chain.
             expected.Add($"{name}: CN=own, {name != "the MongoDB source"}");
