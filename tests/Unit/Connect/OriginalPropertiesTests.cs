@@ -79,7 +79,7 @@ public sealed class OriginalPropertiesTests
     [InlineData("elasticsearch-sink.txt", "behavior.on.malformed.documents=WARN", "all")]
     [InlineData("elasticsearch-sink.txt", "behavior.on.malformed.documents=fail", "none")]
     [InlineData("opensearch-sink.txt", "drop.invalid.message=true errors.tolerance=none", "none")]
-    [InlineData("mongodb-sink.txt", "mongo.errors.tolerance=all", "all")]
+    [InlineData("mongodb-sink.txt", "connection.uri=mongodb://db mongo.errors.tolerance=all", "all")]
     public void AnOriginalsOwnToleranceApplies(string file, string properties, string tolerance)
     {
         var valid = File.ReadLines(Path.Combine(Folder, file)).TakeWhile(line => line != Separator);
