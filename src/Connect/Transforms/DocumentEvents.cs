@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 
@@ -17,7 +16,7 @@ internal sealed class DocumentEvents(TransformOptions options)
     /// <summary>The record's value if it is an event of MongoDB, also if it was read without its schema.</summary>
     public static Struct? EnvelopeOf(ConnectRecord record) =>
         record.Value.Struct is { } value && value.Schema.IndexOf("updateDescription") >= 0
-            && ChangeReader.IsEnvelope(value) ? value : null;
+            && value.Schema.IndexOf("op") >= 0 ? value : null;
 
     /// <summary>Equal schemas become one instance, because later steps cache their work by instance.</summary>
     /// <param name="isDocument">Whether the members are those of one document, so that its nulls have no type.</param>
