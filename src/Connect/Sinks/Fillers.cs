@@ -1,4 +1,4 @@
-using Millrace.Connect.Transforms;
+using Millrace.Schemas.Changes;
 
 namespace Millrace.Connect.Sinks;
 

@@ -26,7 +26,7 @@ internal sealed class RecordPipeline
     public RecordPipeline(ConnectorConfig config, Action<Notice> log, Action<Finding>? found = null)
     {
         _transforms = TransformChain.Of(config.All, log, found);
-        _keyFields = FillerKeys.FieldsOf(config);
+        _keyFields = FillerKeys.FieldsOf(config.All);
         _tolerates = config.String("errors.tolerance") == "all";
         _log = log;
         _isWritten = !config.ChangesRecords();

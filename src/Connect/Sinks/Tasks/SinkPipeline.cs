@@ -74,7 +74,7 @@ internal sealed class SinkPipeline(
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
     private readonly bool _keepsFlaggedRows = config.String("flattened.deletes") is var mode
         && (mode == "default" ? sink?.DeletesFlaggedRows(config) == false : mode == "keep");
-    private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FillerKeys.FieldsOf(config) : [];
+    private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FillerKeys.FieldsOf(config.All) : [];
     private readonly long _epoch = config.Long("version.epoch") << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
 

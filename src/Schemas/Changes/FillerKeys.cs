@@ -1,26 +1,24 @@
-using Millrace.Connect.Config;
-using Millrace.Schemas.Changes;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Types;
 
-namespace Millrace.Connect.Transforms;
+namespace Millrace.Schemas.Changes;
 
 /// <summary>
 /// PostgreSQL sends only the replica identity of a deleted row. The event has null, the default or zero in the other
 /// columns, and a key that is made of such a filler would find another row.
 /// </summary>
-internal static class FillerKeys
+public static class FillerKeys
 {
     public const string Problem =
         "the delete has only the replica identity of its row, so this field of its new key is unknown";
 
     /// <summary>The fields of which a connector's ValueToKey transforms make keys.</summary>
-    public static string[] FieldsOf(ConnectorConfig config) =>
+    public static string[] FieldsOf(IReadOnlyDictionary<string, string> properties) =>
     [
-        .. config.All.GetValueOrDefault("transforms", "").Split(',', StringSplitOptions.TrimEntries)
-            .Where(name => config.All.GetValueOrDefault($"transforms.{name}.type", "").Trim()
+        .. properties.GetValueOrDefault("transforms", "").Split(',', StringSplitOptions.TrimEntries)
+            .Where(name => properties.GetValueOrDefault($"transforms.{name}.type", "").Trim()
                 .EndsWith("ValueToKey", StringComparison.Ordinal))
-            .SelectMany(name => config.All.GetValueOrDefault($"transforms.{name}.fields", "")
+            .SelectMany(name => properties.GetValueOrDefault($"transforms.{name}.fields", "")
                 .Split(',', StringSplitOptions.TrimEntries)),
     ];
 
