@@ -49,7 +49,7 @@ internal sealed partial class Naming
     /// <exception cref="SinkRecordException">The event's source lacks a field of the format.</exception>
     public TableName Table(string topic, Struct? source)
     {
-        var name = Given(_isDebezium ? topic.Replace('.', '_') : topic, source);
+        var name = Given(_keepsDots ? topic : topic.Replace('.', '_'), source);
         return name with { Name = Styled("collection", name.Name) };
     }
 
