@@ -12,8 +12,6 @@ namespace Millrace.Connect.Jdbc.Polling;
 internal static class PollingProperties
 {
     private const string Provider = "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider";
-    private const string Retries = "errors.max.retries and errors.retry.delay.* decide about retries";
-    private const string Queue = "max.queue.size.in.bytes limits the rows in memory, and none waits for more";
 
     private static readonly string[] Filters =
         ["table.whitelist", "table.blacklist", "table.include.list", "table.exclude.list"];
@@ -28,18 +26,15 @@ internal static class PollingProperties
             HasChangeEvents = false,
             IsFamily = JdbcProperties.IsDriverParameter,
             Check = Check,
-            Ignored = new Dictionary<string, string>
-            {
-                ["connection.attempts"] = Retries,
-                ["connection.backoff.ms"] = Retries,
-                ["query.retry.attempts"] = Retries,
-                ["max.buffer.size"] = Queue,
-                ["poll.linger.ms"] = Queue,
-                ["dialect.name"] = "connection.url decides",
-                ["quote.sql.identifiers"] = "names are taken from the catalog, and always quoted",
-                ["table.monitoring.startup.polling.limit.ms"] = "the tables are listed before the first poll",
-                ["engine.shutdown.timeout"] = "a stop cancels the query",
-            },
+            Original = OriginalProperties.None
+                .Harmless("errors.max.retries and errors.retry.delay.* decide about retries",
+                    "connection.attempts", "connection.backoff.ms", "query.retry.attempts")
+                .Harmless("max.queue.size.in.bytes limits the rows in memory, and none waits for more",
+                    "max.buffer.size", "poll.linger.ms")
+                .Harmless("connection.url decides", "dialect.name")
+                .Harmless("names are taken from the catalog, and always quoted", "quote.sql.identifiers")
+                .Harmless("the tables are listed before the first poll", "table.monitoring.startup.polling.limit.ms")
+                .Harmless("a stop cancels the query", "engine.shutdown.timeout"),
         };
 
     private static IEnumerable<ConfigDefinition> Connection() =>

@@ -9,7 +9,8 @@ public sealed class Projects
 
     private static readonly Dictionary<string, (string[] Projects, string[] Packages)> Allowed = new()
     {
-        ["Protocol"] = ([], ["BouncyCastle.Cryptography", "K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
+        ["Protocol"] =
+            ([], ["BouncyCastle.Cryptography", "K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
         ["Core"] = (["Protocol"], []),
         ["Broker"] = (["Core", "Protocol"], []),
         ["Broker.Etcd"] = (["Broker", "Core", "Protocol"], []),
