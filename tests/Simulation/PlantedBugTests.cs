@@ -32,7 +32,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("FollowerNeverRejoins", "no progress", 1)]
     [InlineData("RestoredEtcdIsTrusted", "was given twice", 39)]
     [InlineData("RestoredDiskIsTrusted", "are lost on leader", 13)]
-    [InlineData("CopiesLookLikeCrashes", "are lost on leader", 118)]
+    [InlineData("CopiesLookLikeCrashes", "are lost on leader", 358)]
     [InlineData("RebuildIgnoresLogs", "are lost on leader", 10)]
     public void IsFoundInACluster(string bug, string violation, int seed) =>
         AssertFound(bug, violation, new Seed(seed, IsCluster: true));
