@@ -48,7 +48,8 @@ internal static class FailoverPart
         using var admin = new DependentAdminClientBuilder(producer.Handle).Build();
         var topic = $"failover-{Guid.NewGuid():N}";
         List<int> replicas = [.. cluster.Nodes.OrderBy(node => node != victim).Select(node => node.Id)];
-        await admin.CreateTopicsAsync([new() { Name = topic, ReplicasAssignments = new() { [0] = replicas } }]);
+        await admin.CreateTopicsAsync(
+            [new() { Name = topic, NumPartitions = 1, ReplicasAssignments = new() { [0] = replicas } }]);
         await producer.ProduceAsync(topic, new() { Value = "before" }, cancellation);
         Assert.Equal(victim.Id, admin.GetMetadata(topic, TimeSpan.FromSeconds(30)).Topics[0].Partitions[0].Leader);
 
