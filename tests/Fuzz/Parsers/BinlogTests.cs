@@ -133,7 +133,9 @@ public sealed class BinlogTests
             }
             catch (ConnectorException e)
             {
-                Assert.Matches("^the (binlog event|server recorded) at |^the binlog names the collation ", e.Message);
+                Assert.Matches(
+                    "^(cannot read )?the binlog event at |^the server recorded at |^the binlog names the collation ",
+                    e.Message);
                 IsSpoiled |= bytes is [_, _, _, _, (byte)EventType.TransactionPayload, ..];
                 return false;
             }

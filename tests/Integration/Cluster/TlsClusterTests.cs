@@ -80,7 +80,7 @@ public sealed class TlsClusterTests : IDisposable
         Assert.Null(await unknown.ReadAsync("a", "z"));
 
         EtcdStore Store(params KeyValuePair<string, string>[] settings) => EtcdStore.Start(
-            new ClusterSettings(1, []) { EtcdEndpoints = [url] }, "", _ => { },
+            new ClusterSettings(1, []) { EtcdEndpoints = [url] }, Path.GetDirectoryName(ca)!, _ => { },
             new NodeTls(new BrokerSettings(settings), _ => { }));
     }
 }

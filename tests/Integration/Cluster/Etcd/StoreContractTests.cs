@@ -122,8 +122,9 @@ public sealed class StoreContractTests
     public void UnusableEndpointsAreRefusedWithoutShowingThem(params string[] endpoints)
     {
         var settings = new ClusterSettings(1, []) { EtcdEndpoints = endpoints };
+        using var node = new EtcdNode(settings, 0);
 
-        var refusal = Assert.Throws<RefusedNodeException>(() => EtcdStore.Start(settings, "", _ => { }));
+        var refusal = Assert.Throws<RefusedNodeException>(() => EtcdStore.Start(settings, node.Data, _ => { }));
 
         Assert.Contains("metadata.etcd.endpoints", refusal.Message);
         Assert.DoesNotContain("secret", refusal.Message);
