@@ -17,7 +17,7 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
     private readonly JdbcSettings _settings = database.Settings;
     private readonly HashSet<ChangeKind> _reported = [];
     private readonly Tombstones? _tombstones = database.Settings is
-        { Deletes: true, Names.UsesSource: true, Keys: not KeyMode.RecordValue } ? new(log) : null;
+    { Deletes: true, Names.UsesSource: true, Keys: not KeyMode.RecordValue } ? new(log) : null;
     private readonly UnchangedValues _unchanged = new(database);
 
     /// <summary>The tables as the last plan has seen them, even if it was not completed.</summary>

@@ -121,7 +121,8 @@ public sealed partial class Parser
             var (columns, options) = (ParseNames(), ParseWith());
             statement = Accept("as")
                 ? new CreateView(kind == ObjectKind.View ? kind : ObjectKind.MaterializedView, name, columns,
-                    ParseQuery(), ParseEmit()) { IsWrittenAsStream = kind == ObjectKind.Stream }
+                    ParseQuery(), ParseEmit())
+                { IsWrittenAsStream = kind == ObjectKind.Stream }
                 : kind is ObjectKind.Stream or ObjectKind.Table ? new CreateRelation(kind, name, [], [], null)
                 : throw Unexpected();
             statement = statement with { Options = options };

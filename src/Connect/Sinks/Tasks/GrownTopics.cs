@@ -77,7 +77,8 @@ internal sealed class GrownTopics(SinkContext context, RequestRouter router, boo
                 context.Found?.Invoke(new Finding("keys_moved",
                     $"{names} was given more partitions, and the sink cannot order the unread records of the keys that "
                     + "have moved, so their rows may get old values",
-                    "take an incremental snapshot once the sink has caught up") { Severity = Severity.Hint });
+                    "take an incremental snapshot once the sink has caught up")
+                { Severity = Severity.Hint });
                 yield break;
             }
             if (usesVersions && !isLast && begun is null)

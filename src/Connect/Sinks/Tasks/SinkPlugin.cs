@@ -156,7 +156,8 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
             found.Add(new Finding("topic_missing",
                 missing.Count > 0 ? $"there is no topic {string.Join(", ", missing)} yet"
                     : "no topic matches topics.regex yet",
-                "check the name; the sink reads a topic as soon as it exists") { Severity = Severity.Wait });
+                "check the name; the sink reads a topic as soon as it exists")
+            { Severity = Severity.Wait });
         return found;
     }
 
