@@ -170,9 +170,11 @@ internal sealed class SinkPipeline(
         }
     }
 
-    /// <summary>A transform that reads the key has the word in its type, a property's name or an expression.</summary>
-    private static bool TransformsMayUseKeys(ConnectorConfig config) => config.Family("transforms.")
-        .Any(property => $"{property.Key}={property.Value}".Contains("key", StringComparison.OrdinalIgnoreCase));
+    /// <summary>A transform that reads the key has the word in its type, a property's name or an expression. The
+    /// flattening of documents takes the _id of a partial update or a delete from the key.</summary>
+    private static bool TransformsMayUseKeys(ConnectorConfig config) => FlattensDocuments(config)
+        || config.Family("transforms.").Any(property =>
+            $"{property.Key}={property.Value}".Contains("key", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Consecutive records usually have the same headers, which are then read once.</summary>
     private RecordHeader[] HeadersOf(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> raw)
