@@ -115,7 +115,7 @@ public sealed class CertificateTests : IDisposable
     [InlineData("RULE:^CN=(.*?),OU=Apps.*$/$1/L, DEFAULT", "CN=Shop,OU=Other", "CN=Shop,OU=Other")]
     [InlineData(@"RULE:^CN=(.*?),O=(.*)$/$1\/$2\$/,RULE:.*/x/", "CN=a,O=b", "a/b$")]
     [InlineData("RULE:^CN=(?<user>[a-z]{1,3})$/${user}-$10/", "CN=abc", "abc-abc0")]
-    [InlineData("RULE:CN=admin/root/", "CN=admin2", null)]
+    [InlineData("RULE:CN=admin/operator/", "CN=admin2", null)]
     public void TheFirstRuleThatMatchesTheWholeSubjectNamesTheUser(string rules, string subject, string? user) =>
         Assert.Equal(user, PrincipalMapping.Parse(rules)!.Apply(subject));
 
