@@ -7,10 +7,15 @@ public sealed class Projects
 {
     private static readonly string[] DeterministicRooms = ["Protocol", "Core", "Broker"];
 
+    private static readonly string[] ProtocolPackages =
+    [
+        "BouncyCastle.Cryptography", "Duende.IdentityModel", "K4os.Compression.LZ4.Streams", "Snappier",
+        "ZstdSharp.Port",
+    ];
+
     private static readonly Dictionary<string, (string[] Projects, string[] Packages)> Allowed = new()
     {
-        ["Protocol"] =
-            ([], ["BouncyCastle.Cryptography", "K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
+        ["Protocol"] = ([], ProtocolPackages),
         ["Core"] = (["Protocol"], []),
         ["Broker"] = (["Core", "Protocol"], []),
         ["Broker.Etcd"] = (["Broker", "Core", "Protocol"], []),
@@ -22,13 +27,14 @@ public sealed class Projects
         ["Connect.Postgres"] = (["Connect"], ["Npgsql", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Connect.Jdbc"] = (["Connect", "Connect.S3", "Connect.SqlServer"], ["MySqlConnector", "Npgsql"]),
         ["Connect.SqlServer"] = (["Connect"], ["Microsoft.Data.SqlClient"]),
-        ["Connect.Http"] = (["Connect"], ["Google.Apis.Auth"]),
+        ["Connect.Gcp"] = (["Connect"], ["Google.Apis.Auth"]),
+        ["Connect.Http"] = (["Connect", "Connect.Gcp"], []),
         ["Connect.Mongo"] = (["Connect"], ["MongoDB.Driver"]),
         ["Connect.MySql"] = (["Connect"], ["libsodium", "System.IO.Hashing"]),
         ["Connect.Redis"] = (["Connect"], ["StackExchange.Redis"]),
-        ["Connect.PubSub"] = (["Connect"], ["Google.Cloud.PubSub.V1"]),
+        ["Connect.PubSub"] = (["Connect", "Connect.Gcp"], ["Google.Cloud.PubSub.V1"]),
         ["Connect.Objects"] =
-            (["Connect", "Connect.S3"],
+            (["Connect", "Connect.Gcp", "Connect.S3"],
                 ["Apache.Avro", "Azure.Storage.Blobs", "Google.Cloud.Storage.V1", "Parquet.Net"]),
         ["Connect.S3"] = (["Connect"], ["AWSSDK.S3", "AWSSDK.SecurityToken"]),
         ["Streams"] = (["Client", "Schemas", "Protocol"], ["SQLitePCLRaw.bundle_e_sqlite3"]),
@@ -39,7 +45,8 @@ public sealed class Projects
                 "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Apache.Arrow",
             ]),
         ["Demo"] =
-            ([], ["Confluent.Kafka", "HdrHistogram", "MongoDB.Driver", "MySqlConnector", "Npgsql", "Spectre.Console"]),
+            (["Protocol"],
+                ["Confluent.Kafka", "HdrHistogram", "MongoDB.Driver", "MySqlConnector", "Npgsql", "Spectre.Console"]),
         ["Bench"] = (["Broker", "Client", "Demo"], ["Confluent.Kafka", "HdrHistogram"]),
         ["Millrace"] = (
             [
@@ -52,8 +59,7 @@ public sealed class Projects
                 "Microsoft.Extensions.Hosting.Systemd", "Microsoft.IdentityModel.JsonWebTokens", "Spectre.Console",
                 "System.CommandLine", "YamlDotNet",
             ]),
-        ["Testing"] =
-            (["Broker"], ["BouncyCastle.Cryptography", "K4os.Compression.LZ4.Streams", "Snappier", "ZstdSharp.Port"]),
+        ["Testing"] = (["Broker"], ProtocolPackages),
     };
 
     public static TheoryData<string> Rooms =>
