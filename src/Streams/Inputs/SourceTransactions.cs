@@ -4,37 +4,10 @@ using Millrace.Protocol.Records;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Streams.Formats;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Inputs;
-
-/// <summary>A transaction of a source database, as far as its events and its END record have arrived.</summary>
-internal sealed class SourceTransaction(string id)
-{
-    public string Id => id;
-
-    /// <summary>The events by their numbers, so that one that is delivered twice counts once.</summary>
-    public HashSet<(Input, long)> Arrived { get; } = [];
-
-    /// <summary>The offset of its last event in each partition.</summary>
-    public Dictionary<InputPartition, long> Last { get; } = [];
-
-    /// <summary>The events of the query's relations, by the END record; null until that is read.</summary>
-    public long? Expected { get; set; }
-
-    /// <summary>The relations that it changes, each with its <see cref="Input.Clock"/> at the END record.</summary>
-    public List<(Input Input, long SeenAt)> Inputs { get; } = [];
-
-    /// <summary>Where and when its last event arrived, if that was not in the topic when the query started.</summary>
-    public (Input Input, long At)? LastArrival { get; set; }
-
-    public long EndOffset { get; set; }
-
-    /// <summary>The time of the commit, or else of the first event.</summary>
-    public long Time { get; set; }
-
-    public bool IsReleased { get; set; }
-}
 
 /// <summary>
 /// Releases change events in whole transactions and in commit order, by Debezium's transaction metadata. An END record
@@ -56,7 +29,14 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
 
     /// <summary>The id of the previous record if that was an END, which Debezium repeats for MongoDB.</summary>
     private string? _lastEnded;
-    private long _next = start, _end = long.MaxValue, _newest = long.MinValue, _activeAt = feed.Now;
+    private long _next = start;
+    private long _end = long.MaxValue;
+
+    /// <summary>The latest commit time of all END records.</summary>
+    private long _newestCommit = long.MinValue;
+
+    /// <summary>When an END record was last read, or a recent event arrived with no other transaction open.</summary>
+    private long _activeAt = feed.Now;
 
     /// <summary>The relations whose events have named this topic.</summary>
     public HashSet<Input> Members { get; } = [];
@@ -71,25 +51,25 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     public bool IsInTransaction { get; private set; }
 
     /// <summary>What events are waiting for, if they have waited for long.</summary>
-    public string? Wait => _open.Count > 0 && feed.Now - _activeAt > HistoryTimeout
-        ? $"waiting for the rest of a source transaction, by topic {topic}" : null;
+    public string? Wait =>
+        _open.Count > 0 && IsQuiet ? $"waiting for the rest of a source transaction, by topic {topic}" : null;
+
+    private bool IsQuiet => feed.Now - _activeAt > HistoryTimeout;
 
     public SourceTransaction Arrive(TransactionPlace place, InputPartition partition, long offset, long time)
     {
-        if (partition.Input.Relation is { Collection: null } table && place.Table is { Length: > 0 } name
-            && !table.Topic!.EndsWith(name, StringComparison.Ordinal) && !IsTopicOf(table.Topic, name))
-            throw new SqlException(SqlState.NotInPrerequisiteState,
-                $"topic {table.Topic} is not named after its table {name}, so its transactions cannot be followed")
-            {
-                Hint = $"Declare \"{table.Name}\" with collection = 'SCHEMA.TABLE', or with transaction_topic = ''.",
-            };
+        RequireNamedTopic(partition.Input.Relation, place.Table);
         if (!_open.TryGetValue(place.Id, out var transaction))
-            _open[place.Id] = transaction = new SourceTransaction(place.Id) { Time = time };
-        _activeAt = _open.Count == 1 && time > feed.Now - History ? feed.Now : _activeAt;
-        transaction.Arrived.Add((partition.Input, place.Order));
-        transaction.Last[partition] = offset;
+        {
+            transaction = new SourceTransaction(place.Id) { Time = time };
+            _open[place.Id] = transaction;
+        }
+        if (_open.Count == 1 && !IsHistory(time))
+            _activeAt = feed.Now;
+        transaction.Arrived.Add(new EventNumber(partition.Input, place.Order));
+        transaction.LastOffsets[partition] = offset;
         if (offset >= partition.FirstEnd)
-            transaction.LastArrival = (partition.Input, partition.Input.Clock);
+            transaction.LastArrival = InputMoment.Now(partition.Input);
         return transaction;
     }
 
@@ -103,7 +83,8 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
             };
         foreach (var data in fetched.Data)
             data.Walk(this);
-        (_next, _end) = (fetched.Next.GetValueOrDefault(0, _next), fetched.Ends.GetValueOrDefault(0));
+        _next = fetched.Next.GetValueOrDefault(0, _next);
+        _end = fetched.Ends.GetValueOrDefault(0);
     }
 
     public void Visit(in Record record)
@@ -134,14 +115,14 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
                 ReleaseUnowned(partition);
             if (!_ended.TryPeek(out var first))
                 return;
-            var isComplete = first.Arrived.Count >= first.Expected;
-            if (!isComplete && !first.Inputs.TrueForAll(it => HasPassed(it.Input, it.SeenAt, first)))
+            if (IsWaiting(first))
             {
-                if (IsInTransaction |= first.Last.Keys.Any(partition => partition.IsFull))
+                IsInTransaction |= first.LastOffsets.Keys.Any(partition => partition.IsFull);
+                if (IsInTransaction)
                     ReleaseEvents(first);
                 return;
             }
-            if (!isComplete && first.Time > feed.Now - History)
+            if (!first.IsComplete && !IsHistory(first.Time))
                 feed.Warn($"source transaction {first.Id} is applied with {first.Arrived.Count} of its "
                     + $"{first.Expected} events, since the others are not in their topics");
             ReleaseEvents(_ended.Dequeue());
@@ -150,15 +131,35 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
         }
     }
 
+    /// <summary>END records count events by table, so each table must be recognised by its topic.</summary>
+    private static void RequireNamedTopic(Relation relation, string? table)
+    {
+        if (relation.Collection is not null || string.IsNullOrEmpty(table))
+            return;
+        if (relation.Topic!.EndsWith(table, StringComparison.Ordinal) || IsTopicOf(relation.Topic, table))
+            return;
+        throw new SqlException(SqlState.NotInPrerequisiteState,
+            $"topic {relation.Topic} is not named after its table {table}, so its transactions cannot be followed")
+        {
+            Hint = $"Declare \"{relation.Name}\" with collection = 'SCHEMA.TABLE', or with transaction_topic = ''.",
+        };
+    }
+
     /// <summary>Returns null for a record other than an END.</summary>
     private Struct? EndIn(ReadOnlySpan<byte> value)
     {
         Value content = default;
         if (value is [0, ..])
-            content = (_registry ??= new RegistryRecords(Members.First().Relation, topic, isKey: false))
-                .Read(value).Value;
-        else if (_frame.Payload(value) is var json && json.IndexOf("\"END\""u8) >= 0)
-            content = _json.Read(topic, json.ToArray()).Value;
+        {
+            _registry ??= new RegistryRecords(Members.First().Relation, topic, isKey: false);
+            content = _registry.Read(value).Value;
+        }
+        else
+        {
+            var json = _frame.Payload(value);
+            if (json.IndexOf("\"END\""u8) >= 0)
+                content = _json.Read(topic, json.ToArray()).Value;
+        }
         return content.Struct is { } record && record["status"].Is("END"u8) ? record : null;
     }
 
@@ -166,7 +167,7 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     {
         var id = TransactionPlace.IdOf(end["id"].Text ?? throw new FormatException("the END record has no id"));
         var transaction = _open.GetValueOrDefault(id) ?? new SourceTransaction(id);
-        if (transaction.Expected is not null || id == _lastEnded)
+        if (transaction.HasEnded || id == _lastEnded)
             return;
         _lastEnded = id;
         var expected = 0L;
@@ -175,20 +176,35 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
             var name = table.Struct?["data_collection"].Text
                 ?? throw new FormatException("an entry of data_collections has no name");
             var inputs = feed.Inputs.Where(input => IsOf(input, name)).ToList();
-            transaction.Inputs.AddRange(inputs.Select(input => (input, input.Clock)));
+            transaction.EndSeen.AddRange(inputs.Select(InputMoment.Now));
             expected += inputs.Count * table.Struct["event_count"].AsInt64;
         }
         transaction.Time = end["ts_ms"] is { IsNull: false } time ? time.AsInt64 * Times.Millisecond : feed.Now;
-        (transaction.Expected, transaction.EndOffset) = (expected, offset);
-        (_newest, _activeAt) = (Math.Max(_newest, transaction.Time), feed.Now);
-        _ended.Enqueue(_open[id] = transaction);
+        transaction.Expected = expected;
+        transaction.EndOffset = offset;
+        _newestCommit = Math.Max(_newestCommit, transaction.Time);
+        _activeAt = feed.Now;
+        _open[id] = transaction;
+        _ended.Enqueue(transaction);
     }
 
-    /// <summary>By default a table's topic is the connector's prefix and the table's name in the metadata.</summary>
-    private bool IsOf(Input input, string collection) => input.Relation is { IsDebezium: true } it
-        && (it.TransactionTopic == topic || (it.TransactionTopic is null && (Members.Contains(input)
-            || it.Topic!.StartsWith(topic[..(topic.LastIndexOf('.') + 1)], StringComparison.Ordinal))))
-        && (it.Collection is not null ? it.Collection == collection : IsTopicOf(it.Topic!, collection));
+    /// <summary>Whether a relation has the events that END records count under a table's name.</summary>
+    private bool IsOf(Input input, string collection)
+    {
+        var relation = input.Relation;
+        if (!relation.IsDebezium || !FollowsThisTopic(input))
+            return false;
+        return relation.Collection is { } declared ? declared == collection : IsTopicOf(relation.Topic!, collection);
+    }
+
+    /// <summary>By default a table's topic and the topic of the metadata begin with the connector's prefix.</summary>
+    private bool FollowsThisTopic(Input input)
+    {
+        if (input.Relation.TransactionTopic is { } declared)
+            return declared == topic;
+        var prefix = topic[..(topic.LastIndexOf('.') + 1)];
+        return Members.Contains(input) || input.Relation.Topic!.StartsWith(prefix, StringComparison.Ordinal);
+    }
 
     private static bool IsTopicOf(string topic, string table) => topic.EndsWith(
         "." + string.Concat(table.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' ? c : '_')),
@@ -196,7 +212,7 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
 
     private static void ReleaseEvents(SourceTransaction transaction)
     {
-        foreach (var (partition, last) in transaction.Last)
+        foreach (var (partition, last) in transaction.LastOffsets)
         {
             while (partition.Held.TryPeek(out var first) && first.Offset <= last)
                 partition.Input.Release(partition, partition.Held.Dequeue());
@@ -213,8 +229,7 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     private void ReleaseUnowned(InputPartition partition)
     {
         partition.Input.ReleaseFree(partition, partition.Boundary);
-        while (partition.Held.TryPeek(out var first) && first.Transaction is { IsReleased: false } transaction
-            && _open.GetValueOrDefault(transaction.Id) == transaction && IsOrphan(transaction))
+        while (FirstOpenTransaction(partition) is { } transaction && IsOrphan(transaction))
         {
             ReleaseEvents(transaction);
             Forget(transaction);
@@ -222,23 +237,53 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
         }
     }
 
-    /// <summary>
-    /// Whether a transaction's END record is gone. Old events that arrive now come from a connector that is catching
-    /// up, and their END record may follow them.
-    /// </summary>
-    private bool IsOrphan(SourceTransaction transaction) => transaction.Expected is null
-        && (transaction.LastArrival is not var (input, at) || input.Clock - at > HistoryTimeout)
-        && (transaction.Time + History < _newest || (transaction.Time < feed.Now - History
-            && IsFetched && (feed.IsBounded || feed.Now - _activeAt > HistoryTimeout)));
+    /// <summary>The transaction of a partition's first held record, if it is one of this topic's.</summary>
+    private SourceTransaction? FirstOpenTransaction(InputPartition partition)
+    {
+        if (!partition.Held.TryPeek(out var first) || first.Transaction is not { IsReleased: false } transaction)
+            return null;
+        return _open.GetValueOrDefault(transaction.Id) == transaction ? transaction : null;
+    }
+
+    private bool IsHistory(long time) => time < feed.Now - History;
+
+    /// <summary>Whether a transaction's END record is gone.</summary>
+    private bool IsOrphan(SourceTransaction transaction)
+    {
+        // Old events that arrive now come from a connector that is catching up, and their END record may follow them.
+        var isStillArriving = transaction.LastArrival is { Elapsed: <= HistoryTimeout };
+        if (transaction.HasEnded || isStillArriving)
+            return false;
+        var isOvertaken = transaction.Time + History < _newestCommit;
+        var expectsNoMoreEnds = IsFetched && (feed.IsBounded || IsQuiet);
+        return isOvertaken || (IsHistory(transaction.Time) && expectsNoMoreEnds);
+    }
+
+    /// <summary>Whether an ended transaction lacks events that may still arrive.</summary>
+    private bool IsWaiting(SourceTransaction transaction) =>
+        !transaction.IsComplete && !transaction.EndSeen.TrueForAll(endSeen => HasPassed(transaction, endSeen));
 
     /// <summary>Whether no more events of a transaction will come from a relation.</summary>
-    private bool HasPassed(Input input, long seenAt, SourceTransaction transaction)
+    private bool HasPassed(SourceTransaction transaction, InputMoment endSeen)
     {
-        var isHistory = transaction.Time < feed.Now - History;
-        var hasWaited = feed.IsBounded ? isHistory : input.Clock - seenAt > (isHistory ? HistoryTimeout : Timeout);
-        return input.IsDescribed && (input.Partitions.Count > 0 || hasWaited)
-            && input.Partitions.Values.All(partition => (hasWaited && partition.Next >= partition.End)
-                || partition.Held.Any(held => held.Transaction is { } other && other != transaction
-                    && (other.Expected is not null || (partition.IsFull && (isHistory || hasWaited)))));
+        var input = endSeen.Input;
+        if (!input.IsDescribed)
+            return false;
+        var isHistory = IsHistory(transaction.Time);
+        var timeout = isHistory ? HistoryTimeout : Timeout;
+        var hasWaited = feed.IsBounded ? isHistory : endSeen.Elapsed > timeout;
+        return input.Partitions.Count == 0 ? hasWaited : input.Partitions.Values.All(HasPassedIn);
+
+        bool HasPassedIn(InputPartition partition)
+        {
+            var isReadToItsEnd = partition.Next >= partition.End;
+            if (hasWaited && isReadToItsEnd)
+                return true;
+
+            // A full partition fetches no more, so any other transaction in it must count as a later one.
+            var isStuck = partition.IsFull && (isHistory || hasWaited);
+            var others = partition.Held.Select(held => held.Transaction).Where(other => other != transaction);
+            return others.Any(other => other is not null && (other.HasEnded || isStuck));
+        }
     }
 }
