@@ -40,6 +40,8 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     public ConnectorPlugins Plugins => _host.Plugins;
 
+    public string BootstrapServers => _host.BootstrapServers;
+
     public IReadOnlyList<ConnectorReport> States => [.. _all.Values.Select(connector => connector.Report)];
 
     /// <summary>Whether a name belongs to a file's connector that runs elsewhere in the cluster.</summary>
@@ -49,7 +51,7 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
     internal Func<bool>? YieldsForMissingKey { get; init; }
 
     /// <summary>Ends with the start of the stored connectors; false if the store was unavailable.</summary>
-    internal Task<bool> HasReadStore => _reading;
+    public Task<bool> HasReadStore => _reading;
 
     internal IEnumerable<string> Names => _all.Keys;
 
@@ -58,6 +60,10 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
 
     public IReadOnlyDictionary<string, string>? Properties(string connector) =>
         _all.GetValueOrDefault(connector) is { } found ? Secrets.Hide(found.Properties) : null;
+
+    public Task<ConnectorConfig> ConfigAsync(string connector, CancellationToken cancellation) =>
+        Task.FromResult(_all.GetValueOrDefault(connector)?.Config()
+            ?? throw new ConnectorException($"there is no connector {connector}", "create it again"));
 
     public async Task<ConnectorRefusal?> SendAsync(string connector, string signal)
     {

@@ -24,7 +24,16 @@ public interface IConnectors
 
     ConnectorPlugins Plugins { get; }
 
+    /// <summary>The cluster of the connectors that name none.</summary>
+    string BootstrapServers { get; }
+
     IReadOnlyList<ConnectorReport> States { get; }
+
+    /// <summary>Returns a connector's configuration with its secrets, to reach its database from this process.
+    /// </summary>
+    /// <exception cref="ConnectorException">This node does not have the connector.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller may not steer the connector.</exception>
+    Task<ConnectorConfig> ConfigAsync(string connector, CancellationToken cancellation);
 
     /// <summary>Returns a connector's properties with passwords masked; null if the connector does not exist.</summary>
     IReadOnlyDictionary<string, string>? Properties(string connector);

@@ -19,7 +19,7 @@ internal static class EnvironmentSettings
     private static readonly string[] OfClients =
     [
         "MILLRACE_BOOTSTRAP", "MILLRACE_CLIENT_CONFIG", "MILLRACE_HTTP_TOKEN", "MILLRACE_HTTP_URL", "MILLRACE_PROFILE",
-        "MILLRACE_SQL_ADDRESS",
+        "MILLRACE_SOURCE_PASSWORD", "MILLRACE_SQL_ADDRESS", "MILLRACE_TARGET_PASSWORD",
     ];
 
     /// <summary>

@@ -19,6 +19,8 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
 
     public ConnectorPlugins Plugins => all.Plugins;
 
+    public string BootstrapServers => all.BootstrapServers;
+
     public IReadOnlyList<ConnectorReport> States =>
     [
         .. all.States.Where(connector => Caller.May(Permission.OnConnector(Describe, connector.Name)))
@@ -29,6 +31,11 @@ internal sealed class CallerConnectors(IConnectors all, Func<Caller> callerOf) :
 
     public IReadOnlyDictionary<string, string>? Properties(string connector) =>
         Caller.May(Permission.OnConnector(DescribeConfigs, connector)) ? all.Properties(connector) : null;
+
+    public Task<ConnectorConfig> ConfigAsync(string connector, CancellationToken cancellation) =>
+        Refusal("UseConnector", Steering(Alter, connector)) is { } refusal
+            ? Task.FromException<ConnectorConfig>(new UnauthorizedAccessException(refusal.Message))
+            : all.ConfigAsync(connector, cancellation);
 
     public ResolvedConfig Resolve(IReadOnlyDictionary<string, string> properties) =>
         Resolve(properties, missing => Caller.Deny("CheckConnector", missing));

@@ -54,6 +54,8 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 
     public ConnectorPlugins Plugins => _host.Plugins;
 
+    public string BootstrapServers => _host.BootstrapServers;
+
     public IReadOnlyList<ConnectorReport> States =>
     [
         .. _channel.Placements.Where(unit => unit.Key == Stored || IsInFile(unit.Key))
@@ -121,16 +123,16 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     public async Task<long> VerifyAsync(
         string connector, IReadOnlyList<string> sources, Action<string> report, CancellationToken cancellation)
     {
-        var config = await ConfigAsync(connector);
+        var config = await ConfigAsync(connector, cancellation);
         var found = new List<VerifiedSource>();
         foreach (var source in sources)
-            found.Add(VerifiedSource.Of(this, await ConfigAsync(source)));
+            found.Add(VerifiedSource.Of(this, await ConfigAsync(source, cancellation)));
         return await Plugins.Of(config.Given).VerifyAsync(config, found, _host.BootstrapServers, report, cancellation);
-
-        async Task<ConnectorConfig> ConfigAsync(string name) => (await FindAsync(name, cancellation))?.Config()
-            ?? throw new ConnectorException($"this node does not have the file of connector {name}",
-                "start the comparison on a node that has it");
     }
+
+    public async Task<ConnectorConfig> ConfigAsync(string connector, CancellationToken cancellation) =>
+        (await FindAsync(connector, cancellation))?.Config() ?? throw new ConnectorException(
+            $"this node does not have the file of connector {connector}", "send the request to a node that has it");
 
     public async ValueTask DisposeAsync()
     {

@@ -86,7 +86,8 @@ internal static class SinkConfig
         else if (sink.Original.Check(key, text, report) || SinkProperties.OfConnect.Check(key, text, report))
             return;
         else if (sink.IsFamily(key) || key.Split('.', 3)
-            is ["transforms" or "predicates", _, _] or ["key" or "value" or "header", "converter", _])
+            is ["transforms" or "predicates", _, _] or ["key" or "value" or "header", "converter", _]
+            or ["pipeline", "source" or "stage" or "rows" or "statements" or "problem"])
             values[key] = text;
         else if (KafkaProperties.IsNeedless(overridden ?? key)
             || (overridden is not null && !KafkaProperties.IsAboutSecurity(overridden)))

@@ -19,6 +19,8 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
     /// <summary>The connectors that run on this node, by name.</summary>
     internal ConcurrentDictionary<string, SinkConnector> Running { get; } = new();
 
+    public ISink Sink => sink;
+
     public IEnumerable<ConfigDefinition> Properties => SinkConfig.PropertiesOf(sink);
 
     public ConnectorConfig Validate(IReadOnlyDictionary<string, string> properties) => SinkConfig.Of(sink, properties);
