@@ -1,6 +1,5 @@
 using Millrace.Broker;
 using Millrace.Broker.Network;
-using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;

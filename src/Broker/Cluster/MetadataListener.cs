@@ -1,6 +1,6 @@
 using Millrace.Core.Authorization;
 using Millrace.Core.Controller;
-using Millrace.Core.Model;
+using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

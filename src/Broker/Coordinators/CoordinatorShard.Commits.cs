@@ -1,6 +1,5 @@
 using Millrace.Broker.Partitions;
 using Millrace.Core.Coordinators;
-using Millrace.Core.Model;
 using Millrace.Protocol;
 
 namespace Millrace.Broker.Coordinators;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using Millrace.Core.Model;
 using Millrace.Core.Quotas;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Millrace.Core.Model;
+using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 

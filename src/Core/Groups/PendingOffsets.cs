@@ -1,4 +1,4 @@
-using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Core.Groups;
 

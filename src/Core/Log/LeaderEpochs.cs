@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Core.Log;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Core.Share;
 

@@ -1,5 +1,6 @@
 using Millrace.Core.Coordinators;
 using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Core.Transactions;
 

@@ -1,4 +1,5 @@
 using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Core.Transactions;
 

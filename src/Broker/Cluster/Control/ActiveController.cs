@@ -1,5 +1,4 @@
 using Millrace.Core.Controller;
-using Millrace.Core.Model;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;

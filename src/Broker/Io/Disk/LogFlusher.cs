@@ -246,7 +246,7 @@ internal sealed class LogFlusher : IFlushQueue, IDisposable
             if (partition.TakeFailure() is { } notice)
                 _log(notice);
         }
-        catch (Exception failure) when (failure is not Core.Model.InvariantBrokenException)
+        catch (Exception failure) when (failure is not InvariantBrokenException)
         {
             _log.Error($"Flushing {partition.Id.As("partition_id")} failed: {failure.As("failure")}");
         }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Millrace.Core.Model;
+using Millrace.Protocol;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Core.Controller.Partitions;

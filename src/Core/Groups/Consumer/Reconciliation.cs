@@ -1,5 +1,5 @@
 using Millrace.Core.Groups.Modern;
-using Millrace.Core.Model;
+using Millrace.Protocol;
 
 namespace Millrace.Core.Groups.Consumer;
 

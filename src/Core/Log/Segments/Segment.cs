@@ -1,4 +1,5 @@
 using Millrace.Core.Model;
+using Millrace.Protocol;
 using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
-namespace Millrace.Core.Model;
+namespace Millrace.Protocol;
 
 /// <summary>Assertions that stay on in Release: a broken invariant stops the process before it can do harm.</summary>
 public static class Invariant
