@@ -8,7 +8,7 @@ namespace Millrace.Connect.Config;
 /// <summary>
 /// The validated configuration of a connector, as its plugin returns it, or of a plain Kafka client. Immutable.
 /// </summary>
-public sealed class ConnectorConfig
+public sealed class ConnectorConfig : SettingValues
 {
     private Dictionary<string, string> _values;
 
@@ -111,6 +111,8 @@ public sealed class ConnectorConfig
 
     /// <summary>All values, for components that parse their own properties.</summary>
     public IReadOnlyDictionary<string, string> All => _values;
+
+    public override string TextOf(ConfigDefinition setting) => _values[setting.Name];
 
     public string String(string key) => _values[key];
 

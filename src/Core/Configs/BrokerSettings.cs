@@ -12,7 +12,7 @@ public sealed class InvalidConfigException(string key, string? value, string rem
 }
 
 /// <summary>The broker's static settings: the values given at startup, over the defaults. Immutable.</summary>
-public sealed class BrokerSettings
+public sealed class BrokerSettings : SettingValues
 {
     private readonly Dictionary<string, string> _given = [];
 
@@ -60,6 +60,8 @@ public sealed class BrokerSettings
     internal int NodeId => Int("node.id");
 
     internal ListenerConfig OfListener(string name) => new(name, _given);
+
+    public override string TextOf(ConfigDefinition setting) => Text(setting.Name);
 
     internal int Int(string key) => int.Parse(Text(key));
 

@@ -30,13 +30,16 @@ public enum ConfigSource : sbyte
     DynamicGroup = 8,
 }
 
-/// <summary>One setting, defined once: parsing, validation, APIs and documentation derive from it.</summary>
+/// <summary>
+/// One setting, defined once: parsing, validation, APIs and documentation derive from it. A setting that code reads is
+/// one of the typed keys, such as <see cref="IntSetting"/>. Where text is expected, a setting stands for its name.
+/// </summary>
 /// <param name="Name">Kafka's or Debezium's dotted name.</param>
 /// <param name="Type">The type of the value.</param>
 /// <param name="Default">The default value as text; null if Kafka has none.</param>
 /// <param name="Documentation">One sentence for users.</param>
 /// <param name="Rule">A constraint on the value, in addition to its type.</param>
-public sealed record ConfigDefinition(
+public record ConfigDefinition(
     string Name, ConfigType Type, string? Default, string Documentation, ConfigRule? Rule = null)
 {
     /// <summary>The broker's setting that gives a topic's setting its default.</summary>
@@ -53,6 +56,10 @@ public sealed record ConfigDefinition(
 
     /// <summary>The remedy to show in place of the requirement when a value is rejected.</summary>
     public string? Instead { get; init; }
+
+    public static implicit operator string(ConfigDefinition setting) => setting.Name;
+
+    public sealed override string ToString() => Name;
 
     /// <summary>
     /// The value in its normal form, for readers that are lenient as Debezium is: without surrounding white space
