@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Checks;
 using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Config;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Config;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Checks;
 using Millrace.Connect.MySql.Config;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture;
+using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.MySql;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Tasks;
+using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Tasks;
+using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;

@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture;
-using Millrace.Connect.Capture.Verification;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;

@@ -1,8 +1,8 @@
 using Millrace.Client;
 using Millrace.Client.Routing;
-using Millrace.Connect.Capture.Rules;
-using Millrace.Connect.Capture.Tasks;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Publications;

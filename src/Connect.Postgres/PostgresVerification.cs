@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Verification;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture;
-using Millrace.Connect.Capture.Config;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Config;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;

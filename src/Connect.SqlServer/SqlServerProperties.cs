@@ -1,5 +1,5 @@
 using System.Data.Common;
-using Millrace.Connect.Capture.Config;
+using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
 using static Millrace.Protocol.Config.ConfigRule;

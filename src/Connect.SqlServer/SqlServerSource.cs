@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Sources;
 using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Driver;

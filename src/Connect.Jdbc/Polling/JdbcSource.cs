@@ -2,8 +2,8 @@ using System.Data.Common;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Config;
-using Millrace.Connect.Capture.Records;
+using Millrace.Connect.Cdc.Config;
+using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 

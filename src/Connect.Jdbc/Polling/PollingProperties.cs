@@ -1,5 +1,5 @@
 using System.Globalization;
-using Millrace.Connect.Capture.Config;
+using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Sinks;

@@ -1,7 +1,7 @@
 using System.Data.Common;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Millrace.Connect.Capture.Records;
+using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Transforms;
 
 namespace Millrace.Connect.Jdbc.Polling;

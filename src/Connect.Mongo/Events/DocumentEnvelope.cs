@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Transforms;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Json;

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo.Events;

@@ -1,5 +1,5 @@
 using System.Text;
-using Millrace.Connect.Capture.Records;
+using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Transforms;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Connect.Mongo.Source;
 using MongoDB.Bson;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Config;
-using Millrace.Connect.Capture.Records;
+using Millrace.Connect.Cdc.Config;
+using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Runtime;

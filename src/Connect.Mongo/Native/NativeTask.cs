@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Records;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Records;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.Transforms;

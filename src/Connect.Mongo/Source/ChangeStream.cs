@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Mongo.Events;
 using MongoDB.Bson;
 using MongoDB.Driver;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Protocol;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Millrace.Connect.Capture.Config;
+using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Protocol.Config;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Binlog;
 
 namespace Millrace.Connect.MySql.Servers;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Binlog.Io;
 using Millrace.Connect.MySql.Config;

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;

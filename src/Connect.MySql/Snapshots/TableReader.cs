@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Connect.MySql.History;

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Rules;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions;

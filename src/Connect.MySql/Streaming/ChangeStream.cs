@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Binlog.Io;
 using Millrace.Connect.MySql.Config;

@@ -1,6 +1,6 @@
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Rules;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;

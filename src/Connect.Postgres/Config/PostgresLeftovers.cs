@@ -1,4 +1,4 @@
-using static Millrace.Connect.Capture.Config.ForeignProperties;
+using static Millrace.Connect.Cdc.Config.ForeignProperties;
 
 namespace Millrace.Connect.Postgres.Config;
 

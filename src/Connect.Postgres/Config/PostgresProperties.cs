@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Config;
+using Millrace.Connect.Cdc.Config;
 using Millrace.Protocol.Config;
 using static Millrace.Protocol.Config.ConfigRule;
 

@@ -1,7 +1,7 @@
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Progress;
-using Millrace.Connect.Capture.Snapshots;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Snapshots;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Progress;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Signals.Io;
 using Millrace.Connect.Postgres.Progress;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Progress;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;

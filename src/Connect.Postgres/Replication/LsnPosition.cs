@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Verification;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Sessions;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Millrace.Connect.Capture.Verification;
+using Millrace.Connect.Cdc.Verification;
 
 namespace Millrace.Connect.Postgres.Sessions;
 

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Progress;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Replication;

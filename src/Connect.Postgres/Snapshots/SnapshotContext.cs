@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Progress;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;

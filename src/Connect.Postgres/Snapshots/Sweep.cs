@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
 using Millrace.Schemas.Json;

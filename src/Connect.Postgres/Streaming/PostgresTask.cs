@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Progress;
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Progress;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Events;

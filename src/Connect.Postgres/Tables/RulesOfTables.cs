@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Rules;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Rules;
 
 namespace Millrace.Connect.Postgres.Tables;
 

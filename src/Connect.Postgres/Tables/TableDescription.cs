@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Sources;
 

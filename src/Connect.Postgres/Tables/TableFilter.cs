@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Postgres.Tables;

@@ -84,7 +84,7 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
     }
 
     private TableColumn? KeyConstant(TableDescription table) =>
-        Capture.Model.TableRules.KeyConstant(_topics, table.Schema, table.Name);
+        Cdc.Model.TableRules.KeyConstant(_topics, table.Schema, table.Name);
 
     private TableColumn Column(ColumnDescription shape, int index, TypeMapping mapping)
     {

@@ -1,9 +1,9 @@
 using Millrace.Client;
 using Millrace.Client.Routing;
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;

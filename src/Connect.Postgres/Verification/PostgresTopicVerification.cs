@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Verification;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Snapshots.Io;

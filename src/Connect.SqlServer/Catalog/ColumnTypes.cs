@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.SqlServer.Driver;
 
 namespace Millrace.Connect.SqlServer.Catalog;

@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.SqlServer.Driver;
 
 namespace Millrace.Connect.SqlServer.Catalog;

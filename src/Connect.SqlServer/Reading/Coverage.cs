@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Sources;
 using Millrace.Connect.SqlServer.Catalog;
 

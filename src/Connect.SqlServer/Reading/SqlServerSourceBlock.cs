@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Schemas.Data;

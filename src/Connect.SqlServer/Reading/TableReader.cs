@@ -1,6 +1,6 @@
 using System.Text;
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Driver;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Confluent.Kafka;
-using Millrace.Connect.Capture.Verification;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Config;

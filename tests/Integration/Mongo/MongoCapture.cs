@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Millrace.Connect;
-using Millrace.Connect.Capture;
+using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Source;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Config;
+using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Sources.Io;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Progress;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Sources;
 

@@ -1,5 +1,5 @@
 using Millrace.Connect;
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Replication;

@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks.Io;

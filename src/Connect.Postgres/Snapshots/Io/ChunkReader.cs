@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;

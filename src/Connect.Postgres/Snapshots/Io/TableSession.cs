@@ -1,4 +1,4 @@
-using Millrace.Connect.Capture.Model;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;

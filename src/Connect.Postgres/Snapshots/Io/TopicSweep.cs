@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Transforms;

@@ -1,7 +1,7 @@
 using Millrace.Client;
 using Millrace.Client.Consuming;
-using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;

@@ -1,7 +1,7 @@
-using Millrace.Connect.Capture;
-using Millrace.Connect.Capture.Model;
-using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Schemas.Changes;

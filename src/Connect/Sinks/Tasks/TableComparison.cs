@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 
 namespace Millrace.Connect.Sinks.Tasks;
 

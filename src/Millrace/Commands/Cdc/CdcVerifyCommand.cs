@@ -4,8 +4,8 @@ using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 using Millrace.Connect;
-using Millrace.Connect.Capture;
-using Millrace.Connect.Capture.Verification;
+using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 

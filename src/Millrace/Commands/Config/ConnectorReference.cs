@@ -1,5 +1,5 @@
 using Millrace.Configuration;
-using Millrace.Connect.Capture;
+using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol.Config;

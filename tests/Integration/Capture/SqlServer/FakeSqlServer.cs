@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.SqlServer.TransactSql.ScriptDom;
-using Millrace.Connect.Capture;
+using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.SqlServer;
 using Millrace.Connect.SqlServer.Driver;

@@ -1,6 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
-using Millrace.Connect.Capture;
+using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.SqlServer;
 using Millrace.Connect.SqlServer.Driver;

@@ -1,6 +1,6 @@
 using Millrace.Connect;
-using Millrace.Connect.Capture.Model;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.MySql;
 using Millrace.Integration.Capture;
 using Millrace.Shared;

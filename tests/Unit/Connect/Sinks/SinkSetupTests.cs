@@ -2,7 +2,7 @@ using System.Text;
 using Millrace.Admin.Checks;
 using Millrace.Client.Consuming;
 using Millrace.Connect;
-using Millrace.Connect.Capture.Rules;
+using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc;
 using Millrace.Connect.Jdbc.Config;

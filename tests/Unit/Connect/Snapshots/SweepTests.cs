@@ -1,4 +1,3 @@
-using Millrace.Connect.Capture.Verification;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;

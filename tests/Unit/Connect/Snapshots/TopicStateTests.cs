@@ -1,5 +1,5 @@
-using Millrace.Connect.Capture.Verification;
-using static Millrace.Connect.Capture.Verification.TopicState;
+using Millrace.Connect.Cdc.Verification;
+using static Millrace.Connect.Cdc.Verification.TopicState;
 
 namespace Millrace.Unit.Connect.Snapshots;
 

@@ -1,0 +1,92 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Config;
+using Millrace.Connect.Sources;
+using Millrace.Connect.Sources.Io;
+
+namespace Millrace.Connect.Cdc.Model;
+
+/// <summary>What a connector stores with its records. The key and the position's fields are Debezium's.</summary>
+/// <param name="Log">Everything before it is in the topics.</param>
+/// <param name="Queue">The rows that snapshots have yet to read.</param>
+/// <param name="Stored">What rarely changes, and is stored under a key of its own.</param>
+internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, CaptureState Stored) : ISourceOffset
+{
+    private const string QueueMember = "incremental_snapshot";
+
+    /// <summary>The commit time of the last transaction; 0 before the first of this run.</summary>
+    public long CommitMicros { get; init; }
+
+    public ISourceOffset State => Stored;
+
+    public StreamStart Start =>
+        new(Log, Stored.Source is { } state ? JsonNode.Parse(state.ToJson(), null, Deep) : null);
+
+    private static JsonDocumentOptions Deep => new() { MaxDepth = 256 };
+
+    public static OffsetKeys Keys(SourceKind kind, ConnectorConfig config)
+    {
+        var state = kind.Partition(config);
+        state["state"] = "millrace";
+        return new(JsonSerializer.SerializeToUtf8Bytes(new JsonArray(config.Name, kind.Partition(config))),
+            JsonSerializer.SerializeToUtf8Bytes(new JsonArray(config.Name, state)));
+    }
+
+    /// <summary>Returns null if nothing is stored, or only a position within an unfinished snapshot of Debezium's.
+    /// </summary>
+    /// <exception cref="ConnectorException">The stored value is no position of this source.</exception>
+    public static CaptureOffset? Of(SourceKind kind, StoredOffsets stored)
+    {
+        try
+        {
+            return stored.Position is null || JsonNode.Parse(stored.Position)!.AsObject() is var json
+                && kind.IsInSnapshot(json) ? null : Of(kind, stored.Position, stored.State);
+        }
+        catch (Exception e) when (IsMalformed(e))
+        {
+            throw new ConnectorException("cannot parse the stored position: " + e.Message,
+                "choose another connector name or offset.storage.topic to start from scratch", e);
+        }
+    }
+
+    /// <summary>Parses a position and a state. <see cref="IsMalformed"/> knows its errors.</summary>
+    public static CaptureOffset Of(SourceKind kind, byte[] position, byte[]? state)
+    {
+        var json = JsonNode.Parse(position)!.AsObject();
+        var stored = state is null ? null : JsonNode.Parse(state, null, Deep);
+        return new(kind.ParsePosition(json), SnapshotQueue.FromJson(json[QueueMember]?.AsObject()), new CaptureState(
+            stored?["source"] is { } source ? new StoredJson(source) : null,
+            stored?["lists"].Deserialize<Dictionary<string, string>>()));
+    }
+
+    public static bool IsMalformed(Exception error) => error is JsonException or InvalidOperationException
+        or FormatException or NullReferenceException or OverflowException or ArgumentException;
+
+    public byte[] ToJson()
+    {
+        var json = Log.ToJson();
+        if (Queue is not { Tables.Count: 0, AddedTables.Count: 0, IsPaused: false, SignalOffset: null })
+            json[QueueMember] = Queue.ToJson();
+        return JsonSerializer.SerializeToUtf8Bytes(json);
+    }
+
+    private sealed class StoredJson(JsonNode node) : ISourceOffset
+    {
+        private readonly byte[] _json = JsonSerializer.SerializeToUtf8Bytes(node);
+
+        public byte[] ToJson() => _json;
+    }
+}
+
+/// <param name="Source">The source's own state, as JSON.</param>
+/// <param name="Lists">The properties that chose the tables, by which a start finds the tables that are new to the
+/// connector; null if they are not known.</param>
+internal sealed record CaptureState(ISourceOffset? Source, IReadOnlyDictionary<string, string>? Lists) : ISourceOffset
+{
+    public byte[] ToJson() =>
+    [
+        .. "{\"lists\":"u8, .. JsonSerializer.SerializeToUtf8Bytes(Lists),
+        .. ",\"source\":"u8, .. Source?.ToJson() ?? "null"u8.ToArray(), (byte)'}',
+    ];
+}

@@ -1,0 +1,149 @@
+using System.Text.Json.Nodes;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Sources;
+
+namespace Millrace.Connect.Cdc.Model;
+
+/// <summary>
+/// A connection to a source database. One task uses it at a time: the stream, incremental snapshots and the watch of
+/// the lag each open their own.
+/// </summary>
+internal interface ISourceDatabase : IAsyncDisposable
+{
+    /// <summary>The name of the finding of <see cref="CheckReplicationAsync"/>.</summary>
+    const string ReplicaStopped = "replica_stopped";
+
+    /// <summary>Every table that the user can see, captured or not, except the system's.</summary>
+    Task<IReadOnlyList<SourceTable>> TablesAsync(CancellationToken cancellation);
+
+    /// <summary>Checks the server's settings and the user's privileges. Changes nothing.</summary>
+    Task<IReadOnlyList<Finding>> CheckAsync(IReadOnlyList<SourceTable> captured, CancellationToken cancellation);
+
+    /// <summary>Reports a server that no longer gets the changes of its own source. Runs every few seconds.</summary>
+    Task<Finding?> CheckReplicationAsync(CancellationToken cancellation) => Task.FromResult<Finding?>(null);
+
+    /// <summary>Searches the log for where the properties let a first start without a snapshot begin; null for its end.
+    /// </summary>
+    Task<FirstStart?> FindEarlierStartAsync(CancellationToken cancellation) => Task.FromResult<FirstStart?>(null);
+
+    /// <summary>
+    /// A position after every transaction that a query has seen so far. The stream must reach it without further writes
+    /// to the database.
+    /// </summary>
+    Task<LogPosition> EndAsync(CancellationToken cancellation);
+
+    /// <summary>
+    /// Where the log trails the commits, <see cref="EndAsync"/> may be earlier. This waits until it is not.
+    /// </summary>
+    Task AwaitLogAsync(CancellationToken cancellation) => Task.CompletedTask;
+
+    /// <summary>Returns what the log lacks after a stored position; empty if the stream can continue there.</summary>
+    Task<IReadOnlyList<LogGap>> GapsAsync(
+        StreamStart start, IReadOnlyList<SourceTable> captured, CancellationToken cancellation);
+
+    /// <summary>Opens a consistent view of the tables.</summary>
+    /// <param name="readers">The number of parallel readers; 0 if only the position and the state are needed.</param>
+    /// <param name="published">For a blocking snapshot, the stream's position, which the view must cover.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    Task<ISnapshotView> OpenViewAsync(int readers, LogPosition? published, CancellationToken cancellation);
+
+    /// <summary>Reads the rows as they are now.</summary>
+    /// <param name="query">The rows to read.</param>
+    /// <param name="published">The query must see every transaction before this position, and waits until it does.
+    /// </param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    /// <exception cref="UnreadableTableException">The table is gone, or the query fails for it alone.</exception>
+    Task<ITableReader> ReadAsync(TableQuery query, LogPosition published, CancellationToken cancellation);
+
+    /// <summary>Runs heartbeat.action.query.</summary>
+    Task ExecuteAsync(string statement, CancellationToken cancellation) =>
+        throw new NotSupportedException("this source runs no statements");
+
+    /// <summary>Passes the log's transactions to the output, until it is cancelled or fails.</summary>
+    /// <exception cref="LogGapException">The log lacks changes.</exception>
+    Task StreamAsync(StreamStart start, IChangeOutput output, CancellationToken cancellation);
+}
+
+/// <summary>Where a stream starts.</summary>
+/// <param name="Position">Everything before it is in the topics.</param>
+/// <param name="State">What the source stored with the position; null if nothing, as after Debezium.</param>
+internal sealed record StreamStart(LogPosition Position, JsonNode? State);
+
+/// <summary>A position for a connector that has none, and the source's state there.</summary>
+internal sealed record FirstStart(LogPosition Position, ISourceOffset? State);
+
+/// <summary>The tables as they were at one position of the log.</summary>
+internal interface ISnapshotView : IAsyncDisposable
+{
+    LogPosition Position { get; }
+
+    /// <summary>The source's state at that position, such as its tables' columns.</summary>
+    ISourceOffset? State => null;
+
+    /// <summary>Sends the records that precede the rows of an initial snapshot, such as schema changes.</summary>
+    ValueTask DescribeAsync(ChangePublisher publisher, CancellationToken cancellation) => default;
+
+    /// <summary>Ascending keys that divide a table into about so many ranges; none to read it in one piece.</summary>
+    Task<IReadOnlyList<IReadOnlyList<string>>> SplitAsync(
+        SourceTable table, int ranges, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<IReadOnlyList<string>>>([]);
+
+    /// <param name="reader">The reader's number, from 0. Each runs on a task of its own.</param>
+    /// <param name="query">The rows to read.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    /// <exception cref="UnreadableTableException">DDL has changed the table, so the view no longer shows it. An
+    /// incremental snapshot reads it instead.</exception>
+    Task<ITableReader> ReadAsync(int reader, TableQuery query, CancellationToken cancellation);
+}
+
+/// <summary>
+/// Receives a stream, from one task. Heartbeats, signals and incremental snapshots run between its transactions by
+/// themselves, also while the source waits for the database.
+/// </summary>
+internal interface IChangeOutput
+{
+    /// <summary>The block of the streamed events. The source sets its fields before each change.</summary>
+    SourceBlock Source { get; }
+
+    /// <summary>Starts a transaction. The connector reports STREAMING from the first call of any method.</summary>
+    /// <param name="id">Its ID in transaction metadata; null if it has no metadata.</param>
+    /// <param name="commitMicros">The time for source.ts_ms.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    ValueTask BeginAsync(string? id, long commitMicros, CancellationToken cancellation);
+
+    /// <summary>Changes source.ts_ms within a transaction.</summary>
+    long CommitMicros { set; }
+
+    /// <summary>Publishes a change of the open transaction, unless the configuration skips it.</summary>
+    ValueTask PublishAsync(TableSchema table, RowChange change, CancellationToken cancellation);
+
+    /// <summary>Sends another record in the open transaction, such as a schema change.</summary>
+    ValueTask SendAsync(string topic, Payload key, Payload value, CancellationToken cancellation);
+
+    /// <summary>Passes on a signal that the open transaction contains, for a source without tables.</summary>
+    void Signal(Signal signal);
+
+    /// <summary>Replaces the source's state, which is stored atomically with the open transaction's end.</summary>
+    void Store(ISourceOffset state);
+
+    /// <summary>
+    /// Reports in the open transaction that a table has rows that no change has brought, as after a rename. It is read
+    /// again, and the keys of rows that it lacks are deleted from its topic.
+    /// </summary>
+    void Resync(string table);
+
+    /// <summary>Reports in the open transaction that a table is dropped, so a resync need not find it.</summary>
+    void Dropped(string table);
+
+    /// <summary>Reports DDL in the open transaction. An open chunk is read again, and the checks run.</summary>
+    void SchemaChanged();
+
+    /// <summary>Reports DDL that may change the order of a table's key. Its unfinished snapshots start over.</summary>
+    void KeyChanged(string table);
+
+    /// <summary>Ends the open transaction: its records and the position become visible together.</summary>
+    ValueTask CommitAsync(LogPosition end, CancellationToken cancellation);
+
+    /// <summary>Between transactions: nothing remains to be published before this position. Cheap.</summary>
+    ValueTask AdvanceAsync(LogPosition end, CancellationToken cancellation);
+}

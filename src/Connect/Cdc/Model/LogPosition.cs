@@ -1,0 +1,21 @@
+using System.Text.Json.Nodes;
+
+namespace Millrace.Connect.Cdc.Model;
+
+/// <summary>A place between two transactions in a database's log. Immutable; any thread may use it.</summary>
+internal abstract record LogPosition
+{
+    /// <summary>Debezium's offset fields, and any others that the source needs. Returns a new object.</summary>
+    public abstract JsonObject ToJson();
+
+    /// <summary>Whether every transaction before <paramref name="other"/> is also before this position.</summary>
+    public abstract bool Covers(LogPosition other);
+
+    /// <summary>The position in the database's own notation, for messages and the status.</summary>
+    public abstract string Describe();
+
+    /// <summary>Bytes of log from here to a later position; null if that is not known.</summary>
+    public virtual long? BytesTo(LogPosition later) => null;
+
+    public sealed override string ToString() => Describe();
+}

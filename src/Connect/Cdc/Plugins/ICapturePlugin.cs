@@ -1,0 +1,13 @@
+using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
+
+namespace Millrace.Connect.Cdc.Plugins;
+
+/// <summary>A plugin that captures the changes of a database.</summary>
+public interface ICapturePlugin : IConnectorPlugin
+{
+    /// <param name="config">The connector's properties.</param>
+    /// <param name="bootstrapServers">The cluster to read from unless the configuration names another.</param>
+    CaptureVerification NewVerification(ConnectorConfig config, string bootstrapServers);
+}

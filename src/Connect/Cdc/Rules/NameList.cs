@@ -1,0 +1,14 @@
+namespace Millrace.Connect.Cdc.Rules;
+
+/// <summary>Lists names in a message, and counts those beyond the first few.</summary>
+internal static class NameList
+{
+    private const int MaxNames = 20;
+
+    public static string Of(IEnumerable<string> names)
+    {
+        var all = names.ToList();
+        return string.Join(", ", all.Take(MaxNames))
+            + (all.Count > MaxNames ? $" and {all.Count - MaxNames} more" : "");
+    }
+}

@@ -1,0 +1,78 @@
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Signals;
+
+namespace Millrace.Connect.Cdc.Snapshots;
+
+/// <summary>
+/// The end of what has been passed to the writer. The stream, the signals and the incremental snapshot take turns at
+/// it, each for whole transactions. A turn that fails is never left, so nothing can commit half of its records.
+/// </summary>
+internal sealed class StreamHead(CaptureContext context, CaptureOffset start) : IDisposable
+{
+    private readonly SemaphoreSlim _turn = new(1);
+    private (Func<bool> IsMet, TaskCompletionSource Done)? _awaited;
+
+    /// <summary>Changed only during a turn.</summary>
+    public CaptureOffset Offset { get; set; } = start;
+
+    /// <summary>The last offset that was passed to the writer.</summary>
+    public CaptureOffset Written { get; private set; } = start;
+
+    /// <summary>Watches the streamed changes for an incremental snapshot. Used only during a turn.</summary>
+    public ChunkWindow? Window { get; set; }
+
+    /// <summary>Counts the DDL statements in the stream. Used only during a turn.</summary>
+    public int SchemaVersion { get; set; }
+
+    /// <summary>The tables that were dropped while they waited for a resync. Used only during a turn.</summary>
+    public HashSet<string> Dropped { get; } = new(StringComparer.Ordinal);
+
+    public SnapshotQueue Queue
+    {
+        get => Offset.Queue;
+        set
+        {
+            Offset = Offset with { Queue = value };
+            context.Notices.Show(value);
+        }
+    }
+
+    public Task EnterAsync(CancellationToken cancellation) => _turn.WaitAsync(cancellation);
+
+    public bool TryEnter() => _turn.Wait(0);
+
+    /// <summary>Starts a turn in which the condition holds. Only one task may wait like this.</summary>
+    public async Task EnterWhenAsync(Func<bool> isMet, CancellationToken cancellation)
+    {
+        await EnterAsync(cancellation);
+        while (!isMet())
+        {
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _awaited = (isMet, done);
+            _turn.Release();
+            await done.Task.WaitAsync(cancellation);
+            await EnterAsync(cancellation);
+        }
+    }
+
+    public void Leave()
+    {
+        if (_awaited is var (isMet, done) && isMet())
+        {
+            _awaited = null;
+            done.SetResult();
+        }
+
+        _turn.Release();
+    }
+
+    /// <summary>Makes the turn's records and the offset visible together.</summary>
+    public ValueTask CompleteAsync(CancellationToken cancellation) =>
+        context.Writer.CompleteAsync(Written = Offset, cancellation);
+
+    /// <summary>Like <see cref="CompleteAsync"/>, and waits until they are on stable storage.</summary>
+    public Task CommitAsync(CancellationToken cancellation) =>
+        context.Writer.CommitAsync(Written = Offset, cancellation);
+
+    public void Dispose() => _turn.Dispose();
+}

@@ -1,0 +1,172 @@
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Snapshots;
+using Millrace.Connect.Runtime;
+using Millrace.Connect.Sources;
+using Millrace.Protocol;
+
+namespace Millrace.Connect.Cdc.Tasks;
+
+/// <summary>
+/// Converts a source's transactions to records, each followed by its position. A transaction is one turn at the
+/// stream's head. Owned by the streaming task.
+/// </summary>
+internal sealed class ChangeOutput : IChangeOutput
+{
+    private readonly CaptureContext _context;
+    private readonly StreamHead _head;
+    private readonly SourceSignals _signals;
+    private readonly ChangePublisher _publisher;
+    private readonly bool _withMetadata;
+    private readonly Dictionary<string, long> _counts = new(StringComparer.Ordinal);
+    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private SourcePosition _position;
+    private TableSchema? _lastTable;
+    private long _total;
+    private int _changes;
+    private bool _isOpen;
+    private bool _mustStore;
+
+    public ChangeOutput(CaptureContext context, StreamHead head, SourceSignals signals)
+    {
+        (_context, _head, _signals) = (context, head, signals);
+        Source = context.Kind.NewSourceBlock(context.Config, head.Offset.Log);
+        _publisher = context.NewPublisher(Source, context.Writer);
+        _withMetadata = context.Config.Bool("provide.transaction.metadata");
+    }
+
+    public SourceBlock Source { get; }
+
+    /// <summary>Completes when the source has connected to its log.</summary>
+    public Task Started => _started.Task;
+
+    public long CommitMicros { set => _position.CommitMicros = value; }
+
+    public async ValueTask BeginAsync(string? id, long commitMicros, CancellationToken cancellation)
+    {
+        await EnterAsync(cancellation);
+        _position = new SourcePosition { CommitMicros = commitMicros, Transaction = _withMetadata ? id : null };
+        (_isOpen, _mustStore, _total) = (true, false, 0);
+        _counts.Clear();
+    }
+
+    public ValueTask PublishAsync(TableSchema table, RowChange change, CancellationToken cancellation)
+    {
+        Expect(isOpen: true);
+        _signals.Changed(table, change);
+        if (_publisher.EventsOf(table, change) is not (> 0 and var events))
+            return default;
+        _mustStore = true;
+        _head.Window?.Changed(table, change);
+        if (!ReferenceEquals(table, _lastTable))
+            _context.Progress.Capture((_lastTable = table).Topic, table.Names);
+        // The counter is shared between threads, so a large transaction updates it in steps.
+        if (++_changes == RowBatch.MaxRows)
+            CountChanges();
+        return _position.Transaction is null ? _publisher.PublishUncountedAsync(table, change, _position, cancellation)
+            : PublishWithMetadataAsync(table, change, events, cancellation);
+    }
+
+    public ValueTask SendAsync(string topic, Payload key, Payload value, CancellationToken cancellation)
+    {
+        _mustStore = true;
+        return _publisher.SendAsync(topic, key, value, cancellation);
+    }
+
+    public void Signal(Signal signal) => _signals.Add(signal);
+
+    public void Store(ISourceOffset state)
+    {
+        _head.Offset = _head.Offset with { Stored = _head.Offset.Stored with { Source = state } };
+        _mustStore = true;
+    }
+
+    public void Resync(string table)
+    {
+        _head.Queue = _head.Queue.Add([new TableSnapshot(table, SourceStart.ResyncSignal) { IsResync = true }]);
+        _mustStore = true;
+        SchemaChanged();
+    }
+
+    public void Dropped(string table)
+    {
+        _context.Notices.ClearFailure(table);
+        if (_head.Queue.Tables.Any(read => read.Table == table && read.IsResync))
+            _head.Dropped.Add(table);
+    }
+
+    public void SchemaChanged() => _head.SchemaVersion++;
+
+    public void KeyChanged(string table) => _head.Queue = _head.Queue.Restart(table);
+
+    public async ValueTask CommitAsync(LogPosition end, CancellationToken cancellation)
+    {
+        Expect(isOpen: true);
+        if (_total > 0)
+            await _publisher.EndAsync(_position, _counts, cancellation);
+        CountChanges();
+        var committed = _position.CommitMicros == 0 ? _head.Offset.CommitMicros : _position.CommitMicros;
+        _head.Offset = _head.Offset with { Log = end, CommitMicros = committed };
+        if (_signals.HasStreamed)
+            await _signals.ApplyAllAsync(cancellation);
+        else if (_mustStore)
+            await _head.CompleteAsync(cancellation);
+        _isOpen = false;
+        Leave();
+    }
+
+    public async ValueTask AdvanceAsync(LogPosition end, CancellationToken cancellation)
+    {
+        await EnterAsync(cancellation);
+        if (end != _head.Offset.Log)
+            _head.Offset = _head.Offset with { Log = end };
+        Leave();
+    }
+
+    /// <summary>Called during another task's turn, when the stream does not use the publisher.</summary>
+    public ValueTask HeartbeatAsync(CancellationToken cancellation) => _publisher.HeartbeatAsync(cancellation);
+
+    private Task EnterAsync(CancellationToken cancellation)
+    {
+        Expect(isOpen: false);
+        if (!_started.Task.IsCompleted)
+        {
+            _context.Progress.Enter(ConnectorState.Streaming);
+            _context.Source.Log.Info($"streaming from {_head.Offset.Log.As("start_end")}");
+            _started.SetResult();
+        }
+
+        return _head.EnterAsync(cancellation);
+    }
+
+    private void Expect(bool isOpen)
+    {
+        if (_isOpen != isOpen)
+            throw new InvalidOperationException(isOpen ? "no transaction is open" : "a transaction is still open");
+    }
+
+    private void Leave()
+    {
+        _context.Progress.Delivered(_head.Offset.Log);
+        _head.Leave();
+    }
+
+    private void CountChanges()
+    {
+        _publisher.Count(_changes);
+        _changes = 0;
+    }
+
+    private async ValueTask PublishWithMetadataAsync(
+        TableSchema table, RowChange change, int events, CancellationToken cancellation)
+    {
+        if (_total == 0)
+            await _publisher.BeginAsync(_position, cancellation);
+        var collection = $"{table.Schema}.{table.Table}";
+        var before = _counts.GetValueOrDefault(collection);
+        (_position.TotalOrder, _position.CollectionOrder) = (_total + 1, before + 1);
+        _total += events;
+        _counts[collection] = before + events;
+        await _publisher.PublishUncountedAsync(table, change, _position, cancellation);
+    }
+}

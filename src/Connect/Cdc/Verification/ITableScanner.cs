@@ -1,0 +1,35 @@
+using Millrace.Connect.Cdc.Model;
+
+namespace Millrace.Connect.Cdc.Verification;
+
+/// <summary>A connection that reads a connector's tables with plain scans. Owned by one task.</summary>
+internal interface ITableScanner : IAsyncDisposable
+{
+    /// <summary>Connects, and lists the tables. No other member may be used before.</summary>
+    Task OpenAsync(CancellationToken cancellation);
+
+    /// <summary>The captured tables.</summary>
+    IReadOnlyCollection<string> Tables { get; }
+
+    /// <summary>Writes the source block of scanned rows.</summary>
+    ISourceBlock Source { get; }
+
+    TopicAccess Access { get; }
+
+    /// <summary>Whether an error concerns one table's rows or records, so that the others can still be compared.
+    /// </summary>
+    bool IsOfOneTable(Exception error);
+
+    /// <summary>A position after every transaction that a scan has seen so far.</summary>
+    Task<LogPosition> EndAsync(CancellationToken cancellation);
+
+    /// <summary>Returns a table's schema; null if there is no such table.</summary>
+    Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation);
+
+    /// <param name="table">One of <see cref="Tables"/>.</param>
+    /// <param name="take">Receives each row, which is valid during the call.</param>
+    /// <param name="pause">Runs between blocks of rows, and the scan waits for it.</param>
+    /// <param name="cancellation">Cancels the scan.</param>
+    Task ScanAsync(
+        string table, Action<TableSchema, RowChange> take, Func<Task> pause, CancellationToken cancellation);
+}
