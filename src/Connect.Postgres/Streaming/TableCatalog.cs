@@ -1,6 +1,5 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Postgres.Rows;
-using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Protocol;
@@ -15,8 +14,7 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     DefaultDates defaults, TableHistory history, Action<Notice> log)
 {
     private const int MaxLabels = 10_000;
-    private const int VisibilityPollMs = 10;
-    private const int MaxVisibilityPolls = 500;
+    private readonly CommitVisibility _visibility = new(connection, log);
     private readonly Dictionary<uint, TableSchema?> _tables = [];
     private readonly Dictionary<uint, Relation> _relations = [];
     private readonly HashSet<(uint Relation, string Label)> _lookedUp = [];
@@ -70,6 +68,8 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
     /// <param name="cancellation">Cancels the catalog queries.</param>
     public async Task DescribeAsync(Relation relation, RowState? rows, CancellationToken cancellation)
     {
+        if (Transaction is { } transaction)
+            await _visibility.AwaitDdlAsync(transaction, cancellation);
         _relations[relation.Id] = relation;
         var partition = _last?.Partitions.FirstOrDefault(p => p.Oid == relation.Id);
         if (partition is not null && partition.As(relation) is var now
@@ -86,8 +86,6 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
         }
         var catalog = new Catalog(connection);
         var found = await catalog.TablesAsync([relation.Id], cancellation);
-        if (found.Count == 0 && await BecomesVisibleAsync(cancellation))
-            found = await catalog.TablesAsync([relation.Id], cancellation);
         var table = history.Complete(
             found.Count > 0 ? await defaults.DatedAsync(found[0], cancellation) : null, relation);
         _last = table = table with
@@ -107,33 +105,13 @@ internal sealed class TableCatalog(NpgsqlConnection connection, TableFilter filt
             : await ShapeQuery.RunAsync(connection, relation.Id, null, cancellation));
     }
 
-    /// <summary>
-    /// A commit is streamed before queries see it, so a table that it creates can look dropped. The wait is limited,
-    /// because the commit may itself wait for a synchronous standby.
-    /// </summary>
-    private async Task<bool> BecomesVisibleAsync(CancellationToken cancellation)
-    {
-        for (var poll = 0; Transaction is { } transaction && poll < MaxVisibilityPolls; poll++)
-        {
-            await using var command = new NpgsqlCommand($"SELECT {TransactionSnapshot.Sql}", connection);
-            var snapshot = (string?)await command.ExecuteScalarAsync(cancellation) ?? "";
-            if (TransactionSnapshot.Parse(snapshot).Sees(transaction))
-                return true;
-            await Task.Delay(VisibilityPollMs, cancellation);
-        }
-        return false;
-    }
-
     /// <summary>Whether a table is captured. Its name comes from the stream, its parents from the catalog.</summary>
     private async Task<bool> IsChosenAsync(Relation relation, CancellationToken cancellation)
     {
         var isListed = filter.IsListed(relation.Schema, relation.Name);
         if (isListed && !filter.ViaRoot)
             return true;
-        var catalog = new Catalog(connection);
-        var found = await catalog.NamesAsync([relation.Id], cancellation);
-        if (found.Count == 0 && await BecomesVisibleAsync(cancellation))
-            found = await catalog.NamesAsync([relation.Id], cancellation);
+        var found = await new Catalog(connection).NamesAsync([relation.Id], cancellation);
         return found is [{ Lineage.Count: > 0 } table]
             ? filter.Includes(table with { Schema = relation.Schema, Name = relation.Name })
             : isListed || WasInherited(relation.Id);

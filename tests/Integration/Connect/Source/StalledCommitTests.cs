@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Shared;
 
 namespace Millrace.Integration.Connect.Source;
 
@@ -60,7 +61,7 @@ public sealed class StalledCommitTests(Servers servers)
     }
 
     [Fact]
-    public async Task ANewTableGetsItsKeyFromTheCatalog()
+    public async Task TheCatalogIsReadAfterTheDdlOfTheStreamedTransaction()
     {
         servers.Require();
         await using var postgres = await PrivatePostgres.StartAsync(
@@ -73,21 +74,36 @@ public sealed class StalledCommitTests(Servers servers)
         await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
         await connector.StreamingAsync();
 
-        // With a full replica identity only the catalog knows the key. The commit ends when the connector waits.
-        var release = postgres.SqlAsync("postgres", """
-            DO $$ BEGIN LOOP
-              PERFORM pg_stat_clear_snapshot();
-              PERFORM pg_cancel_backend(waiting.pid) FROM pg_stat_activity waiting, pg_stat_activity reader
-              WHERE waiting.wait_event = 'SyncRep' AND reader.query LIKE 'SELECT concat(pg_current_snapshot()%'
-                AND reader.query_start > waiting.query_start;
-              EXIT WHEN FOUND;
-            END LOOP; END $$
-            """);
-        await postgres.SqlAsync("postgres", "SET synchronous_commit = on; CREATE TABLE t (id int PRIMARY KEY, v text); "
-            + "ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 'a')");
-        await release;
+        // With a full replica identity only the catalog knows the key. It alone knows NOT NULL.
+        await StalledAsync("CREATE TABLE t (id int PRIMARY KEY, v text); ALTER TABLE t REPLICA IDENTITY FULL; "
+            + "INSERT INTO t VALUES (1, 'a')", records: 1);
+        await StalledAsync("ALTER TABLE other ADD owner int NOT NULL; INSERT INTO other VALUES (1, 5)", records: 2);
         await connector.CaughtUpAsync(postgres, "postgres");
 
         Assert.Equal("""{"id":1}""", Assert.Single(TopicReader.Read(servers.Bootstrap, ["stalled_new.public.t"])).Key);
+        var altered = Assert.Single(TopicReader.Read(servers.Bootstrap, ["stalled_new.public.other"]));
+        var owner = JsonNode.Parse(altered.Value!)!["schema"]!["fields"]![1]!["fields"]![1]!;
+        Assert.Equal(("owner", false), ((string)owner["field"]!, (bool)owner["optional"]!));
+
+        // The commit ends when the connector is seen to wait for it twice, or has published it without waiting.
+        async Task StalledAsync(string statements, int records)
+        {
+            var stalled = postgres.SqlAsync("postgres", $"SET synchronous_commit = on; {statements}");
+            var polls = new HashSet<string>();
+            await Poll.Until(async () =>
+            {
+                polls.Add(await postgres.ScalarAsync<string>("postgres", """
+                    SELECT coalesce(max(reader.query_start)::text, '')
+                    FROM pg_stat_activity waiting, pg_stat_activity reader
+                    WHERE waiting.wait_event = 'SyncRep' AND reader.query LIKE 'SELECT concat(pg_current_snapshot()%'
+                      AND reader.query_start > waiting.query_start
+                    """));
+                return polls.Count(time => time.Length > 0) >= 2 || connector.Status.ChangesCaptured >= records;
+            }, () => string.Join('\n', connector.Log));
+            await Poll.Until(async () => await postgres.ScalarAsync<long>("postgres",
+                "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") > 0,
+                () => "no commit waits");
+            await stalled;
+        }
     }
 }
