@@ -34,6 +34,9 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
 
     private BsonDocument Owner => session.ServerSession.Id;
 
+    public IOriginStore? OriginsOfRows(string table) =>
+        mongo.HasTransactions ? new MongoOrigins(_offsets, $"/collection {table}") : null;
+
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation)
     {
         var stored = new Dictionary<TopicPartition, long>();
@@ -217,7 +220,17 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         IMongoCollection<BsonDocument> collection, IEnumerable<BsonValue> ids, CancellationToken cancellation)
     {
         foreach (var some in ids.Chunk(DeletesPerTransaction))
-            await collection.DeleteManyAsync(session, MongoConnection.Among(some), null, cancellation);
+        {
+            // Under a collection's collation, a text also finds the document of another key, which must stay.
+            var texts = new SortedSet<BsonValue>(some.Where(HasText));
+            var found = await MongoConnection.FindAsync(collection, session, texts, onlyIds: true, cancellation);
+            var filter = MongoConnection.Among(some);
+            if (found.Keys.Where(id => !texts.Contains(id)).ToList() is [_, ..] others)
+                filter["_id"]["$nin"] = new BsonArray(others);
+            await collection.DeleteManyAsync(session, filter, null, cancellation);
+        }
+
+        static bool HasText(BsonValue id) => id is BsonString || (id as BsonDocument)?.Values.Any(HasText) == true;
     }
 
     /// <summary>An unordered write would continue in the transaction that a refusal has aborted, and hide it.</summary>

@@ -123,12 +123,18 @@ internal sealed class SnowflakeSettings(ConnectorConfig config, bool isClassic =
 
     public string ColumnOf(string field) => config.Bool(Normalize) ? Resolve(field) : field;
 
-    public string TableOf(string topic)
+    /// <summary>The table that the user has named for a topic; null if there is none.</summary>
+    public string? MappedTableOf(string topic)
     {
         var mappings = Mappings();
-        if ((mappings.Find(entry => $"{entry.Topic}" == topic).Table
-            ?? mappings.Find(entry => entry.Topic.IsMatch(topic)).Table) is { } mapped)
-            return Resolve(mapped);
+        return (mappings.Find(entry => $"{entry.Topic}" == topic).Table
+            ?? mappings.Find(entry => entry.Topic.IsMatch(topic)).Table) is { } mapped ? Resolve(mapped) : null;
+    }
+
+    public string TableOf(string topic)
+    {
+        if (MappedTableOf(topic) is { } mapped)
+            return mapped;
         if (!config.Bool(Sanitize))
             return topic;
         if (topic.Length > 1 && IsIdentifier(topic))

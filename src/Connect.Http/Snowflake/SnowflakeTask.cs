@@ -4,6 +4,7 @@ using Millrace.Connect.Http.Warehouses;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Data;
 using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Http.Snowflake;
@@ -43,6 +44,13 @@ internal sealed class SnowflakeTask : ISinkTask
         (_context, _settings) = (context, new SnowflakeSettings(context.Config, isClassic));
         (_api, _rows) = (new SnowflakeApi(_settings), new SnowflakeRows(_settings));
     }
+
+    public SinkTargetName TargetOf(string topic, Struct? source) =>
+        new(_settings.TableOf(topic), _settings.MappedTableOf(topic) ?? topic)
+        {
+            Address = $"{_settings.Url} {_settings.QualifiedSchema}",
+            AppliesTruncates = false,
+        };
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {

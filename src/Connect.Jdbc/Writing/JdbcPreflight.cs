@@ -22,8 +22,8 @@ internal static class JdbcPreflight
         else if (!await database.MayCreateAsync(tables.OffsetsName, cancellation))
             findings.Add(
                 new Finding("offsets_table", $"the user may not create table {tables.OffsetsName}, which keeps "
-                + "the offsets", $"{new OffsetTable(database, tables).CreateStatement()}; and GRANT SELECT, INSERT, "
-                + "UPDATE on it"));
+                + "the offsets", $"{new OffsetTable(database, tables, settings.Connector).CreateStatement()}; and "
+                + "GRANT SELECT, INSERT, UPDATE on it"));
         var names = (settings.Names.UsesSource ? [] : settings.KnownTopics)
             .Select(topic => tables.NameOf(topic, null)).Distinct().ToList();
         var reactions = names is [] ? await database.ReactionsAsync(null, cancellation) : [];

@@ -24,10 +24,14 @@ internal sealed class JdbcTask : ISinkTask
         _tables = new Tables(database, log);
         _planner = new BatchPlanner(database, _tables, log);
         _widening = database.Settings.AddsColumns ? new Widening(database, _tables, log) : null;
-        _offsets = database.Settings.OffsetsTable.Length > 0 ? new OffsetTable(database, _tables) : null;
+        _offsets = database.Settings.OffsetsTable.Length > 0
+            ? new OffsetTable(database, _tables, database.Settings.Connector) : null;
     }
 
     public IOriginStore? Origins => _offsets;
+
+    public IOriginStore? OriginsOfRows(string table) =>
+        _offsets is null ? null : new OffsetTable(_database, _tables, $"/table {table}");
 
     public async Task<IReadOnlyDictionary<TopicPartition, long>> StoredOffsetsAsync(CancellationToken cancellation) =>
         _offsets is null ? [] : await _offsets.ClaimAsync(_partitions, cancellation);

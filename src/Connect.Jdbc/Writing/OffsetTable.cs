@@ -14,7 +14,8 @@ namespace Millrace.Connect.Jdbc.Writing;
 /// - a task whose successor has claimed the partition writes nothing.
 /// A topic's origin is the session of its partition -1, so a table that an earlier release created needs no new column.
 /// </summary>
-internal sealed class OffsetTable(Database database, Tables tables) : IOriginStore
+/// <param name="connector">The owner of the rows: a connector, or a table whose keys are offsets.</param>
+internal sealed class OffsetTable(Database database, Tables tables, string connector) : IOriginStore
 {
     private const int OriginPartition = -1;
 
@@ -28,7 +29,7 @@ internal sealed class OffsetTable(Database database, Tables tables) : IOriginSto
 
     private string Owner => Dialect.Literal(database.Owner);
 
-    private string Connector => Dialect.Literal(database.Settings.Connector);
+    private string Connector => Dialect.Literal(connector);
 
     public string CreateStatement()
     {

@@ -13,6 +13,12 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// </summary>
 internal sealed class IcebergTask(SinkContext context) : ISinkTask
 {
+    private static readonly string[] AddressProperties =
+    [
+        "iceberg.catalog.uri", "iceberg.catalog.warehouse", "iceberg.catalog.prefix",
+        TableSettings.Tables + ".default-commit-branch",
+    ];
+
     private readonly RestCatalog _catalog = new(context.Config);
     private readonly TableSettings _settings = new(context.Config);
     private readonly Dictionary<string, TableWriter> _writers = [];
@@ -27,16 +33,20 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     private bool _hasNotedUnrouted;
 
     /// <summary>Of several tables, one that does not depend on the topic is the one that topics share.</summary>
-    public SinkTargetName? TargetOf(string topic, Struct? source)
+    public SinkTargetName TargetOf(string topic, Struct? source)
     {
         const string Topic = "${topic}";
         var formats = context.Config.List(TableSettings.Tables);
+        var address = string.Join(' ', AddressProperties.Select(context.Config.All.GetValueOrDefault));
         if (_settings.IsRouted || formats.Count == 0)
-            return null;
+        {
+            var routed = $"the tables that field {_settings.RouteField} chooses";
+            return new(routed, routed) { Address = $"{address} {string.Join(',', formats)}", IsRouted = true };
+        }
         var names = formats.FirstOrDefault(format => !format.Contains(Topic, StringComparison.Ordinal)) is { } shared
             ? new SinkTargetName(shared, shared)
             : new(_settings.OfTopic(topic)[0], formats[0].Replace(Topic, topic, StringComparison.Ordinal));
-        return names with { AppliesTruncates = _settings.Upserts };
+        return names with { Address = address, AppliesTruncates = _settings.Upserts };
     }
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)

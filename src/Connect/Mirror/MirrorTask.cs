@@ -23,6 +23,12 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
     {
         await EnsureCopiesAsync(context.Partitions, cancellation);
         var writer = await OpenAsync(context.Partitions, cancellation);
+        if (writer.Predecessor is { } former)
+            throw new ConnectorException(
+                $"connector {former.Connector} has written topic {former.Topic} to {former.Copy.Name}, and this one "
+                + "has no offsets, so it would repeat or skip records",
+                "give this connector that name to continue where it stopped. To write all records again, stop this "
+                + $"one and reset its offsets (millrace connector offsets {context.Name})");
         foreach (var (id, position) in writer.Latest)
         {
             var (before, now) = (position.Copy, _copies[id.Topic]);

@@ -50,6 +50,10 @@ internal sealed class MirrorWriter : IDisposable
     /// <summary>The newest position of each partition that has one.</summary>
     public IReadOnlyDictionary<TopicPartition, Position> Latest => _latest;
 
+    /// <summary>Another connector's position in a copy that this one would begin again; null if there is none.
+    /// </summary>
+    public Position? Predecessor { get; private set; }
+
     public async Task OpenAsync(CancellationToken cancellation)
     {
         var own = $"{PositionLog.ClaimKey}{Guid.NewGuid():N}";
@@ -75,8 +79,13 @@ internal sealed class MirrorWriter : IDisposable
                 _log.Write(_producer, key, null, cancellation);
             _producer.Commit(cancellation);
         }, cancellation);
-        foreach (var (_, position) in (await PositionsAsync(cancellation)).OrderBy(entry => entry.Value.Number))
+        var all = await _log.PositionsAsync(cancellation);
+        foreach (var (_, position) in Own(all).OrderBy(entry => entry.Value.Number))
             _latest[new(position.Topic, position.Partition)] = position;
+        var begun = all.Values.Where(it => it.Connector == _context.Name).Select(it => it.Topic).ToHashSet();
+        var other = all.Values.FirstOrDefault(
+            it => !begun.Contains(it.Topic) && it.Copy == _claim.Copies.GetValueOrDefault(it.Topic));
+        Predecessor = other is null || await _log.WasResetAsync(cancellation) ? null : other;
     }
 
     /// <param name="copies">The copy of each topic in the batch.</param>
@@ -104,9 +113,10 @@ internal sealed class MirrorWriter : IDisposable
     /// <summary>Replaces all positions of the writer's partitions.</summary>
     public async Task ResetAsync(IEnumerable<Position> positions, CancellationToken cancellation)
     {
-        var old = await PositionsAsync(cancellation);
+        var old = Own(await _log.PositionsAsync(cancellation));
         await BlockAsync(() =>
         {
+            _log.Write(_producer, PositionLog.ResetKey + _context.Name, true, cancellation);
             foreach (var (key, _) in old)
                 _log.Write(_producer, key, null, cancellation);
             foreach (var position in positions)
@@ -146,10 +156,10 @@ internal sealed class MirrorWriter : IDisposable
         return runs;
     }
 
-    private async Task<List<KeyValuePair<string, Position>>> PositionsAsync(CancellationToken cancellation)
+    private List<KeyValuePair<string, Position>> Own(Dictionary<string, Position> positions)
     {
         var own = _claim.Partitions.ToHashSet();
-        return [.. (await _log.PositionsAsync(cancellation)).Where(entry => entry.Value.Connector == _context.Name
+        return [.. positions.Where(entry => entry.Value.Connector == _context.Name
             && own.Contains(new(entry.Value.Topic, entry.Value.Partition)))];
     }
 

@@ -29,6 +29,9 @@ internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
 {
     public const string Prefix = "mm2-positions.";
     public const string ClaimKey = "claim ";
+
+    /// <summary>Precedes the name of a connector whose offsets the user has set or reset.</summary>
+    public const string ResetKey = "reset ";
     private const string PositionKey = "position ";
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
@@ -72,6 +75,14 @@ internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
         var positions = new Dictionary<string, Position>(StringComparer.Ordinal);
         await ReadAsync(positions, PositionKey, 0, OffsetSpec.Latest, IsolationLevel.ReadCommitted, cancellation);
         return positions;
+    }
+
+    /// <summary>Whether the user has ever set or reset the connector's offsets.</summary>
+    public async Task<bool> WasResetAsync(CancellationToken cancellation)
+    {
+        var resets = new Dictionary<string, bool>(StringComparer.Ordinal);
+        await ReadAsync(resets, ResetKey, 0, OffsetSpec.Latest, IsolationLevel.ReadCommitted, cancellation);
+        return resets.ContainsKey(ResetKey + config.Name);
     }
 
     /// <summary>Applies the positions and claims that were committed since the last call.</summary>

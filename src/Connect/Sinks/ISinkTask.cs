@@ -15,6 +15,12 @@ public interface ISinkTask : IAsyncDisposable
     IOriginStore? Origins => null;
 
     /// <summary>
+    /// For a sink with <see cref="ISink.KeysByOffset"/>: the origins of a table's rows. They belong to no connector,
+    /// and a reset of offsets keeps them.
+    /// </summary>
+    IOriginStore? OriginsOfRows(string table) => null;
+
+    /// <summary>
     /// Fences earlier tasks of the partitions, and returns the next offset of each that the target keeps. They take
     /// precedence over the consumer group's. Called once, before the first write.
     /// </summary>

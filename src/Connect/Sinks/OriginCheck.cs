@@ -59,6 +59,20 @@ public sealed class OriginCheck
         }
     }
 
+    /// <summary>As <see cref="RequireForIds"/>, for an origin that is stored apart and outlives its table.</summary>
+    internal void RequireForKeys(string topic, string? stored, string table)
+    {
+        var now = _origins[topic];
+        if (TopicOrigin.Parse(stored) is { } before && !before.IsSameTopic(now) && now.Epoch <= before.Epoch)
+        {
+            throw new ConnectorException(
+                $"{table} was written from {Describe(topic, before)}, and this topic's records would get the same "
+                + "keys, which are offsets",
+                "write this topic to another table or collection. If the former rows are gone, set "
+                + $"version.epoch={before.Epoch + 1}");
+        }
+    }
+
     /// <summary>Requires that the connector's offsets in the target are positions in this topic.</summary>
     internal void RequireForOffsets(string topic, string? stored, string resetRemedy)
     {

@@ -10,4 +10,7 @@ public sealed record SinkTargetName(string Stored, string Given)
 
     /// <summary>Whether a truncate removes rows there.</summary>
     public bool AppliesTruncates { get; init; } = true;
+
+    /// <summary>Whether the name stands for several tables, of which each record chooses its own.</summary>
+    public bool IsRouted { get; init; }
 }

@@ -10,10 +10,8 @@ namespace Millrace.Integration.Sinks;
 /// </summary>
 internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string name, int partitions, string oddField)
 {
-    private const string KeySchema = """
-        {"type":"struct","fields":[{"type":"string","optional":false,"field":"id"}],"optional":false,"name":"t.Key"}
-        """;
-
+    private const string IdField = """{"type":"string","optional":false,"field":"id"}""";
+    private const string NameField = """{"type":"string","optional":false,"field":"name"}""";
     private readonly List<Task<DeliveryResult<byte[]?, byte[]?>>> _pending = [];
     private readonly string _oddField = JsonSerializer.Serialize(oddField);
     private readonly Dictionary<bool, string> _valueSchemas = [];
@@ -26,6 +24,9 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
 
     /// <summary>Whether the table has the column extra by now.</summary>
     public bool HasExtra { get; set; }
+
+    /// <summary>Whether the primary key also has the column name by now.</summary>
+    public bool HasNameInKey { get; set; }
 
     /// <summary>The table that results from the events.</summary>
     public Dictionary<string, ContractRow> Table { get; } = new(StringComparer.Ordinal);
@@ -56,7 +57,7 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
     public void Upsert(ContractRow row)
     {
         var old = Table.GetValueOrDefault(row.Id);
-        Send(row.Id, Envelope(old is null ? "c" : "u", null, row));
+        Send(row.Id, Envelope(old is null ? "c" : "u", null, row), row.Name);
         Table[row.Id] = row.Body == ContractRow.Unavailable ? row with { Body = old!.Body } : row;
         Upserts.Add(row);
     }
@@ -77,7 +78,12 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
     }
 
     /// <summary>Sends an event that the model does not expect in the target.</summary>
-    public Task<DeliveryResult<byte[]?, byte[]?>> Poison(ContractRow row) => Send(row.Id, Envelope("c", null, row));
+    public Task<DeliveryResult<byte[]?, byte[]?>> Poison(ContractRow row) =>
+        Send(row.Id, Envelope("c", null, row), row.Name);
+
+    /// <summary>Sends a delete that the model does not apply. Its seq is the filler of a required column.</summary>
+    public Task<DeliveryResult<byte[]?, byte[]?>> DeleteWithFillers(string id) =>
+        Send(id, Envelope("d", new ContractRow(id, 0, null, null, null), null));
 
     public Task<DeliveryResult<byte[]?, byte[]?>> Garbage() => Send("garbage", "{\"schema\":{\"type\":"u8.ToArray());
 
@@ -105,9 +111,12 @@ internal sealed class ChangeTopic(IProducer<byte[]?, byte[]?> producer, string n
 
     private int PartitionOf(string? id) => (id ?? "").Sum(c => c) % Ends.Length;
 
-    private Task<DeliveryResult<byte[]?, byte[]?>> Send(string? id, byte[]? value)
+    private Task<DeliveryResult<byte[]?, byte[]?>> Send(string? id, byte[]? value, string? rowName = null)
     {
-        var key = id is null ? null : Wrapped(KeySchema, $$"""{"id":{{JsonSerializer.Serialize(id)}}}""");
+        var fields = HasNameInKey ? $"{IdField},{NameField}" : IdField;
+        var key = id is null ? null : Wrapped(
+            $$"""{"type":"struct","fields":[{{fields}}],"optional":false,"name":"t.Key"}""",
+            HasNameInKey ? JsonSerializer.Serialize(new { id, name = rowName }) : JsonSerializer.Serialize(new { id }));
         _pending.Add(_producer.ProduceAsync(
             new TopicPartition(name, PartitionOf(id)), new Message<byte[]?, byte[]?> { Key = key, Value = value }));
         return _pending[^1];

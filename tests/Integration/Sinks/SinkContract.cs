@@ -11,7 +11,7 @@ namespace Millrace.Integration.Sinks;
 /// step the group's offsets must reach the end of the topics, and the target must then equal them. The short form kills
 /// worker and target once each; MILLRACE_FAULTS=full kills 30 times, and MILLRACE_SEED chooses other points.
 /// </summary>
-public abstract class SinkContract(Servers servers)
+public abstract partial class SinkContract(Servers servers)
 {
     private static readonly string[] HostileTexts =
     [
@@ -32,7 +32,7 @@ public abstract class SinkContract(Servers servers)
         var orders = await scene.CreateTopicAsync("orders", partitions: 3);
         var notes = await scene.CreateTopicAsync("notes", partitions: 1); // a truncate is ordered only in one partition
         var random = new Random(FaultRun.Seed);
-        await scene.StartAsync();
+        await ContinueReleaseAsync(scene, notes);
 
         foreach (var text in HostileTexts.Where(target.TakesKey))
             orders.Upsert(orders.NewRow(text, text, text));
@@ -55,11 +55,19 @@ public abstract class SinkContract(Servers servers)
         await PoisonAsync(scene, orders);
         await ReplayAsync(scene);
         await ReplaceTopicAsync(scene, notes, random);
-        if (target.Delivery != Delivery.Keyed)
+        if (target.Delivery == Delivery.AtLeastOnce)
             return;
-        await VerifyAsync(scene, orders);
-        await MoveKeysAsync(scene, orders);
-        await ShareTargetAsync(scene, orders, notes);
+        await RenameAsync(scene);
+        if (target.Delivery == Delivery.Keyed)
+        {
+            await VerifyAsync(scene, orders);
+            await MoveKeysAsync(scene, orders);
+            await ShareTargetAsync(scene, orders, notes);
+            await FoldKeysAsync(scene);
+            await ChangeKeyAsync(scene);
+            await DeleteByFillerAsync(scene);
+        }
+        await FoldNamesAsync(scene);
     }
 
     /// <summary>
@@ -166,38 +174,6 @@ public abstract class SinkContract(Servers servers)
         await CheckAsync(scene, "a replay from the start");
     }
 
-    /// <summary>
-    /// The new topic is longer than the former one, so that the target's offsets or versions look valid in it. A sink
-    /// that keeps either must stop, and the fix that it names must work.
-    /// </summary>
-    private static async Task ReplaceTopicAsync(SinkScene scene, ChangeTopic topic, Random random)
-    {
-        await scene.StopAsync();
-        var formerEnd = (int)topic.Ends[0];
-        await scene.ReplaceTopicAsync(topic);
-        topic.Truncate();
-        Change(topic, random, formerEnd);
-        await topic.FlushAsync();
-        await scene.SendAsync(HttpMethod.Put, "/resume");
-        if (scene.Target.Delivery != Delivery.AtLeastOnce)
-        {
-            var trace = await scene.FailureAsync("created again");
-            if (trace.Contains("version.epoch", StringComparison.Ordinal))
-            {
-                await scene.RaiseEpochAsync();
-            }
-            else
-            {
-                Assert.Contains("reset its offsets", trace, StringComparison.Ordinal);
-                await scene.StopAsync();
-                await scene.ResetOffsetsAsync(topic);
-                await scene.SendAsync(HttpMethod.Put, "/resume");
-            }
-        }
-
-        await CheckAsync(scene, "another topic of the same name");
-    }
-
     private static async Task VerifyAsync(SinkScene scene, ChangeTopic topic)
     {
         // The row that the target refused is a difference until its key is deleted.
@@ -213,46 +189,19 @@ public abstract class SinkContract(Servers servers)
             $"verify ended with {code} for a target that lacks the row 'toast': {output}");
     }
 
-    /// <summary>Each key gets an unread record in its old partition, and then one in its new partition.</summary>
-    private static async Task MoveKeysAsync(SinkScene scene, ChangeTopic topic)
-    {
-        await scene.StopAsync();
-        foreach (var id in topic.Table.Keys.ToList())
-            topic.Upsert(topic.NewRow(id, "second", null));
-        await scene.AddPartitionAsync(topic);
-        foreach (var id in topic.Table.Keys.ToList())
-            topic.Upsert(topic.NewRow(id, "third", null));
-        await topic.FlushAsync();
-        await scene.SendAsync(HttpMethod.Put, "/resume");
-        for (var stage = 1; stage <= 2 && scene.Target.UsesVersions; stage++)
-            await scene.RaiseEpochAsync();
-        await CheckAsync(scene, "a new partition");
-    }
-
-    private static async Task ShareTargetAsync(SinkScene scene, ChangeTopic kept, ChangeTopic truncated)
-    {
-        await scene.StopAsync();
-        await scene.ConfigureAsync(("errors.tolerance", "none"), ("transforms", "one"),
-            ("transforms.one.type", "RegexRouter"), ("transforms.one.regex", ".*"),
-            ("transforms.one.replacement", kept.Name));
-        truncated.Truncate();
-        await truncated.FlushAsync();
-        await scene.SendAsync(HttpMethod.Put, "/resume");
-        await scene.FailureAsync($"also has the rows of topic {kept.Name}");
-        Assert.Empty(TargetComparison.Differences(kept, scene.Target, await scene.Target.ReadAsync(kept.Name)));
-    }
-
     private static async Task CheckAsync(SinkScene scene, string step)
     {
         foreach (var topic in scene.Topics)
             topic.Touch();
         await scene.CaughtUpAsync(step);
         foreach (var topic in scene.Topics)
-        {
-            var differences =
-                TargetComparison.Differences(topic, scene.Target, await scene.Target.ReadAsync(topic.Name));
-            Assert.True(differences.Count == 0, $"After {step}, the target differs from {topic.Name} in "
-                + $"{differences.Count} rows:\n{string.Join('\n', differences.Take(10))}\n{scene.Logs}");
-        }
+            await CompareAsync(scene, topic, step);
+    }
+
+    private static async Task CompareAsync(SinkScene scene, ChangeTopic topic, string step)
+    {
+        var differences = TargetComparison.Differences(topic, scene.Target, await scene.Target.ReadAsync(topic.Name));
+        Assert.True(differences.Count == 0, $"After {step}, the target differs from {topic.Name} in "
+            + $"{differences.Count} rows:\n{string.Join('\n', differences.Take(10))}\n{scene.Logs}");
     }
 }

@@ -18,12 +18,13 @@ internal sealed class SinkScene : IAsyncDisposable
     private readonly IAdminClient _admin;
     private readonly HttpClient _http = new();
     private readonly List<SinkWorker> _workers = [];
-    private readonly Dictionary<string, string> _properties = [];
+    private Dictionary<string, string> _properties = [];
+    private Dictionary<string, string> _initial = [];
     private int _epoch;
 
     public SinkScene(string bootstrap, SinkTarget target)
     {
-        (Bootstrap, Target) = (bootstrap, target);
+        (Bootstrap, Target, Connector) = (bootstrap, target, Name);
         var config = new ProducerConfig { BootstrapServers = bootstrap, EnableIdempotence = true, LingerMs = 1 };
         _producer = new ProducerBuilder<byte[]?, byte[]?>(config).Build();
         _laterProducer = new(() => new ProducerBuilder<byte[]?, byte[]?>(config).Build());
@@ -31,6 +32,9 @@ internal sealed class SinkScene : IAsyncDisposable
     }
 
     public string Name { get; } = "sink" + Guid.NewGuid().ToString("N")[..8];
+
+    /// <summary>The connector that gets the requests.</summary>
+    public string Connector { get; set; }
 
     public string Bootstrap { get; }
 
@@ -92,8 +96,17 @@ internal sealed class SinkScene : IAsyncDisposable
         }
         foreach (var (key, value) in SinkWorker.ConnectorProperties.Concat(await Target.ConfigureAsync(topics)))
             _properties[key] = value;
+        _initial = new(_properties);
         await StartWorkerAsync();
         await ConfigureAsync(more);
+    }
+
+    /// <summary>Gives the connector its first properties again, and only these topics.</summary>
+    public Task SwitchToAsync(ChangeTopic[] topics, params (string Key, string Value)[] more)
+    {
+        Topics.RemoveAll(topic => !topics.Contains(topic));
+        _properties = new(_initial) { ["topics"] = string.Join(',', topics.Select(topic => topic.Name)) };
+        return ConfigureAsync(more);
     }
 
     public async Task StartWorkerAsync() =>
@@ -112,7 +125,8 @@ internal sealed class SinkScene : IAsyncDisposable
         var (status, text) = (default(HttpStatusCode), "");
         await Poll.Until(async () =>
         {
-            using var request = new HttpRequestMessage(method, $"http://{Worker.Address}/connectors/{Name}{path}");
+            using var request =
+                new HttpRequestMessage(method, $"http://{Worker.Address}/connectors/{Connector}{path}");
             request.Content = body is null ? null : JsonContent.Create(body);
             using var response = await _http.SendAsync(request, Cancellation);
             (status, text) = (response.StatusCode, await response.Content.ReadAsStringAsync(Cancellation));
@@ -175,6 +189,9 @@ internal sealed class SinkScene : IAsyncDisposable
         offsets = topic.Ends.Select((_, partition) =>
             new { partition = new { kafka_topic = topic.Name, kafka_partition = partition }, offset = (object?)null }),
     });
+
+    public Task CommitAsync(ChangeTopic topic, long offset) =>
+        _admin.AlterConsumerGroupOffsetsAsync([new(Group, [new TopicPartitionOffset(topic.Name, 0, offset)])]);
 
     public Task RewindGroupAsync() => _admin.AlterConsumerGroupOffsetsAsync(
         [new(Group, [.. Ends().Select(end => new TopicPartitionOffset(end.TopicPartition, 0))])]);

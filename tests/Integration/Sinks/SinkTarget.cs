@@ -17,12 +17,25 @@ public enum Delivery
 /// <param name="Mark">What lets the receiver recognise a repeat; only for <see cref="Delivery.AtLeastOnce"/>.</param>
 public sealed record TargetRow(IReadOnlyDictionary<string, string?> Fields, string? Mark = null);
 
+/// <summary>A target in which release 0.2.0 stored offsets.</summary>
+public interface IReleasedOffsets
+{
+    /// <summary>Stores the next offset of partition 0 in that release's format, without Millrace's code.</summary>
+    Task StoreAsync(string connector, string topic, long offset);
+}
+
 /// <summary>
 /// The adapter by which a sink joins <see cref="SinkContract"/>: a running target that the test owns.
 /// </summary>
 public abstract class SinkTarget : IAsyncDisposable
 {
+    /// <summary>The last part of a topic's name, for <see cref="FoldedTwin"/>.</summary>
+    public const string Twin = "twin_a";
+
     public abstract Delivery Delivery { get; }
+
+    /// <summary>Another name that the target treats as <see cref="Twin"/>; null if it has none.</summary>
+    public virtual string? FoldedTwin => null;
 
     /// <summary>Whether a target that is not keyed has an entry for a delete: the event's <c>before</c>.</summary>
     public virtual bool KeepsDeletes => true;
@@ -61,6 +74,9 @@ public abstract class SinkTarget : IAsyncDisposable
     /// False for a hostile key that the target cannot tell from another. The sink's page must say so.
     /// </summary>
     public virtual bool TakesKey(string id) => true;
+
+    /// <summary>Creates a topic's table so that its key ignores case. False if the target has no such tables.</summary>
+    public virtual Task<bool> CreateFoldingAsync(string topic) => Task.FromResult(false);
 
     /// <summary>Changes a row so that the target refuses it; null if the target takes every row.</summary>
     public virtual ContractRow? Poisoned(ContractRow row) => null;

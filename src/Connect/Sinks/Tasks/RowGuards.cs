@@ -5,8 +5,9 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// <summary>What a task knows about its keys and tables. It lasts longer than a session.</summary>
 internal sealed class RowGuards(ISink sink, SinkContext context, RequestRouter router)
 {
-    private readonly SharedTargets _targets = new(sink, context, router);
     private readonly ChangedFields? _fields = sink.IsKeyed(context.Config) ? new(sink, context, router) : null;
+
+    public SharedTargets Targets { get; } = new(sink, context, router);
 
     /// <summary>Null if the target keeps every record, so that their order does not matter.</summary>
     public GrownTopics? Grown { get; } =
@@ -16,7 +17,7 @@ internal sealed class RowGuards(ISink sink, SinkContext context, RequestRouter r
     public async Task CheckAsync(
         ISinkTask task, IReadOnlyList<SubscribedTopic> topics, SinkBatch batch, CancellationToken cancellation)
     {
-        await _targets.CheckAsync(task, topics, batch, cancellation);
+        await Targets.CheckAsync(task, topics, batch, cancellation);
         if (_fields is not null && !batch.IsReplay)
             await _fields.CheckAsync(batch, cancellation);
     }

@@ -10,6 +10,8 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// <see cref="TableWriters"/>, and from the first record of each topic, for rows that 0.2.0 wrote. Owned by one task.
 /// 1. A truncate is refused if its table has rows from elsewhere.
 /// 2. Nothing is written to a table for which two different names stand.
+/// 3. A new connector does not write a topic to a table to which another has written it.
+/// 4. Rows whose keys are offsets are not replaced by those of another topic of the same name.
 /// </summary>
 internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRouter router)
 {
@@ -26,6 +28,30 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
     private readonly TableWriters _cluster = new(context, router);
     private readonly bool _isKeyed = sink.IsKeyed(context.Config);
     private IReadOnlyList<SubscribedTopic>? _sampledFor;
+    private bool _hasBegun;
+
+    /// <summary>
+    /// Stops a connector that was renamed, which would repeat or skip records. Call it before the group gets offsets.
+    /// It looks at all topics, so that all tasks decide alike.
+    /// </summary>
+    public async Task RequireNoPredecessorAsync(
+        ISinkTask task, IReadOnlyList<SubscribedTopic> topics, CancellationToken cancellation)
+    {
+        if (!_hasBegun && await _cluster.PredecessorsAsync(topics, cancellation) is [_, ..] others)
+        {
+            await SampleAsync(task, topics, cancellation);
+            var written = others.ToLookup(other => (other.Target, other.Topic));
+            foreach (var (origin, target) in _targets)
+            {
+                foreach (var other in target is null ? [] : written[(_cluster.IdOf(target), origin.Topic)])
+                {
+                    if (await _cluster.CountsAsync(other, cancellation))
+                        throw Renamed(other, target!);
+                }
+            }
+        }
+        _hasBegun = true;
+    }
 
     /// <exception cref="SinkRecordException">A truncate would remove the rows of another topic or table.</exception>
     /// <exception cref="ConnectorException">The target treats two names as one.</exception>
@@ -41,6 +67,11 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
             var origin = Origin.Of(record);
             if (Learn(task, origin, record.Source) is not { } target)
                 continue;
+            if (target.IsRouted)
+            {
+                await RecordAsync(task, topics, origin, target, cancellation);
+                continue;
+            }
             var truncates = record.Kind == ChangeKind.Truncate && target.AppliesTruncates;
             if (record.Kind == ChangeKind.Truncate && !truncates && _isKeyed)
                 context.Found?.Invoke(new Finding("truncate_skipped",
@@ -51,18 +82,50 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
                 await SampleAsync(task, topics, cancellation);
             foreach (var other in _writers.GetValueOrDefault(target.Stored) ?? [])
                 Compare(origin, target, other, truncates ? record : null);
-            if (truncates)
-            {
-                if (await _cluster.FindOtherAsync(target, origin.Topic, origin.Table, cancellation) is { } writer)
-                    throw Refusal(record, target, writer);
-            }
-            else if (!_recorded.Contains(origin))
-            {
-                foreach (var topic in topics.Where(topic => topic.Name == origin.Topic))
-                    await _cluster.AddAsync(target, topic, origin.Table, cancellation);
-                _recorded.Add(origin);
-            }
+            if (!truncates)
+                await RecordAsync(task, topics, origin, target, cancellation);
+            else if (await _cluster.FindOtherAsync(target, origin.Topic, origin.Table, cancellation) is { } writer)
+                throw Refusal(record, target, writer);
         }
+    }
+
+    /// <summary>Records where a topic is written, before its first row there.</summary>
+    private async ValueTask RecordAsync(ISinkTask task, IReadOnlyList<SubscribedTopic> topics, Origin origin,
+        SinkTargetName target, CancellationToken cancellation)
+    {
+        if (_recorded.Contains(origin))
+            return;
+        foreach (var topic in topics)
+        {
+            if (topic.Name != origin.Topic)
+                continue;
+            if (sink.KeysByOffset(context.Config) && task.OriginsOfRows(target.Stored) is { } store)
+                await ClaimKeysAsync(store, topic, target, cancellation);
+            await _cluster.AddAsync(target, topic, origin.Table, cancellation);
+        }
+        _recorded.Add(origin);
+    }
+
+    private async Task ClaimKeysAsync(
+        IOriginStore store, SubscribedTopic topic, SinkTargetName target, CancellationToken cancellation)
+    {
+        var origins = StartOffsets.OriginsOf(context.Config, [topic]);
+        var stored = (await store.ReadOriginsAsync([topic.Name], cancellation)).GetValueOrDefault(topic.Name);
+        origins.RequireForKeys(topic.Name, stored, target.Stored);
+        if (stored != origins.Of(topic.Name))
+            await store.WriteOriginAsync(topic.Name, origins.Of(topic.Name), cancellation);
+    }
+
+    private ConnectorException Renamed(WriterEntry former, SinkTargetName target)
+    {
+        const string Prefix = "connect-";
+        var writer = former.Group.StartsWith(Prefix, StringComparison.Ordinal)
+            ? $"connector {former.Group[Prefix.Length..]}" : $"the connector with the consumer group {former.Group}";
+        return new ConnectorException(
+            $"{writer} has written topic {former.Topic} to {target.Stored}, and this one has no offsets, so it would "
+            + "repeat or skip records",
+            "give this connector that name to continue where it stopped. To write all records again, stop this one "
+            + $"and reset its offsets (millrace connector offsets {context.Name})");
     }
 
     private static SinkRecordException Refusal(SinkRecord truncate, SinkTargetName target, string other) =>

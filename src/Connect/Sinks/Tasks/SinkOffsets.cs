@@ -50,6 +50,7 @@ internal sealed class SinkOffsets(ISink sink, SinkContext context, RequestRouter
         var renewed = existing.GroupBy(id => id.Topic).Where(topic => topic.All(changes.ContainsKey))
             .Select(topic => topic.Key).ToList();
         await ChangeTargetAsync(changes, renewed, cancellation);
+        await new TableWriters(context, router).AddResetAsync(cancellation);
         await _group.DeleteAsync(
             changes.Where(change => change.Value is null).Select(change => change.Key), cancellation);
         await _group.CommitAsync(changes.Where(change => change.Value is not null)

@@ -58,8 +58,9 @@ internal static class SinkProperties
         Losses.Definition,
         new("flattened.deletes", ConfigType.String, "default", "Whether a flattened row with __deleted=true removes "
             + "its row from a keyed target; default: as the sink's page says", Among("default", "delete", "keep")),
-        new("version.epoch", ConfigType.Int, "0", "For targets that compare versions: raise it after a topic was "
-            + "created again or given more partitions", Between(0, short.MaxValue)),
+        new("version.epoch", ConfigType.Int, "0", "For targets that compare versions or key rows by offsets: raise it "
+            + "when a task asks for that, after a topic was created again or given more partitions",
+            Between(0, short.MaxValue)),
     ];
 
     private static IEnumerable<ConfigDefinition> Converters() =>

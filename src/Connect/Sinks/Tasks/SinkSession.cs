@@ -51,12 +51,13 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         using var abort = new CancellationTokenSource();
         await using var grace = stop.Register(() => abort.CancelAfter(StopGrace));
         await ConfirmAsync(ended);
-        var origins = Starts.OriginsOf(Topics);
+        var origins = StartOffsets.OriginsOf(context.Config, Topics);
         var task = await sink.OpenAsync(context with { Origins = origins }, ended);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(ended);
         var feeding = Task.CompletedTask;
         try
         {
+            await Guards.Targets.RequireNoPredecessorAsync(task, Topics, ended);
             _grown = Guards.Grown is null ? [] : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
             var starts = await Starts.FindAsync(task, origins, context.Partitions, Topics, ended);
             foreach (var (id, start) in starts)

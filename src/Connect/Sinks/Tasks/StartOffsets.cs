@@ -30,8 +30,9 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
     /// <summary>The text beside each committed offset: what the offset is a position in.</summary>
     public string MetadataOf(SubscribedTopic topic) => $"{IdentityOf(topic)}";
 
-    public OriginCheck OriginsOf(IReadOnlyList<SubscribedTopic> topics) => new(
-        config.Name, topics.ToDictionary(it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, _epoch)));
+    public static OriginCheck OriginsOf(ConnectorConfig config, IReadOnlyList<SubscribedTopic> topics) => new(
+        config.Name, topics.ToDictionary(
+            it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, config.Int("version.epoch"))));
 
     /// <summary>
     /// Takes the partitions over in the target. Returns each one's offset, and where reading starts, which is later if

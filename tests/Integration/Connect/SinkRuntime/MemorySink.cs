@@ -30,6 +30,9 @@ internal sealed class MemorySink : ISink
 
     public bool IsVersioned { get; init; }
 
+    /// <summary>False leaves the offsets to the consumer groups, of which each connector has its own.</summary>
+    public bool KeepsOffsets { get; init; } = true;
+
     /// <summary>False leaves the target as release 0.2.0 left it.</summary>
     public bool KeepsOrigins { get; set; }
 
@@ -73,7 +76,7 @@ internal sealed class MemorySink : ISink
         {
             if (batch.Ranges.Any(range => _offsets.GetValueOrDefault(range.Partition, range.From) != range.From))
                 throw new SinkUnavailableException("the task is fenced");
-            foreach (var range in batch.Ranges)
+            foreach (var range in KeepsOffsets ? batch.Ranges : [])
                 _offsets[range.Partition] = range.To;
             _written.AddRange(batch.Records);
             _batches.Add(batch.Records.Count);

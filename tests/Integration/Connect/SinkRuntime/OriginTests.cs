@@ -3,7 +3,7 @@ using static Millrace.Integration.Connect.SinkRuntime.SinkRig;
 
 namespace Millrace.Integration.Connect.SinkRuntime;
 
-/// <summary>Two clusters have a connector of one name, which writes to one target.</summary>
+/// <summary>A target has the offsets of another cluster or of another connector.</summary>
 public sealed class OriginTests
 {
     [Theory]
@@ -30,6 +30,29 @@ public sealed class OriginTests
         await first.Worker.TargetAsync(Name, TargetState.Started);
         await first.WrittenAsync(5);
         Assert.Equal([0, 1, 2, 3, 4], target.Written.Select(record => record.Row!["n"].AsInt64));
+    }
+
+    [Fact]
+    public async Task ARenamedConnectorStopsUntilItIsResetAndOneForAnotherTableRuns()
+    {
+        await using var rig = await StartAsync(target: new MemorySink { KeepsOffsets = false });
+        await rig.ProduceAsync(Rows(0, 3));
+        await rig.PutAsync("consumer.override.group.id=connect-former");
+        await rig.WrittenAsync(3);
+
+        await rig.PutAsync("consumer.override.group.id=connect-second", "transforms=to",
+            "transforms.to.type=RegexRouter", "transforms.to.regex=.*", "transforms.to.replacement=archive");
+        await rig.WrittenAsync(6);
+
+        await rig.PutAsync("consumer.override.auto.offset.reset=latest");
+        Assert.Contains("connector former has written topic orders to orders", await rig.FailureAsync(),
+            StringComparison.Ordinal);
+        await rig.PutAsync();
+        await rig.Worker.TargetAsync(Name, TargetState.Stopped);
+        await rig.Worker.AlterOffsetsAsync(Name, null);
+        Assert.Equal(6, rig.Target.Written.Count);
+        await rig.Worker.TargetAsync(Name, TargetState.Started);
+        await rig.WrittenAsync(9);
     }
 
     [Fact]

@@ -61,11 +61,11 @@ public sealed class CaptureToTableTests(Servers servers)
         await using var server = await MillraceServer.Start();
         using var http = new HttpClient { BaseAddress = new Uri($"http://{server.Http}/connectors/") };
         foreach (var (prefix, more) in Sources)
-            await PutAsync(prefix, ConnectorUnderTest.Properties(postgres, name, name + prefix),
+            await PutAsync(http, prefix, ConnectorUnderTest.Properties(postgres, name, name + prefix),
                 [.. more, $"topic.prefix={prefix}", "skipped.operations=none"]);
-        await PutAsync("existing", await target.ConfigureAsync([]),
+        await PutAsync(http, "existing", await target.ConfigureAsync([]),
             [$"topics={string.Join(',', Sources.Select(s => s.Name + ".public.t"))}", "schema.evolution=basic"]);
-        await PutAsync("created", await target.ConfigureAsync([]),
+        await PutAsync(http, "created", await target.ConfigureAsync([]),
             ["topics=adaptive.public.t", "collection.name.format=${source.table}_created"]);
         await SameAsync("");
 
@@ -80,22 +80,62 @@ public sealed class CaptureToTableTests(Servers servers)
         await postgres.SqlAsync(name, "TRUNCATE t; INSERT INTO t (id) VALUES (1)");
         await SameAsync(", added");
 
-        async Task PutAsync(string connector, Dictionary<string, string> properties, string[] more)
-        {
-            properties["name"] = connector;
-            properties.Remove("bootstrap.servers");
-            foreach (var pair in more.Select(property => property.Split('=', 2)))
-                properties[pair[0]] = pair[1];
-            using var response = await http.PutAsJsonAsync($"{connector}/config", properties);
-            Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
-        }
-
         async Task SameAsync(string added)
         {
             foreach (var prefix in Sources)
                 await SameRowsAsync(source, target, $"{prefix.Name}_public_t", "t.*", server);
             await SameRowsAsync(source, target, "t_created", Plain + added, server);
         }
+    }
+
+    /// <summary>A row that moves between partitions of a table is a delete in one topic and an insert in another.
+    /// </summary>
+    [Fact]
+    public async Task PartitionsThatShareATableAreReportedAndTheRemedyKeepsAMovedRow()
+    {
+        servers.Require();
+        var (postgres, name) = (servers.Postgres, "moved" + Guid.NewGuid().ToString("N")[..8]);
+        await postgres.CreateDatabaseAsync(name);
+        await postgres.CreateDatabaseAsync(name + "_target");
+        await postgres.SqlAsync(name, """
+            CREATE TABLE t (id int, state text, PRIMARY KEY (id, state)) PARTITION BY LIST (state);
+            CREATE TABLE t_open PARTITION OF t FOR VALUES IN ('open');
+            CREATE TABLE t_done PARTITION OF t FOR VALUES IN ('done');
+            INSERT INTO t VALUES (1, 'open'), (2, 'done');
+            """);
+        await using var source = new PostgresTarget(postgres, Delivery.Keyed, name, owns: false);
+        await using var target = new PostgresTarget(postgres, Delivery.Keyed, name + "_target", owns: false);
+        await using var server = await MillraceServer.Start();
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{server.Http}/connectors/") };
+        foreach (var (prefix, viaRoot) in ((string, bool)[])[("parts", false), ("root", true)])
+        {
+            await PutAsync(http, prefix, ConnectorUnderTest.Properties(postgres, name, name + prefix),
+                [$"topic.prefix={prefix}", $"publication.name={prefix}", $"publish.via.partition.root={viaRoot}"]);
+            await PutAsync(http, $"{prefix}-copy", await target.ConfigureAsync([]),
+                [$"topics.regex={prefix}[.]public[.].*", $"collection.name.format={prefix}", "primary.key.fields=id"]);
+        }
+        await SameRowsAsync(source, target, "root", "id, state", server);
+
+        await postgres.SqlAsync(name, "UPDATE t SET state = CASE state WHEN 'open' THEN 'done' ELSE 'open' END");
+        await SameRowsAsync(source, target, "root", "id, state", server);
+        await Poll.Until(
+            async () => (await http.GetStringAsync("parts-copy/status"))
+                .Contains("publish.via.partition.root=true", StringComparison.Ordinal),
+            () => server.Errors);
+        Assert.DoesNotContain("target_shared",
+            await http.GetStringAsync("root-copy/status", TestContext.Current.CancellationToken),
+            StringComparison.Ordinal);
+    }
+
+    private static async Task PutAsync(
+        HttpClient http, string connector, Dictionary<string, string> properties, string[] more)
+    {
+        properties["name"] = connector;
+        properties.Remove("bootstrap.servers");
+        foreach (var pair in more.Select(property => property.Split('=', 2)))
+            properties[pair[0]] = pair[1];
+        using var response = await http.PutAsJsonAsync($"{connector}/config", properties);
+        Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
     }
 
     private static async Task SameRowsAsync(

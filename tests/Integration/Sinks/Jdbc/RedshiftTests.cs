@@ -24,6 +24,8 @@ public sealed class RedshiftStandInContract(Servers servers) : SinkContract(serv
         public override async Task<Dictionary<string, string>> ConfigureAsync(IReadOnlyList<string> topics) =>
             (await base.ConfigureAsync(topics)).Concat(minio.Properties).ToDictionary();
 
+        public override Task<bool> CreateFoldingAsync(string topic) => Task.FromResult(false);
+
         public override Task<IReadOnlyList<TargetRow>> ReadAsync(string topic)
         {
             Assert.True(_redshift.Copies > 0, "no file was staged");

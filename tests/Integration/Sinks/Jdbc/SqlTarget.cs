@@ -9,7 +9,7 @@ namespace Millrace.Integration.Sinks.Jdbc;
 /// A database as the contract's target. A keyed one gets upserts under Debezium's properties, an append-only one plain
 /// inserts without any key under Confluent's, so that only the stored offsets prevent duplicates.
 /// </summary>
-internal abstract class SqlTarget(Delivery delivery) : SinkTarget
+internal abstract class SqlTarget(Delivery delivery) : SinkTarget, IReleasedOffsets
 {
     public const string Debezium = "io.debezium.connector.jdbc.JdbcSinkConnector";
     public const string Confluent = "io.confluent.connect.jdbc.JdbcSinkConnector";
@@ -21,6 +21,9 @@ internal abstract class SqlTarget(Delivery delivery) : SinkTarget
     public abstract string Url { get; }
 
     public abstract string User { get; }
+
+    /// <summary>The type that the sink gives to a key's text.</summary>
+    protected abstract string KeyText { get; }
 
     public static string TableOf(string topic) => topic.Replace('.', '_');
 
@@ -52,7 +55,14 @@ internal abstract class SqlTarget(Delivery delivery) : SinkTarget
             });
 
     public override async Task<IReadOnlyList<TargetRow>> ReadAsync(string topic) =>
-        [.. (await QueryAsync($"SELECT * FROM {TableOf(topic)}")).Select(row => new TargetRow(row))];
+        [.. (await QueryAsync($"SELECT * FROM {Quoted(TableOf(topic))}")).Select(row => new TargetRow(row))];
+
+    public Task StoreAsync(string connector, string topic, long offset) => QueryAsync($"""
+        CREATE TABLE millrace_sink_offsets (connector {KeyText} NOT NULL, topic {KeyText} NOT NULL,
+            topic_partition int NOT NULL, next_offset bigint, task_session text NOT NULL,
+            PRIMARY KEY (connector, topic, topic_partition));
+        INSERT INTO millrace_sink_offsets VALUES ('{connector}', '{topic}', 0, {offset}, 'a session that has ended')
+        """);
 
     public override Task RemoveAsync(string topic, string id) =>
         QueryAsync($"DELETE FROM {TableOf(topic)} WHERE id = '{id}'");
@@ -82,6 +92,8 @@ internal abstract class SqlTarget(Delivery delivery) : SinkTarget
     /// <summary>The rows of a query, each as its values joined by bars.</summary>
     public async Task<string[]> LinesAsync(string sql) =>
         [.. (await QueryAsync(sql)).Select(row => string.Join('|', row.Values.Select(value => value ?? "NULL")))];
+
+    protected virtual string Quoted(string table) => table;
 }
 
 /// <param name="owns">Whether the server ends with the target.</param>
@@ -92,6 +104,17 @@ internal class PostgresTarget(PrivatePostgres server, Delivery delivery, string 
 
     public override string User => "postgres";
 
+    /// <summary>Debezium's class does not quote names.</summary>
+    public override string? FoldedTwin => Delivery == Delivery.Keyed ? "Twin_a" : null;
+
+    protected override string KeyText => "text";
+
+    public override async Task<bool> CreateFoldingAsync(string topic)
+    {
+        await QueryAsync($"CREATE EXTENSION citext; CREATE TABLE {TableOf(topic)} (id citext PRIMARY KEY)");
+        return true;
+    }
+
     public override DbConnection Connection() => new NpgsqlConnection(server.ConnectionString(database));
 
     public override ContractRow Poisoned(ContractRow row) => row with { Name = "a\0b" };
@@ -101,6 +124,8 @@ internal class PostgresTarget(PrivatePostgres server, Delivery delivery, string 
     public override Task RestartAsync() => server.BootAsync();
 
     public override ValueTask DisposeAsync() => owns ? server.DisposeAsync() : default;
+
+    protected override string Quoted(string table) => $"\"{table}\"";
 }
 
 internal sealed class MySqlTarget(PrivateMySql server, Delivery delivery) : SqlTarget(delivery)
@@ -108,6 +133,14 @@ internal sealed class MySqlTarget(PrivateMySql server, Delivery delivery) : SqlT
     public override string Url => server.Url;
 
     public override string User => "root";
+
+    protected override string KeyText => "varchar(255) COLLATE utf8mb4_bin";
+
+    public override async Task<bool> CreateFoldingAsync(string topic)
+    {
+        await QueryAsync($"CREATE TABLE {TableOf(topic)} (id varchar(20) COLLATE utf8mb4_general_ci PRIMARY KEY)");
+        return true;
+    }
 
     public override DbConnection Connection() => server.Connection();
 

@@ -4,6 +4,7 @@ using System.IO.Compression;
 using System.Net;
 using System.Numerics;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
@@ -59,6 +60,13 @@ internal sealed class FakeGcs : ObjectServer
         lock (_gate)
             return _objects.Where(pair => pair.Key.StartsWith(prefix, StringComparison.Ordinal))
                 .Select(pair => (pair.Key, pair.Value.Content)).ToList().ToAsyncEnumerable();
+    }
+
+    public override Task WriteAsync(string key, string content)
+    {
+        lock (_gate)
+            _objects[key] = (Encoding.UTF8.GetBytes(content), ++_generation);
+        return Task.CompletedTask;
     }
 
     public override Task BootAsync()

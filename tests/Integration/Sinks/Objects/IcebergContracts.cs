@@ -19,9 +19,11 @@ public sealed class IcebergContracts(Servers servers)
             new Target(await PrivateSeaweed.StartAsync(), delivery);
     }
 
-    private sealed class Target(PrivateSeaweed server, Delivery delivery) : SinkTarget
+    private sealed class Target(PrivateSeaweed server, Delivery delivery) : SinkTarget, IReleasedOffsets
     {
         public override Delivery Delivery => delivery;
+
+        public override string FoldedTwin => "twin-a";
 
         private Dictionary<string, string> Properties => new(server.Properties)
         {
@@ -42,6 +44,16 @@ public sealed class IcebergContracts(Servers servers)
                 "show(catalog.load_table(sys.argv[1]).scan().to_arrow().to_pylist())", TableOf(topic));
             return delivery == Delivery.Keyed ? [.. rows.Select(LakeReaders.RowOf)] : LakeReaders.RowsOfEvents(rows);
         }
+
+        /// <summary>The property has the next version and the newest timestamp before it.</summary>
+        public Task StoreAsync(string connector, string topic, long offset) => server.PythonAsync("""
+            from pyiceberg.schema import Schema
+            from pyiceberg.types import NestedField, StringType
+            table, column, key, value = sys.argv[1:]
+            catalog.create_namespace('lake')
+            catalog.create_table(table, Schema(NestedField(1, column, StringType())), properties={key: value})
+            """, TableOf(topic), delivery == Delivery.Keyed ? "id" : "op", $"millrace.offset.{connector}.{topic}-0",
+            $"{offset},{DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}");
 
         /// <summary>A connector of another name deletes the row, because pyiceberg cannot rewrite such files.</summary>
         public override Task RemoveAsync(string topic, string id) =>

@@ -62,7 +62,8 @@ public sealed class S3Benchmark(Servers servers) : SinkBenchmark(servers)
     }
 }
 
-internal sealed class ObjectTarget(ObjectServer server, (string Key, string Value)[] properties) : SinkTarget
+internal sealed class ObjectTarget(ObjectServer server, (string Key, string Value)[] properties)
+    : SinkTarget, IReleasedOffsets
 {
     public ObjectServer Server => server;
 
@@ -79,6 +80,10 @@ internal sealed class ObjectTarget(ObjectServer server, (string Key, string Valu
 
     public override async Task<IReadOnlyList<TargetRow>> ReadAsync(string topic) =>
         LakeReaders.RowsOfEvents(await LakeReaders.ReadAsync(await server.DownloadAsync($"topics/{topic}/")));
+
+    public Task StoreAsync(string connector, string topic, long offset) => server.WriteAsync(
+        $"topics/_millrace/{connector}/{topic}+0",
+        $$"""{"next":{{offset}},"cuts":[],"objects":[],"resets":0,"nonce":"{{Guid.NewGuid()}}"}""");
 
     public override ContractRow? Poisoned(ContractRow row) =>
         properties.Contains(("partition.field.name", "name")) ? row with { Name = new string('n', 300) } : null;

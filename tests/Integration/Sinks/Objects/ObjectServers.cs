@@ -26,6 +26,9 @@ internal abstract class ObjectServer : IAsyncDisposable
     /// <summary>Reads the objects below a prefix by the store's own client, in the order of their keys.</summary>
     public abstract IAsyncEnumerable<(string Key, byte[] Content)> ReadAsync(string prefix);
 
+    /// <summary>Creates an object by the store's own client.</summary>
+    public abstract Task WriteAsync(string key, string content);
+
     /// <summary>Copies the objects below a prefix to files with the same endings, and returns their paths.</summary>
     public async Task<List<string>> DownloadAsync(string prefix)
     {
@@ -62,6 +65,13 @@ internal sealed class LocalFiles : ObjectServer
             ? Directory.GetFiles(Path.Join(Root, prefix), "*", SearchOption.AllDirectories) : [])
         .Where(path => !Path.GetFileName(path).StartsWith('.')).Order(StringComparer.Ordinal)
         .Select(path => (Path.GetRelativePath(Root, path), File.ReadAllBytes(path))).ToAsyncEnumerable();
+
+    public override Task WriteAsync(string key, string content)
+    {
+        var file = new FileInfo(Path.Join(Root, key));
+        file.Directory!.Create();
+        return File.WriteAllTextAsync(file.FullName, content, Cancellation);
+    }
 }
 
 internal sealed class MinioServer(PrivateMinio minio) : ObjectServer
@@ -81,6 +91,9 @@ internal sealed class MinioServer(PrivateMinio minio) : ObjectServer
                 (await BinaryData.FromStreamAsync(response.ResponseStream, Cancellation)).ToArray());
         }
     }
+
+    public override Task WriteAsync(string key, string content) => minio.Client.PutObjectAsync(
+        new PutObjectRequest { BucketName = PrivateMinio.Bucket, Key = key, ContentBody = content }, Cancellation);
 
     public override Task BootAsync() => minio.BootAsync();
 
@@ -124,6 +137,9 @@ internal sealed class AzuriteServer : ObjectServer
             yield return (blob.Name, read.Value.Content.ToArray());
         }
     }
+
+    public override Task WriteAsync(string key, string content) =>
+        Container.UploadBlobAsync(key, BinaryData.FromString(content), Cancellation);
 
     public override async Task BootAsync()
     {

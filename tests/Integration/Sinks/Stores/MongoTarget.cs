@@ -6,7 +6,7 @@ using MongoDB.Driver;
 namespace Millrace.Integration.Sinks.Stores;
 
 /// <summary>A replica set of one node, or a server without transactions.</summary>
-internal sealed class MongoTarget(bool isReplicaSet = true) : StoreTarget
+internal sealed class MongoTarget(bool isReplicaSet = true) : StoreTarget, IReleasedOffsets
 {
     private MongoClient? _client;
 
@@ -40,6 +40,19 @@ internal sealed class MongoTarget(bool isReplicaSet = true) : StoreTarget
             await Database.CreateCollectionAsync(topic,
                 new CreateCollectionOptions<BsonDocument> { Validator = BsonDocument.Parse("{name:{$ne:'refused'}}") });
         return Properties;
+    }
+
+    public Task StoreAsync(string connector, string topic, long offset) =>
+        Collection("millrace_sink_offsets").InsertOneAsync(BsonDocument.Parse($$"""
+            {_id: {connector: "{{connector}}", topic: "{{topic}}", partition: 0},
+            owner: {id: UUID("{{Guid.NewGuid()}}")}, next: NumberLong({{offset}})}
+            """));
+
+    public override async Task<bool> CreateFoldingAsync(string topic)
+    {
+        await Database.CreateCollectionAsync(topic,
+            new CreateCollectionOptions { Collation = new Collation("en", strength: CollationStrength.Secondary) });
+        return true;
     }
 
     public override ContractRow Poisoned(ContractRow row) => row with { Name = "refused" };

@@ -7,7 +7,8 @@ namespace Millrace.Integration.Sinks.Stores;
 /// <param name="server">redis or valkey.</param>
 /// <param name="type">The sink's redis.type.</param>
 /// <param name="isCluster">Makes it a cluster of one node, which still refuses a script that spans slots.</param>
-internal sealed class RedisTarget(string server = "redis", string type = "HASH", bool isCluster = false) : StoreTarget
+internal sealed class RedisTarget(string server = "redis", string type = "HASH", bool isCluster = false)
+    : StoreTarget, IReleasedOffsets
 {
     private readonly int _busPort = FreePort.Next();
     private ConnectionMultiplexer? _client;
@@ -47,6 +48,9 @@ internal sealed class RedisTarget(string server = "redis", string type = "HASH",
         }
         return rows;
     }
+
+    public Task StoreAsync(string connector, string topic, long offset) =>
+        Database.HashSetAsync($"millrace:offsets:{connector}", $"{topic}-0", $"{offset:D19}");
 
     public override Task RemoveAsync(string topic, string id) => Database.KeyDeleteAsync($"{topic}:{id}");
 

@@ -50,6 +50,8 @@ internal sealed class SearchTarget : StoreTarget
 
     public override bool UsesVersions => true;
 
+    public override string FoldedTwin => "Twin_a";
+
     public override async Task<Dictionary<string, string>> ConfigureAsync(IReadOnlyList<string> topics)
     {
         foreach (var topic in topics)

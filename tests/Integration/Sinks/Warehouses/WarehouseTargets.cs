@@ -57,6 +57,8 @@ internal sealed class BigQueryTarget(Delivery delivery, Dictionary<string, strin
 {
     public override Delivery Delivery => delivery;
 
+    public override string FoldedTwin => "twin-a";
+
     /// <summary>A name that BigQuery allows as it is.</summary>
     public override string OddField => delivery == Delivery.Keyed ? "o'd -- <é> #" : "order";
 
