@@ -3,12 +3,20 @@ using System.Text.Json.Nodes;
 namespace Millrace.Connect.Objects.Iceberg;
 
 /// <summary>
-/// Removes the oldest snapshots of a table that has one branch, and deletes the files that only they reach. A file
-/// that has left a branch does not return, so the oldest snapshot that stays protects the files of all later ones.
+/// Removes the oldest snapshots of a table that has one branch and names a retention, and deletes the files that only
+/// they reach. A file that has left a branch does not return, so the oldest snapshot that stays protects the files of
+/// all later ones.
 /// </summary>
 internal sealed class Expiry
 {
-    private const long DefaultAgeMs = 5 * 24 * 3_600_000L;
+    public const string MaxAge = Prefix + AgeSetting;
+    public const string MinKept = Prefix + CountSetting;
+
+    /// <summary>Iceberg's default of <see cref="MaxAge"/>.</summary>
+    public const long DefaultAgeMs = 5 * 24 * 3_600_000L;
+    private const string Prefix = "history.expire.";
+    private const string AgeSetting = "max-snapshot-age-ms";
+    private const string CountSetting = "min-snapshots-to-keep";
 
     /// <summary>An expiry reads the manifests of the snapshots that stay, so it waits until several are due.</summary>
     private const int MinSnapshots = 10;
@@ -22,8 +30,7 @@ internal sealed class Expiry
     public Expiry(Table table)
     {
         _table = table;
-        if (!table.HasOneBranch
-            || "false".Equals(table.Properties.GetValueOrDefault("gc.enabled"), StringComparison.OrdinalIgnoreCase))
+        if (!table.HasOneBranch || !HasRetention(table) || KeepsFiles(table))
             return;
         var others = table.Snapshots.ToDictionary(IdOf);
         var history = new List<JsonNode>();
@@ -32,10 +39,10 @@ internal sealed class Expiry
             history.Add(snapshot);
             id = (long?)snapshot["parent-snapshot-id"];
         }
-        var oldest = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Retention("max-snapshot-age-ms", DefaultAgeMs);
+        var oldest = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Retention(AgeSetting, DefaultAgeMs);
         var young = history.FindLastIndex(snapshot => (long)snapshot["timestamp-ms"]! >= oldest) + 1;
         var kept = (int)Math.Clamp(
-            Math.Max(Retention("min-snapshots-to-keep", 1), Math.Max(young, history.Count - MaxSnapshots)),
+            Math.Max(Retention(CountSetting, 1), Math.Max(young, history.Count - MaxSnapshots)),
             1, history.Count);
         var old = history[kept..].ToLookup(snapshot => table.NamedSnapshots.Contains(IdOf(snapshot)));
         _due = [.. old[false]];
@@ -43,6 +50,13 @@ internal sealed class Expiry
     }
 
     public bool IsDue => _due.Count >= MinSnapshots;
+
+    /// <summary>An expiry cannot be undone, so a table's history stays until its owner says how much to keep.</summary>
+    public static bool HasRetention(Table table) => ((string[])[AgeSetting, CountSetting])
+        .Any(name => table.Reference?[name] is not null || table.Properties.ContainsKey(Prefix + name));
+
+    public static bool KeepsFiles(Table table) =>
+        "false".Equals(table.Properties.GetValueOrDefault("gc.enabled"), StringComparison.OrdinalIgnoreCase);
 
     public async Task CommitAsync(RestCatalog catalog, CancellationToken cancellation)
     {
@@ -87,6 +101,6 @@ internal sealed class Expiry
 
     /// <summary>The branch's own setting, or else the table's.</summary>
     private long Retention(string name, long standard) => (long?)_table.Reference![name]
-        ?? (_table.Properties.GetValueOrDefault($"history.expire.{name}") is not { } text ? standard
+        ?? (_table.Properties.GetValueOrDefault(Prefix + name) is not { } text ? standard
             : long.TryParse(text, out var number) ? number : long.MaxValue);
 }

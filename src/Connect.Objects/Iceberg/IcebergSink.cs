@@ -131,6 +131,8 @@ public sealed class IcebergSink : ISink
                 _ = table.Spec(table.DefaultSpecId);
                 using var files = new TableFiles(catalog, table);
                 await files.CheckAsync(cancellation);
+                if (settings.Maintains && !Expiry.HasRetention(table) && !Expiry.KeepsFiles(table))
+                    findings.Add(KeepsAllSnapshots(name));
             }
             else if (!settings.Creates && settings.NamesAllTables)
             {
@@ -146,4 +148,11 @@ public sealed class IcebergSink : ISink
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<ISinkReader?>(IsKeyed(config) ? new IcebergReader(config) : null);
+
+    private static Finding KeepsAllSnapshots(string table) => new("snapshots_kept",
+        $"table {table} names no retention, so the sink expires none of its snapshots, and reading it gets slower",
+        $"set the table property {Expiry.MaxAge}, or {Tables}.maintenance-enabled=false if another engine expires them")
+    {
+        Severity = Severity.Hint,
+    };
 }

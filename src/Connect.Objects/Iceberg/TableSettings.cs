@@ -12,6 +12,9 @@ internal sealed class TableSettings(ConnectorConfig config)
 {
     public const string Tables = "iceberg.tables";
     private const string Topic = "${topic}";
+
+    /// <summary>As many as the metadata files that Iceberg keeps by write.metadata.previous-versions-max.</summary>
+    private const int KeptOfUpserts = 100;
     private readonly IReadOnlyList<string> _tables = config.List(Tables);
     private readonly Dictionary<string, string[]> _ofTopic = [];
     private readonly Dictionary<string, UserPattern> _routes = config.Family("iceberg.table.")
@@ -95,12 +98,26 @@ internal sealed class TableSettings(ConnectorConfig config)
         var properties = new JsonObject { ["format-version"] = "2" };
         foreach (var (key, value) in config.Family(Tables + ".auto-create-props."))
             properties[key[(Tables + ".auto-create-props.").Length..]] = value;
+        if (Maintains && !properties.ContainsKey(Expiry.MaxAge) && !properties.ContainsKey(Expiry.MinKept))
+            AddRetention(properties);
         return new JsonObject
         {
             ["schema"] = IcebergTypes.SchemaOf(root, 0, root.Children.Where(c => c.IsRequired).Select(c => c.Id)),
             ["partition-spec"] = new JsonObject { ["spec-id"] = 0, ["fields"] = fields },
             ["properties"] = properties,
         };
+    }
+
+    /// <summary>
+    /// Every reader parses all snapshots, so a table of upserts keeps few. The history of appends is what incremental
+    /// readers consume, and stays for Iceberg's default time.
+    /// </summary>
+    private void AddRetention(JsonObject properties)
+    {
+        var intervals = (long)KeptOfUpserts * config.Int("iceberg.control.commit.interval-ms");
+        properties[Expiry.MaxAge] = $"{(Upserts ? Math.Min(intervals, Expiry.DefaultAgeMs) : Expiry.DefaultAgeMs)}";
+        if (Upserts)
+            properties[Expiry.MinKept] = $"{KeptOfUpserts}";
     }
 
     private string Of(string table, string property) =>

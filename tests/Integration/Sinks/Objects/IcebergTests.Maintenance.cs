@@ -54,11 +54,32 @@ public sealed partial class IcebergTests
             runs = [[read(name) for name in ('db.old', 'db.fresh')] for _ in range(9)]
             show([runs[0][0][0]])
             show([[statistics.median(run[i][part] for run in runs) for part in (1, 2)] for i in (0, 1)])
+            old = catalog.load_table('db.old')
+            show([[len(old.snapshots()), len(old.metadata.snapshot_log), len(old.metadata.metadata_log),
+                len(old.current_snapshot().manifests(old.io))]])
             """);
         TestContext.Current.TestOutputHelper!.WriteLine(
-            $"CPU seconds to load and to scan: {results[1].ToJsonString()}, fresh {results[2].ToJsonString()}");
+            $"CPU seconds to load and to scan: {results[1].ToJsonString()}, fresh {results[2].ToJsonString()}. "
+            + $"Snapshots, entries of their log and of the metadata log, manifests: {results[3].ToJsonString()}");
+        Assert.InRange((int)results[3][0]!, 100, 112);
         Assert.Empty(sink.Notices);
         Assert.Equal(Enumerable.Range(commits - 100, 100), results[0].AsArray().Select(n => (int)n!));
+    }
+
+    /// <summary>A new table gets a retention. One without any, as those of release 0.2.0, gets a hint.</summary>
+    private static async Task NameRetentionAsync(PrivateSeaweed server)
+    {
+        var sink = Sink(server, "iceberg.tables=db.released", Upserts, AtOnce);
+        await sink.RunAsync(0, Upsert(0, 0));
+        var metadata = (await server.CallAsync("db/tables/released"))["metadata"]!;
+        Assert.Equal("100", (string?)metadata["properties"]!["history.expire.min-snapshots-to-keep"]);
+        Assert.Empty(await sink.PreflightAsync());
+
+        await server.CallAsync("db/tables/released", """
+            {"requirements":[],"updates":[{"action":"remove-properties",
+            "removals":["history.expire.min-snapshots-to-keep","history.expire.max-snapshot-age-ms"]}]}
+            """);
+        Assert.Equal("snapshots_kept", Assert.Single(await sink.PreflightAsync()).Name);
     }
 
     /// <summary>Tables of small commits keep their rows, and have few files, manifests and snapshots.</summary>

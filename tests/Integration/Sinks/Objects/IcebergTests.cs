@@ -22,6 +22,7 @@ public sealed partial class IcebergTests
         await UpsertAsync(server);
         await RouteAsync(server);
         await MaintainAsync(server);
+        await NameRetentionAsync(server);
         var expected = (await ChangeSchemasAsync(server)).Concat(await ReachRowsAsync(server)).ToDictionary();
         var tables = await server.PythonAsync("""
             def rows(name, filter='true'):
