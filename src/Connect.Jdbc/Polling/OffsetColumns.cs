@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json.Nodes;
 using Millrace.Schemas.Types;
 
@@ -14,6 +16,9 @@ internal sealed class OffsetColumns
 
     /// <summary>The member of an offset that names the columns which it is a position in.</summary>
     private const string NamesMember = "columns";
+
+    /// <summary>The member of a query's offset with a hash of the query.</summary>
+    private const string QueryMember = "query_hash";
 
     private readonly SourceSession _session;
     private readonly PolledTable _table;
@@ -135,8 +140,17 @@ internal sealed class OffsetColumns
     {
         var offset = (_isLocal ? position.Converted(Settings.Zone.InstantOf) : position).ToJson();
         offset[NamesMember] = Names;
+        if (QueryHash is { } hash)
+            offset[QueryMember] = hash;
         return offset;
     }
+
+    /// <summary>Whether an offset was stored for another query. One of Confluent's connector does not say.</summary>
+    public bool IsOfOtherQuery(JsonObject offset) => offset[QueryMember] is { } stored && $"{stored}" != QueryHash;
+
+    /// <summary>It is short, so that it does not confirm a guess of query.masked.</summary>
+    private string? QueryHash => Settings.Query is not { } query ? null
+        : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(query)), 0, 2);
 
     private string Names => NamesOf(_number is { } index ? _times.Append(index) : _times);
 

@@ -137,6 +137,10 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
                 + (_settings.UsesTimestamp ? "the database's time" : "every row") + ", and rows below it are not read",
                 "if the table was restored or its numbers have restarted, stop the connector and reset the offset")
             { Severity = Severity.Hint });
+        if (output.Offsets.Find(table.Partition) is { } stored && offsets.IsOfOtherQuery(stored))
+            found.Add(new Finding("query_changed", "the query has changed, and continues at the former one's offset, "
+                + "so rows below it are not read", "to read them, stop the connector and reset the offset")
+            { Severity = Severity.Hint });
         output.Report(finding => finding.Name is OffsetAhead or OffsetColumns.OtherZone
             && finding.Problem.StartsWith($"{table.Label}: ", StringComparison.Ordinal), found);
     }

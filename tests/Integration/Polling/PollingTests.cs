@@ -210,6 +210,9 @@ public sealed class PollingTests(Databases databases, Servers servers) : IClassF
         Assert.Equal(["""{"id":2} {"id":2,"other":3}""", """{"id":3} {"id":3,"other":null}"""],
             (await rig.RecordsAsync(rig.Name, 2)).Select(record => $"{record.Key} {record.Value}"));
         Assert.Equal("""{"query":"query"}""", Assert.Single(await rig.OffsetsAsync()).Partition.ToJsonString());
+
+        await rig.StartAsync("query.masked=SELECT id FROM joined");
+        await rig.FindingAsync("query_changed");
     }
 
     [Fact]
