@@ -16,7 +16,7 @@ namespace Millrace.Simulation.Cluster;
 internal sealed record Failover(int Led, long VirtualMs, long StoreWritten, long StoreDelivered, TimeSpan Computing);
 
 /// <summary>A large idle cluster with three replicas of each partition, in which a broker loses power.</summary>
-internal sealed class ScaleRun(World world) : Client(world, "operator")
+internal sealed class ScaleRun(World world) : Clients.Client(world, "operator")
 {
     private const int PartitionsPerTopic = 1000;
     private const int StepMs = 10;

@@ -82,7 +82,7 @@ internal sealed class VoterChanges(World world, SimQuorum store)
         world.Trace.Line($"the voters are {next}");
     }
 
-    private sealed class Operator(World world, int number) : Client(world, $"operator{number}")
+    private sealed class Operator(World world, int number) : Clients.Client(world, $"operator{number}")
     {
         private const int RoundMs = 1500;
 
