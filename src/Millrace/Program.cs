@@ -32,6 +32,9 @@ public static class Program
         "sql", "completion", "version",
     ];
 
+    /// <summary>Commands share options, and each option has a list of its commands that is not thread-safe.</summary>
+    private static readonly Lock Parsing = new();
+
     public static int Main(string[] arguments)
     {
         if (arguments is [Connect.SqlServer.Driver.DriverHost.Command])
@@ -40,13 +43,36 @@ public static class Program
             new Thread(Broker.Hosting.Node.Prepare) { IsBackground = true }.Start();
         if (arguments is not ["demo", ..]) // it draws a screen, and all names on it are its own
             Terminal.Protect(text => ArgumentSecrets.Redact(text, arguments));
-        var parsed = Root(arguments.FirstOrDefault())
-            .Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        return Run(arguments, (parsed, configuration) => parsed.Invoke(configuration));
+    }
+
+    /// <summary>
+    /// Runs a command in the caller's process, beside any others, and returns its exit code. It is for the commands
+    /// that are clients: a server, a worker, a connector and the demo keep their log and keys in static fields.
+    /// </summary>
+    public static Task<int> RunAsync(string[] arguments, Invocation invocation) => Task.Factory.StartNew(
+        () =>
+        {
+            Terminal.Enter(invocation, text => ArgumentSecrets.Redact(text, arguments));
+            return Run(arguments,
+                (parsed, configuration) => parsed.InvokeAsync(configuration, invocation.Stop).GetAwaiter().GetResult());
+        },
+        invocation.Stop, TaskCreationOptions.LongRunning, TaskScheduler.Default); // many commands block their thread
+
+    private static int Run(string[] arguments, Func<ParseResult, InvocationConfiguration, int> invoke)
+    {
+        ParseResult parsed;
+        lock (Parsing)
+        {
+            parsed = Root(arguments.FirstOrDefault())
+                .Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        }
+
         if (UsageErrors.Describe(parsed, arguments) is { } mistake)
             return Failure.Usage(mistake);
 
         // Commands that have something to finish watch for SIGINT and SIGTERM themselves; the others just end.
-        var invoked = parsed.Invoke(new InvocationConfiguration
+        var invoked = invoke(parsed, new InvocationConfiguration
         {
             ProcessTerminationTimeout = null,
             Output = Terminal.RawOutput, // help and completions, which are many lines in one call
@@ -88,13 +114,13 @@ public static class Program
         "transaction" => TransactionCommand.Create(),
         "security" => SecurityCommand.Create(),
         "doctor" => DoctorCommand.Create(),
-        "verify" => VerifyCommand.Create(Console.OpenStandardOutput),
+        "verify" => VerifyCommand.Create(Terminal.OpenOutput),
         "cdc" => CdcCommand.Create(),
         "connect" => WorkerCommand.Create(),
         "connector" => ConnectorCommand.Create(),
         "schema" => SchemaCommand.Create(),
         "sql" => SqlCommand.Create(),
-        "log" => LogCommand.Create(Console.OpenStandardOutput),
+        "log" => LogCommand.Create(Terminal.OpenOutput),
         "bench" => BenchCommand.Create(),
         "completion" => CompletionCommand.Create(),
         "version" => VersionCommand.Create(),

@@ -33,7 +33,7 @@ internal sealed class ClusterCommand(string name, string description, params str
         SetAction((arguments, cancelled) => Failure.RunAsync(async () =>
         {
             using var cluster = ClusterOptions.Connect(arguments);
-            ClusterRegistry.Use(() => cluster.Settings);
+            using var registry = ClusterRegistry.Use(() => cluster.Settings);
             foreach (var warning in Options.Contains(ClusterOptions.SchemaRegistry) ? cluster.Schemas.Warnings() : [])
                 await Console.Error.WriteLineAsync(TerminalText.Line(warning));
             return await work(new ClusterRun(

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Millrace.Commands.Answers;
 
 namespace Millrace.Commands;
 
@@ -8,11 +9,13 @@ namespace Millrace.Commands;
 /// </summary>
 internal sealed class StopSignal : IDisposable
 {
-    private readonly CancellationTokenSource _requested = new();
+    private readonly CancellationTokenSource _requested =
+        CancellationTokenSource.CreateLinkedTokenSource(Terminal.Invocation?.Stop ?? CancellationToken.None);
+
     private readonly PosixSignalRegistration[] _registrations;
 
     public StopSignal() =>
-        _registrations =
+        _registrations = Terminal.Invocation is not null ? [] :
         [
             PosixSignalRegistration.Create(PosixSignal.SIGINT, Request),
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, Request),

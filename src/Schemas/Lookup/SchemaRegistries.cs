@@ -13,7 +13,7 @@ public static class SchemaRegistries
     /// Opens the registry of the server that this process runs, with the rights of a principal, or of the server for
     /// null. A command that only looks schemas up has its cluster's, and a worker has none.
     /// </summary>
-    public static Func<string?, ISchemaRegistry>? Own { get; set; }
+    public static Func<string?, ISchemaRegistry?>? Own { get; set; }
 
     /// <summary>Opens the registry at schema.registry.url, or else the server's own; null if there is neither.
     /// </summary>

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Millrace.Broker.Io.Audit;
 using Millrace.Core.Audit;
+using Millrace.Integration.Commands;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Shared;
@@ -116,7 +117,7 @@ public sealed class SecuredServerTests(SecuredServer server) : IClassFixture<Sec
     private static async Task<(int Code, string Output)> Audit(params string[] arguments)
     {
         using var deadline = ChildProcess.Deadline();
-        await using var command = MillraceServer.Run(["audit", .. arguments]);
+        await using var command = InProcess.Start(["audit", .. arguments]);
         var output = await command.Output.ReadToEndAsync(deadline.Token);
         return (await command.Exit(deadline.Token), output);
     }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster;
@@ -58,7 +59,7 @@ public sealed class OperationTests
     /// <summary>Returns a command's output and errors.</summary>
     private static async Task<string> Run(MillraceCluster cluster, int exitCode, params string[] arguments)
     {
-        await using var command = MillraceServer.Run([.. arguments, "--bootstrap", cluster[1].Bootstrap]);
+        await using var command = InProcess.Start([.. arguments, "--bootstrap", cluster[1].Bootstrap]);
         using var deadline = ChildProcess.Deadline();
         var output = await command.Output.ReadToEndAsync(deadline.Token);
         var code = await command.Exit(deadline.Token);

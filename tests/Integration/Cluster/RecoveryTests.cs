@@ -234,7 +234,7 @@ public sealed class RecoveryTests
     /// <summary>Runs a command, by default against node 3, and returns its output and errors.</summary>
     private static async Task<string> Run(MillraceCluster cluster, int? exitCode, params string[] arguments)
     {
-        await using var command = MillraceServer.Run(
+        await using var command = InProcess.Start(
             arguments.Contains("--bootstrap") ? arguments : [.. arguments, "--bootstrap", cluster[3].Bootstrap]);
         using var deadline = ChildProcess.Deadline();
         var output = await command.Output.ReadToEndAsync(deadline.Token);

@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using Confluent.Kafka;
 using Millrace.Integration.Broker;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Upgrade;
 using Millrace.Shared;
@@ -159,7 +160,7 @@ public sealed class ReleasedClusterTests
     }
 
     private static Task<string> Run(MillraceCluster cluster, string input, params string[] arguments) =>
-        ChildProcess.Run(input, MillraceServer.Program, [.. arguments, "--bootstrap", cluster.Bootstrap]);
+        InProcess.Run(input, [.. arguments, "--bootstrap", cluster.Bootstrap]);
 
     private static IConsumer<Ignore, Ignore> Consumer(MillraceCluster cluster) => new ConsumerBuilder<Ignore, Ignore>(
         new ConsumerConfig { BootstrapServers = cluster.Bootstrap, GroupId = "billing" }).Build();

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster;
@@ -242,7 +243,7 @@ public sealed class VoterChangeTests
 
     private static async Task<string> Run(ClusterNode node, int? exitCode, params string[] arguments)
     {
-        await using var command = MillraceServer.Run([.. arguments, "--bootstrap", node.Bootstrap]);
+        await using var command = InProcess.Start([.. arguments, "--bootstrap", node.Bootstrap]);
         using var deadline = ChildProcess.Deadline();
         var output = await command.Output.ReadToEndAsync(deadline.Token);
         var code = await command.Exit(deadline.Token);

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Cluster;
@@ -24,7 +25,7 @@ public sealed class VoterTests
         await Run(cluster, 0, "topic", "create", "t");
         var voter = cluster[3];
         Assert.Equal(0, await voter.Terminate());
-        var report = await ChildProcess.Run("", MillraceServer.Program, "log", "verify", voter.Data);
+        var report = await InProcess.Run("", "log", "verify", voter.Data);
         Assert.False(report.Contains("unknown-file", Ordinal), report);
 
         // etcd cannot listen while a folder is in the place of its socket.
@@ -90,7 +91,7 @@ public sealed class VoterTests
 
     private static async Task<string> Run(MillraceCluster cluster, int? exitCode, params string[] arguments)
     {
-        await using var command = MillraceServer.Run([.. arguments, "--bootstrap", cluster[1].Bootstrap]);
+        await using var command = InProcess.Start([.. arguments, "--bootstrap", cluster[1].Bootstrap]);
         using var deadline = ChildProcess.Deadline();
         var output = await command.Output.ReadToEndAsync(deadline.Token);
         var code = await command.Exit(deadline.Token);

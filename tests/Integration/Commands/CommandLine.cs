@@ -2,11 +2,9 @@ using Millrace.Shared;
 
 namespace Millrace.Integration.Commands;
 
-/// <summary>The program's commands against one cluster, each in a process of its own.</summary>
+/// <summary>The program's commands against one cluster, in the tests' own process.</summary>
 internal sealed record CommandLine(string Bootstrap)
 {
-    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
-
     /// <summary>With which a shell finds the program, and the program the cluster.</summary>
     public string[] Environment =>
         [$"MILLRACE_BOOTSTRAP={Bootstrap}", $"PATH={Path.GetDirectoryName(MillraceServer.Program)}:/usr/bin:/bin"];
@@ -25,15 +23,9 @@ internal sealed record CommandLine(string Bootstrap)
     }
 
     /// <summary>The exit code and what was written.</summary>
-    public async Task<(int Code, string Output, string Errors)> Try(string input, string command, params string[] words)
+    public Task<(int Code, string Output, string Errors)> Try(string input, string command, params string[] words)
     {
         var arguments = command.Split(' ').Select(word => word is ['{', var digit, '}'] ? words[digit - '0'] : word);
-        await using var process = MillraceServer.Run([.. arguments, "--bootstrap", Bootstrap]);
-        using var deadline = ChildProcess.Deadline();
-        var output = process.Output.ReadToEndAsync(deadline.Token);
-        await process.Input.WriteAsync(input.AsMemory(), Cancellation);
-        process.Input.Close();
-        var code = await process.Exit(deadline.Token);
-        return (code, await output, process.Errors);
+        return InProcess.Try(input, [.. arguments, "--bootstrap", Bootstrap]);
     }
 }

@@ -45,7 +45,7 @@ public sealed class RecordCommandTests(Clusters clusters)
     {
         var cli = await Cli();
         await cli.Feed("old\n", $"produce {prefix}.first");
-        await using var reader = MillraceServer.Run(
+        await using var reader = InProcess.Start(
             $"consume --wait ^{prefix} last.{prefix} -f %t=%s\\n -b {cli.Bootstrap}{options}".Split(' '));
         await Poll.Until(() => reader.Errors.Contains("Waiting", StringComparison.Ordinal), () => reader.Errors);
         using var deadline = ChildProcess.Deadline();
@@ -63,7 +63,7 @@ public sealed class RecordCommandTests(Clusters clusters)
         Assert.Equal(5, (await cli.Try("", "consume awaited")).Code);
         Assert.Equal(5, (await cli.Try("", "consume awaited --exit")).Code);
         Assert.Equal(5, (await cli.Try("", "consume ^awaited --max 1")).Code);
-        await using var reader = MillraceServer.Run("consume", "awaited", "--wait", "-n", "1", "-b", cli.Bootstrap);
+        await using var reader = InProcess.Start("consume", "awaited", "--wait", "-n", "1", "-b", cli.Bootstrap);
         await Poll.Until(() => reader.Errors.Contains("Waiting", StringComparison.Ordinal), () => reader.Errors);
         var (_, _, warning) = await cli.Try("paid\n", "produce awaited --key 42 -k :");
 

@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Sinks;
 using Millrace.Integration.Sinks.Jdbc;
@@ -67,7 +68,7 @@ public sealed class SourceVerificationTests(Servers servers)
         await http.PutAsync("source/stop", null, TestContext.Current.CancellationToken);
         await servers.Postgres.SqlAsync(_name, "INSERT INTO t (id) VALUES (5)");
         await using var command =
-            MillraceServer.Run("connector", "verify", "sink", "--source-connector", "source", "--http", server.Http);
+            InProcess.Start("connector", "verify", "sink", "--source-connector", "source", "--http", server.Http);
         using var deadline = ChildProcess.Deadline();
         var output = await command.Output.ReadToEndAsync(deadline.Token);
         Assert.True(await command.Exit(deadline.Token) == 1

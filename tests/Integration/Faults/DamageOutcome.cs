@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Millrace.Integration.Commands;
 using Millrace.Protocol;
 using Millrace.Shared;
 
@@ -144,7 +145,7 @@ internal sealed partial class DamageOutcome
         var copy = _written.Path + "-verified";
         _written.CopyTo(copy);
         _damage.Apply(copy);
-        await using var process = MillraceServer.Run("log", "verify", copy);
+        await using var process = InProcess.Start("log", "verify", copy);
         using var deadline = ChildProcess.Deadline();
         var findings = await process.Output.ReadToEndAsync(deadline.Token);
         await process.Exit(deadline.Token);

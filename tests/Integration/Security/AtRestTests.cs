@@ -276,7 +276,7 @@ public sealed class AtRestTests : IDisposable
 
     private async Task<string> Log(params string[] arguments)
     {
-        await using var process = MillraceServer.Run(["log", .. arguments, "--master-key-file", KeyFile]);
+        await using var process = InProcess.Start(["log", .. arguments, "--master-key-file", KeyFile]);
         var output = await process.Output.ReadToEndAsync(Cancellation);
         Assert.True(await process.Exit(Cancellation) == 0, output + process.Errors);
         return output;

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Sinks;
@@ -199,7 +200,7 @@ internal sealed class SinkScene : IAsyncDisposable
     /// <summary>Runs <c>millrace connector verify</c>.</summary>
     public async Task<(int Code, string Output)> VerifyAsync()
     {
-        await using var command = MillraceServer.Run("connector", "verify", Name, "--http", Worker.Address);
+        await using var command = InProcess.Start("connector", "verify", Name, "--http", Worker.Address);
         using var deadline = ChildProcess.Deadline();
         var output = await command.Output.ReadToEndAsync(deadline.Token);
         return (await command.Exit(deadline.Token), output + command.Errors);

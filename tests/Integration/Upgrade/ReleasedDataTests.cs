@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Shared;
 
@@ -155,7 +156,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
             .Select(change => $"{change["op"]} {change["before"]?["name"]} {change["after"]?["name"]}");
 
     private static Task<string> Run(MillraceServer server, string input, params string[] arguments) =>
-        ChildProcess.Run(input, MillraceServer.Program, [.. arguments, "--bootstrap", server.Bootstrap]);
+        InProcess.Run(input, [.. arguments, "--bootstrap", server.Bootstrap]);
 
     private static IConsumer<Ignore, Ignore> Consumer(MillraceServer server) => new ConsumerBuilder<Ignore, Ignore>(
         new ConsumerConfig { BootstrapServers = server.Bootstrap, GroupId = "billing" }).Build();

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Millrace.Admin.Access;
 using Millrace.Admin.Settings;
 using Millrace.Client;
+using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 using Millrace.Protocol;
@@ -44,7 +45,8 @@ internal static class UserCommand
             User, Mechanism,
         }.Runs(async run =>
         {
-            var password = Console.IsInputRedirected ? await Console.In.ReadLineAsync(run.Cancelled)
+            using var input = new StreamReader(Terminal.OpenInput());
+            var password = Terminal.IsInputRedirected ? await input.ReadLineAsync(run.Cancelled)
                 : await new TextPrompt<string>("Password:").Secret(null).ShowAsync(AnsiConsole.Console, run.Cancelled);
             if (string.IsNullOrEmpty(password))
                 throw new UsageException("Give the password on standard input.");

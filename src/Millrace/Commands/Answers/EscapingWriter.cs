@@ -6,28 +6,33 @@ namespace Millrace.Commands.Answers;
 /// Escapes all that is written with <see cref="TerminalText"/>. <c>WriteLine</c> writes exactly one line, whatever its
 /// text holds; <c>Write</c> keeps line feeds, for documents whose values are quoted already.
 /// </summary>
-/// <param name="output">Where the text goes. It is disposed with this writer.</param>
+/// <param name="output">Returns where the text goes now. That is disposed with this writer.</param>
 /// <param name="redact">Removes secrets from each piece of text.</param>
-internal sealed class EscapingWriter(TextWriter output, Func<string, string>? redact = null) : TextWriter
+internal sealed class EscapingWriter(Func<TextWriter> output, Func<string, string>? redact = null) : TextWriter
 {
-    public override Encoding Encoding => output.Encoding;
+    public EscapingWriter(TextWriter output, Func<string, string>? redact = null)
+        : this(() => output, redact)
+    {
+    }
+
+    public override Encoding Encoding => output().Encoding;
 
     public override void Write(char value) => Write(value.ToString());
 
     public override void Write(char[] buffer, int index, int count) => Write(new string(buffer, index, count));
 
-    public override void Write(string? value) => output.Write(TerminalText.Lines(Redacted(value)));
+    public override void Write(string? value) => output().Write(TerminalText.Lines(Redacted(value)));
 
-    public override void WriteLine(string? value) => output.WriteLine(TerminalText.Line(Redacted(value)));
+    public override void WriteLine(string? value) => output().WriteLine(TerminalText.Line(Redacted(value)));
 
     public override void WriteLine(StringBuilder? value) => WriteLine(value?.ToString());
 
-    public override void Flush() => output.Flush();
+    public override void Flush() => output().Flush();
 
     protected override void Dispose(bool disposing)
     {
         if (disposing)
-            output.Dispose();
+            output().Dispose();
         base.Dispose(disposing);
     }
 

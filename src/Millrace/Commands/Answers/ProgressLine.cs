@@ -16,7 +16,7 @@ internal sealed class ProgressLine(TextWriter? terminal) : IDisposable
     private bool _isOver;
 
     public ProgressLine()
-        : this(Console.IsErrorRedirected ? null : Terminal.RawError)
+        : this(Terminal.IsErrorRedirected ? null : Terminal.RawError)
     {
     }
 

@@ -50,7 +50,7 @@ internal static class CdcVerifyCommand
     private static async Task<int> RunAsync(ConnectorConfig config, AnswerForm form, string[] tables, int chunk,
         ParseResult result, CancellationToken cancelled)
     {
-        ClusterRegistry.Use(() => config.ClientSettings(config.BootstrapServers!));
+        using var registry = ClusterRegistry.Use(() => config.ClientSettings(config.BootstrapServers!));
         var isTable = form == AnswerForm.Table;
         var verified = new List<(VerifiedTable Table, List<string> Keys)>();
         var differing = new List<string>();

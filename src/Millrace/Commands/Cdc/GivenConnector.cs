@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Millrace.Admin.Connectors;
 using Millrace.Broker.Io.Disk;
 using Millrace.Client;
+using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Commands.Server;
 using Millrace.Configuration;
@@ -30,7 +31,7 @@ internal static class GivenConnector
     public static async Task<GivenProperties> PropertiesAsync(
         ParseResult result, string given, CancellationToken cancelled)
     {
-        IEnumerable<GivenValue> server = EnvironmentSettings.Read(Environment.GetEnvironmentVariables());
+        IEnumerable<GivenValue> server = EnvironmentSettings.Read(Terminal.Variables);
         if (result.GetValue(ServerFile) is { } path)
         {
             var report = new SettingsReport();

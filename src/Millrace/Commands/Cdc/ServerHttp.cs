@@ -6,6 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Admin;
 using Millrace.Client;
+using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 
@@ -154,7 +155,7 @@ internal static class ServerHttp
     }
 
     private static string? Variable(string name) =>
-        Environment.GetEnvironmentVariable(name)?.Trim() is { Length: > 0 } value ? value : null;
+        Terminal.Variable(name)?.Trim() is { Length: > 0 } value ? value : null;
 
     private static string? Message(string body)
     {

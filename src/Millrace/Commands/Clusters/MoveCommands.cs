@@ -164,7 +164,7 @@ internal static class MoveCommands
         {
             var text = $"{total - copying} of {total} partitions moved";
             line.Show(text);
-            if (!Console.IsErrorRedirected || copying == 0
+            if (!Terminal.IsErrorRedirected || copying == 0
                 || TimeProvider.System.GetElapsedTime(reported) < ReportInterval)
                 return;
             reported = TimeProvider.System.GetTimestamp();

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Millrace.Broker.Io.Disk;
+using Millrace.Commands.Answers;
 using Millrace.Configuration;
 using Millrace.Core.Log;
 
@@ -23,8 +24,8 @@ internal static class LogKeys
         try
         {
             var keys = file is not null ? MasterKeySource.Read(file, "") : MasterKeySource.Read(
-                Environment.GetEnvironmentVariable(Variable + "_FILE") ?? "",
-                Environment.GetEnvironmentVariable(Variable) ?? "");
+                Terminal.Variable(Variable + "_FILE") ?? "",
+                Terminal.Variable(Variable) ?? "");
             return keys is null ? null : BatchCipher.ForReading(disk, keys);
         }
         catch (Exception wrong) when (wrong is DataDirectoryException or MissingKeyException)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using Millrace.Admin;
+using Millrace.Commands.Answers;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
 
@@ -103,7 +104,7 @@ internal static class ClusterOptions
             : result.GetValue(Profile) is { } profile ? OfProfile(profile) : null;
         var properties = given ?? FromEnvironment();
         var single = KeyValue.ParseAll("--property", result.GetValue(Properties));
-        ClientLogin.Merge(properties, single, Environment.GetEnvironmentVariables());
+        ClientLogin.Merge(properties, single, Terminal.Variables);
         if (Find(Registry, SchemaRegistry, "MILLRACE_SCHEMA_REGISTRY_URL") is { } registry)
             properties[Registry] = registry;
         properties[Servers] = Find(Servers, Bootstrap, "MILLRACE_BOOTSTRAP") ?? Local;
@@ -135,5 +136,5 @@ internal static class ClusterOptions
         : Directory.GetFiles(Folder, "*.properties").Select(path => Path.GetFileNameWithoutExtension(path)).Order();
 
     private static string? Variable(string name) =>
-        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+        Terminal.Variable(name) is { Length: > 0 } value ? value : null;
 }

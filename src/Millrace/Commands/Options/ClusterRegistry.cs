@@ -10,18 +10,26 @@ namespace Millrace.Commands.Options;
 /// The default registry of commands that only look schemas up: the topic _schemas of their cluster. An HTTP port
 /// would have to be guessed, and another server's registry gives the same ids to other schemas.
 /// </summary>
-internal static class ClusterRegistry
+internal sealed class ClusterRegistry(Func<ClientSettings> client) : IDisposable
 {
-    private static readonly Lock Gate = new();
-    private static IDisposable? _store;
+    private static readonly AsyncLocal<ClusterRegistry?> Current = new();
 
-    /// <summary>Nothing is loaded or read until a schema is needed.</summary>
-    public static void Use(Func<ClientSettings> client) => SchemaRegistries.Own = _ => Open(client);
+    private readonly Lock _gate = new();
+    private IDisposable? _store;
 
-    /// <summary>All lookups of the process share one copy of the topic.</summary>
-    private static LocalRegistry Open(Func<ClientSettings> client)
+    /// <summary>Applies to the calling command. Nothing is loaded or read until a schema is needed.</summary>
+    public static ClusterRegistry Use(Func<ClientSettings> client)
     {
-        lock (Gate)
+        SchemaRegistries.Own = _ => Current.Value?.Open();
+        return Current.Value = new ClusterRegistry(client);
+    }
+
+    public void Dispose() => _store?.Dispose();
+
+    /// <summary>All lookups of the command share one copy of the topic.</summary>
+    private LocalRegistry Open()
+    {
+        lock (_gate)
             _store ??= new SchemaStore(client(), new RegistryOptions(_ => { }));
         return new LocalRegistry(new RegistrySession((SchemaStore)_store, RegistryAccess.All));
     }

@@ -142,7 +142,7 @@ internal static class ConsumeCommand
         var present = await topics.FindAsync(run.Cluster.Topics, run.Cancelled);
         if (topics.Missing(present) is not { } missing)
             return present;
-        if (!run.Get(Wait) && (!isFollowing || run.Get(Max) is not null || Console.IsOutputRedirected))
+        if (!run.Get(Wait) && (!isFollowing || run.Get(Max) is not null || Terminal.IsOutputRedirected))
             throw new ClusterException(missing.Code, $"{missing.Message}. --wait waits until it is created.");
         await Console.Error.WriteLineAsync($"{missing.Message}. Waiting until it is created; Ctrl-C ends.");
         while (!isFollowing && topics.Missing(present) is not null) // a reader that follows looks for topics itself
@@ -199,7 +199,7 @@ internal static class ConsumeCommand
     private static (Action<Stream, ReadRecord, string> Print, Func<ReadRecord, string?> SchemaNote) Printer(
         ClusterRun run, TopicSelection topics)
     {
-        var (form, isDecoded, isTerminal) = (run.Get(Output), run.Get(Decode), !Console.IsOutputRedirected);
+        var (form, isDecoded, isTerminal) = (run.Get(Output), run.Get(Decode), !Terminal.IsOutputRedirected);
         if (run.Get(Format) is not { } template)
         {
             var lines = new RecordLines(form, isDecoded, isTerminal, topics.IsSeveral && (isTerminal || isDecoded));

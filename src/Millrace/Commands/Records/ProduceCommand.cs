@@ -110,8 +110,8 @@ internal static class ProduceCommand
             .SetErrorHandler((_, error) => fatal ??= error.IsFatal ? error : null).Build();
         var target = new TopicPartition(run.Get(Topic), run.Get(Partition) ?? Confluent.Kafka.Partition.Any);
         using var progress = new ProgressLine();
-        await using var input = Console.OpenStandardInput();
-        if (!Console.IsInputRedirected)
+        await using var input = Terminal.OpenInput();
+        if (!Terminal.IsInputRedirected)
             await Console.Error.WriteLineAsync("Each line becomes a record; Ctrl-D ends.");
         try
         {
@@ -156,7 +156,7 @@ internal static class ProduceCommand
 
         void ShowProgress()
         {
-            if (Console.IsInputRedirected && progress.IsDue)
+            if (Terminal.IsInputRedirected && progress.IsDue)
                 progress.Show(string.Create(CultureInfo.InvariantCulture, $"{count:N0} records{ShareRead()}"));
         }
     }

@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Millrace.Commands.Answers;
 
 namespace Millrace.Commands.Records;
 
@@ -13,7 +14,9 @@ internal static class StandardOutput
     /// </summary>
     public static Stream Open()
     {
+        if (Terminal.Invocation is { } invocation)
+            return new BufferedStream(invocation.Output, BufferSize);
         var direct = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
-        return new BufferedStream(direct.CanSeek ? Console.OpenStandardOutput() : direct, BufferSize);
+        return new BufferedStream(direct.CanSeek ? Terminal.OpenOutput() : direct, BufferSize);
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
 using Millrace.Core.Configs;
@@ -62,9 +63,9 @@ internal sealed class ServerOptions
     public ServerSettings Read(ParseResult result)
     {
         var report = new SettingsReport();
-        report.Problems.AddRange(EnvironmentSettings.Refused(Environment.GetEnvironmentVariables()));
+        report.Problems.AddRange(EnvironmentSettings.Refused(Terminal.Variables));
         var settings = ServerSettings.Of(Given(result, report), result.GetValue(_connectors) ?? [], report);
-        report.Warnings.AddRange(EnvironmentSettings.Unknown(Environment.GetEnvironmentVariables()));
+        report.Warnings.AddRange(EnvironmentSettings.Unknown(Terminal.Variables));
         return settings;
     }
 
@@ -76,7 +77,7 @@ internal sealed class ServerOptions
             given.AddRange(RegistryFile.Read(registry, report));
         if (result.GetValue(_config) is { } path)
             given.AddRange(SettingsFile.OfServer(path, report));
-        given.AddRange(EnvironmentSettings.Read(Environment.GetEnvironmentVariables()));
+        given.AddRange(EnvironmentSettings.Read(Terminal.Variables));
         foreach (var (key, value) in KeyValue.ParseAll("--set", result.GetValue(_set)))
             given.Add(new GivenValue(key, value, "--set"));
         foreach (var (key, option) in _named)

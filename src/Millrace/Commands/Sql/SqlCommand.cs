@@ -38,7 +38,7 @@ internal static class SqlCommand
             var form = arguments.GetValue(output);
             if (text is not null && path is not null)
                 throw new UsageException("Give statements or --file, not both.");
-            text ??= path is not (null or "-") || Console.IsInputRedirected ? await ReadAsync(path) : null;
+            text ??= path is not (null or "-") || Terminal.IsInputRedirected ? await ReadAsync(path) : null;
             return await RunAsync(arguments,
                 sql => text is null ? PromptAsync(sql, form) : ExecuteAsync(sql, text, form, path));
         }));
@@ -72,7 +72,7 @@ internal static class SqlCommand
     {
         try
         {
-            using var reader = new StreamReader(path is null or "-" ? Console.OpenStandardInput() : File.OpenRead(path),
+            using var reader = new StreamReader(path is null or "-" ? Terminal.OpenInput() : File.OpenRead(path),
                 new UTF8Encoding(false, throwOnInvalidBytes: true));
             var text = new char[Limits.TextLength + 1]; // The parser refuses a text that fills it.
             return new string(text, 0, await reader.ReadBlockAsync(text));

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text;
+using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
@@ -91,7 +92,7 @@ internal sealed class SqlServerConnection(NpgsqlDataSource source, NpgsqlConnect
     private static NpgsqlDataSource SourceOf(ParseResult arguments)
     {
         var properties = ClusterOptions.Read(arguments);
-        var address = arguments.GetValue(Server) ?? Environment.GetEnvironmentVariable("MILLRACE_SQL_ADDRESS")
+        var address = arguments.GetValue(Server) ?? Terminal.Variable("MILLRACE_SQL_ADDRESS")
             ?? properties.GetValueOrDefault("sql.address", Local);
         if (HostPort.Parse(address) is not (var host, > 0 and var port))
             throw new UsageException($"--sql {address}: give it as HOST:PORT, such as {Local}.");

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
@@ -69,7 +70,7 @@ internal sealed class SchemaFile
 
     private static string StandardInput()
     {
-        using var input = Console.OpenStandardInput();
+        using var input = Terminal.OpenInput();
         var bytes = new byte[PropertiesFile.MaxBytes + 1];
         var count = input.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return count < bytes.Length ? SettingsText.Decode(bytes.AsSpan(0, count))

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Connect.Rest;
@@ -49,7 +50,7 @@ public sealed class ConnectorCommandTests(Servers servers) : IAsyncLifetime
         Assert.Equal(2, TopicReader.Read(_server.Bootstrap, [$"{Database}.public.a"]).Count);
 
         var line = $"millrace connector pause --http {_server.Http} sh";
-        Assert.Equal("shop\n", await ChildProcess.Run("", MillraceServer.Program, [$"[suggest:{line.Length}]", line]));
+        Assert.Equal("shop\n", await InProcess.Run("", [$"[suggest:{line.Length}]", line]));
         Assert.Equal("deleted shop\nabsent nope\n", await RunAsync(0, "delete shop nope --if-exists --purge"));
         Assert.Equal(0, await servers.Postgres.ScalarAsync<long>(
             Database, $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Database}'"));
@@ -100,7 +101,7 @@ public sealed class ConnectorCommandTests(Servers servers) : IAsyncLifetime
     /// <summary>Returns the standard output, followed by the standard error.</summary>
     private async Task<string> RunAsync(int code, string command)
     {
-        await using var process = MillraceServer.Run(["connector", .. command.Split(' '), "--http", _server.Http]);
+        await using var process = InProcess.Start(["connector", .. command.Split(' '), "--http", _server.Http]);
         using var deadline = ChildProcess.Deadline();
         var output = await process.Output.ReadToEndAsync(deadline.Token);
         var actual = await process.Exit(deadline.Token);

@@ -1,5 +1,6 @@
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Connect.Rest;
@@ -49,7 +50,7 @@ public sealed class RestExtensionTests
         await SendAsync(client, 204, "PUT /connectors/short/stop");
         Assert.Equal("STOPPED", $"{(await SendAsync(client, 200, "GET /connectors/short/tasks/0/status"))["state"]}");
 
-        await using var status = MillraceServer.Run("cdc", "status", "full", "--http", client.BaseAddress!.Authority);
+        await using var status = InProcess.Start("cdc", "status", "full", "--http", client.BaseAddress!.Authority);
         Assert.Equal("full: FAILED", await status.Output.ReadLineAsync(TestContext.Current.CancellationToken));
         Assert.Equal(1, await status.Exit(TestContext.Current.CancellationToken));
     }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Integration.Commands;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Connect.Source;
@@ -120,7 +121,7 @@ public sealed class PreflightTests(Servers servers)
 
         async Task RefusedAsync(string said, string command, string table, int code = 5)
         {
-            await using var program = MillraceServer.Run(
+            await using var program = InProcess.Start(
                 "cdc", command, "preflight_command", $"public.{table}", "--http", server.Http);
             Assert.Equal(code, await program.Exit(TestContext.Current.CancellationToken));
             Assert.Contains(said, program.Errors, StringComparison.Ordinal);
@@ -152,7 +153,7 @@ public sealed class PreflightTests(Servers servers)
     /// <summary>Runs <c>millrace cdc</c>; returns its answer if that is JSON.</summary>
     private static async Task<JsonElement> RunAsync(int code, params string[] arguments)
     {
-        await using var program = MillraceServer.Run(["cdc", .. arguments]);
+        await using var program = InProcess.Start(["cdc", .. arguments]);
         var output = await program.Output.ReadToEndAsync(TestContext.Current.CancellationToken);
         Assert.Equal(code, await program.Exit(TestContext.Current.CancellationToken));
         return output.Length > 0 && output[0] is '{' or '[' ? JsonDocument.Parse(output).RootElement : default;

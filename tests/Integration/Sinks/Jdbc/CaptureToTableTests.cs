@@ -1,4 +1,5 @@
 using System.Net.Http.Json;
+using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Shared;
 
@@ -75,7 +76,7 @@ public sealed class CaptureToTableTests(Servers servers)
         await postgres.SqlAsync(name, "ALTER TABLE t ADD added int DEFAULT 7; UPDATE t SET added = 8 WHERE id = 2");
         await SameAsync(", added");
         foreach (var sink in (string[])["existing", "created"])
-            await ChildProcess.Run("", MillraceServer.Program, "connector", "verify", sink, "--http", server.Http);
+            await InProcess.Run("", "connector", "verify", sink, "--http", server.Http);
 
         await postgres.SqlAsync(name, "TRUNCATE t; INSERT INTO t (id) VALUES (1)");
         await SameAsync(", added");
