@@ -104,7 +104,7 @@ internal sealed class Capture : IDisposable
     private async Task<long> UntilAsync(long end)
     {
         var reached = 0L;
-        await Poll.Until(() => Task.FromResult((reached = End()) >= end),
+        await Poll.Often(() => Task.FromResult((reached = End()) >= end),
             () => $"{_topic} ends at {reached}, not {end}: {_process().Errors}", WaitTimeout);
         return reached;
     }

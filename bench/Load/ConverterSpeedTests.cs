@@ -30,7 +30,7 @@ public sealed class ConverterSpeedTests
             await MillraceServer.Start([.. files.SelectMany(file => new[] { "--connector", file })]);
         using var http = SecuredHttp.Client($"http://{server.Http}");
         using var process = Process.GetProcessById(server.Process.Id);
-        await Poll.Until(() => server.Errors.Split("streaming from").Length > Formats.Length, () => server.Errors);
+        await Poll.Often(() => server.Errors.Split("streaming from").Length > Formats.Length, () => server.Errors);
 
         // The first round warms the server up. The others count with their median.
         var runs = new List<(string Name, double Rate, double Cpu)>();
@@ -38,7 +38,7 @@ public sealed class ConverterSpeedTests
         {
             foreach (var (name, _, _) in Formats)
                 await http.Send($"PUT /connectors/{name}/stop");
-            await Poll.Until(async () => await table.Postgres.ScalarAsync<long>(
+            await Poll.Often(async () => await table.Postgres.ScalarAsync<long>(
                 "postgres", "SELECT count(*) FROM pg_replication_slots WHERE active") == 0, () => server.Errors);
             await table.FillAsync(round * SpeedTable.Apart, Rows, 1000);
             var end = await table.Postgres.EndAsync();

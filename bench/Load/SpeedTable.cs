@@ -99,7 +99,7 @@ internal sealed class SpeedTable : IAsyncDisposable
     {
         using var cluster = new Cluster(Cluster.Endpoint(HostPort.ParseList(bootstrap)![0]));
         var end = 0L;
-        await Poll.Until(
+        await Poll.Often(
             () => Record.Exception(() => end = cluster.EndOffsets(cluster.FindTopic(topic))[0]) is null && end > 0,
             () => $"{topic} has no record");
         await RunAsync("TRUNCATE r"); // Connectors skip this by default.

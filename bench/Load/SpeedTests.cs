@@ -69,7 +69,7 @@ public sealed class SpeedTests
         await using var server = await MillraceServer.Start("--connector", file);
         var cpu = Cpu(server);
         clock.Restart();
-        await Poll.Until(
+        await Poll.Often(
             () => Task.FromResult(server.Errors.Contains($": {rows} rows", StringComparison.Ordinal)),
             () => server.Errors, TimeSpan.FromMinutes(3));
         var ours = clock.Elapsed;
@@ -97,7 +97,7 @@ public sealed class SpeedTests
     }
 
     /// <summary>A slot begins beyond what the snapshot has yet to read: that must be over first.</summary>
-    private static Task Streaming(MillraceServer server) => Poll.Until(
+    private static Task Streaming(MillraceServer server) => Poll.Often(
         () => server.Errors.Contains("streaming from", StringComparison.Ordinal), () => server.Errors);
 
     private static double Cpu(MillraceServer server)

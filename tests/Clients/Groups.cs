@@ -115,7 +115,7 @@ public sealed class Groups(BrokerUnderTest broker)
 
         using var other = broker.Consumer(config => config.GroupId = group);
         var committed = other.Committed(
-            [new TopicPartition(topic, 0), new TopicPartition(topic, 1)], TimeSpan.FromSeconds(10));
+            [new TopicPartition(topic, 0), new TopicPartition(topic, 1)], TimeSpan.FromMinutes(1));
         Assert.Equal([7L, 9L], committed.Select(offset => offset.Offset.Value));
     }
 

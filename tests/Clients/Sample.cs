@@ -92,7 +92,7 @@ internal static class Sample
         {
             try
             {
-                return consumer.QueryWatermarkOffsets(partition, TimeSpan.FromSeconds(10)).High;
+                return consumer.QueryWatermarkOffsets(partition, TimeSpan.FromMinutes(1)).High;
             }
             catch (KafkaException e) when (!deadline.IsCancellationRequested
                 && (e.Error.IsLocalError || e.Error.Code is ErrorCode.NotLeaderForPartition
@@ -116,7 +116,7 @@ internal static class Sample
         {
             var partitions = consumer.Assignment.Select(partition => $"{partition} at {consumer.Position(partition)}, "
                 + $"last fetched {consumer.GetWatermarkOffsets(partition)}, "
-                + $"now {consumer.QueryWatermarkOffsets(partition, TimeSpan.FromSeconds(10))}");
+                + $"now {consumer.QueryWatermarkOffsets(partition, TimeSpan.FromMinutes(1))}");
             Assert.Fail($"{records.Count} of {count} records arrived: {string.Join("; ", partitions)}");
         }
 

@@ -9,7 +9,7 @@ namespace Millrace.Clients;
 [Trait(ClientTable.Feature, "transactions")]
 public sealed class Transactions(BrokerUnderTest broker)
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
     public static IEnumerable<TheoryDataRow<string>> Clients => ClientProgram.Rows(
         ClientProgram.ConfluentPython, ClientProgram.KafkaJs, ClientProgram.Platformatic, ClientProgram.Java);

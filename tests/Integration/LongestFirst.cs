@@ -14,7 +14,7 @@ internal sealed class LongestFirst : ITestCollectionOrderer
     [
         ".ShareGroupTests", ".BenchTests",
         ".ChaosTests", ".PageTests", ".GoldenTests", "Clusters", ".Cluster.", ".SnapshotTests", ".ProgramTests",
-        ".DamageTests", ".MongoContract", "SourceContract",
+        ".DamageTests", "Contract", "SharedMongo", "BinlogServers", ".IcebergTests", ".SampleTests",
     ];
 
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)

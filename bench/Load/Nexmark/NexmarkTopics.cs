@@ -103,7 +103,7 @@ internal sealed class NexmarkTopics(string bootstrap) : IDisposable
     {
         TopicPartition[] partitions = [new(topic, 0)];
         var (end, stable) = (await OffsetAsync(OffsetSpec.Latest), 0L);
-        await Poll.Until(async () => (stable = await OffsetAsync(OffsetSpec.LastStable)) >= end,
+        await Poll.Often(async () => (stable = await OffsetAsync(OffsetSpec.LastStable)) >= end,
             () => $"topic {topic} has an open transaction");
         return stable;
 

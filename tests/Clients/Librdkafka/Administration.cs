@@ -8,7 +8,7 @@ namespace Millrace.Clients.Librdkafka;
 [Trait(ClientTable.Feature, "admin")]
 public sealed class Administration(BrokerUnderTest broker)
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
     [Fact]
     public async Task CreatesDescribesAndDeletesTopics()

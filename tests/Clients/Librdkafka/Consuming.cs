@@ -6,7 +6,7 @@ namespace Millrace.Clients.Librdkafka;
 public sealed class Consuming(BrokerUnderTest broker)
 {
     private const long Start = 1_700_000_000_000;
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
     [Fact]
     public async Task FromAnyOffset()

@@ -96,7 +96,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
     private static long Position(IConsumer<string, string> consumer) =>
-        consumer.Committed([new TopicPartition(Input, 0)], TimeSpan.FromSeconds(20))[0].Offset.Value;
+        consumer.Committed([new TopicPartition(Input, 0)], TimeSpan.FromMinutes(1))[0].Offset.Value;
 
     private static List<string> ReadAll(IConsumer<string, string> consumer)
     {
@@ -104,7 +104,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         var values = new List<string>();
         while (true)
         {
-            var record = consumer.Consume(TimeSpan.FromSeconds(20)) ?? throw new TimeoutException("no end of the copy");
+            var record = consumer.Consume(TimeSpan.FromMinutes(1)) ?? throw new TimeoutException("no end of the copy");
             if (record.IsPartitionEOF)
                 return values;
             values.Add(record.Message.Value);

@@ -63,13 +63,13 @@ public sealed class GroupScaleTests(ITestOutputHelper output)
         {
             for (var member = 0; member < Members; member++)
                 members.Add(new AssignedMember(server.Bootstrap, Topic, protocol, strategy));
-            await Poll.Until(() => IsSettled(members), () => $"never settled: {string.Join(' ', members)}");
+            await Poll.Often(() => IsSettled(members), () => $"never settled: {string.Join(' ', members)}");
 
             var leaver = members[^1];
             members.Remove(leaver);
             var left = Stopwatch.StartNew();
             await leaver.DisposeAsync();
-            await Poll.Until(() => IsSettled(members), () => $"not settled: {string.Join(' ', members)}");
+            await Poll.Often(() => IsSettled(members), () => $"not settled: {string.Join(' ', members)}");
             output.WriteLine($"{protocol} {strategy}: {Members} members, {Members * PartitionsEach} partitions, "
                 + $"settled {left.Elapsed.TotalSeconds:F2} s after one began to leave");
         }

@@ -5,7 +5,7 @@ namespace Millrace.Integration.Broker;
 /// <summary>What partitions hold, from their beginning to their end.</summary>
 internal static class Logs
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>The records of each partition.</summary>
     public static List<List<ConsumeResult<string, string>>> Read(

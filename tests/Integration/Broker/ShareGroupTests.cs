@@ -45,10 +45,10 @@ public sealed class ShareGroupTests
         await using var two = new ShareMember(server.Bootstrap, Group, Topic, "implicit");
         const int Records = 400;
         var written = 0;
-        await Poll.Until(
-            () =>
+        await Poll.Often(
+            async () =>
             {
-                Produce(server, 2, ["accept", "accept", "accept", "accept"]).Wait();
+                await Produce(server, 2, ["accept", "accept", "accept", "accept"]);
                 written += 4;
                 return written >= Records && Count(one, "record") > 0 && Count(two, "record") > 0;
             },
@@ -74,10 +74,10 @@ public sealed class ShareGroupTests
         for (var kill = 0; kill < Kills; kill++)
         {
             var enough = Accepted(one, two).Count + 200;
-            await Poll.Until(
-                () =>
+            await Poll.Often(
+                async () =>
                 {
-                    Produce(server, 2, [.. Enumerable.Repeat("accept", 50)]).Wait();
+                    await Produce(server, 2, [.. Enumerable.Repeat("accept", 50)]);
                     written += 50;
                     return Accepted(one, two).Count >= enough;
                 },

@@ -46,7 +46,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         Call<MetadataResponse>(node, ApiKey.Metadata, 8, new MetadataRequest { Topics = null });
 
     /// <summary>Waits for a condition; fails at once if a node exits by itself.</summary>
-    public Task Until(Func<bool> condition, Func<string> state) => Poll.Until(
+    public Task Until(Func<bool> condition, Func<string> state) => Poll.Often(
         () => Machines.Find(machine => machine.HasDied) is { } dead
             ? throw new InvalidOperationException($"Node {dead.Id} has exited by itself.")
             : condition(),
@@ -57,7 +57,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     {
         var problem = default(string);
         using var timer = new PeriodicTimer(MetadataInterval);
-        await Poll.Until(
+        await Poll.Often(
             async () => (problem = await Unsettled()) is null || !await timer.WaitForNextTickAsync(),
             () => $"The cluster does not settle: {problem}");
     }

@@ -40,7 +40,7 @@ internal sealed class FullDisks(ChaosCluster cluster, Workload workload)
             TopicData = [new() { Name = topic, PartitionData = [new() { Records = new(batch.BuildMemory()) }] }],
         };
         var (node, records) = (1, 0L);
-        await Poll.Until(
+        await Poll.Often(
             async () =>
             {
                 var response = await cluster.Call<ProduceResponse>(node, ApiKey.Produce, 8, request);

@@ -69,7 +69,7 @@ internal sealed class LateReplica(ChaosCluster cluster)
         producer.ProduceAsync(_topic.Name, new() { Key = key, Value = value! }, TestContext.Current.CancellationToken);
 
     /// <summary>Only new records roll a segment and make the cleaner run again.</summary>
-    private Task WriteUntil(IProducer<string, string> producer, Func<bool> condition) => Poll.Until(
+    private Task WriteUntil(IProducer<string, string> producer, Func<bool> condition) => Poll.Often(
         async () =>
         {
             await Write(producer, "filler", "value");

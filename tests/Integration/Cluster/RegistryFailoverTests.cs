@@ -7,7 +7,7 @@ namespace Millrace.Integration.Cluster;
 public sealed class RegistryFailoverTests
 {
     /// <summary>Three rounds kill each node once, and so the topic's leader and the transaction coordinator.</summary>
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task NoIdIsLostOrGivenTwiceWhileEveryNodeRegistersAndNodesAreKilled()
     {
         await using var cluster = await MillraceCluster.Start("transaction.state.log.num.partitions=1");

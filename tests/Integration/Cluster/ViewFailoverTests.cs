@@ -12,7 +12,7 @@ public sealed class ViewFailoverTests
 {
     private int _sent;
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task AViewLeavesAKilledNode()
     {
         await using var cluster = await MillraceCluster.Start("transaction.state.log.num.partitions=3");

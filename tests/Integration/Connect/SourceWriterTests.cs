@@ -67,7 +67,7 @@ public sealed class SourceWriterTests(Servers servers)
         using var sink = NewSink(properties, _ => { });
         var failed = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
         await sink.OpenAsync(e => failed.TrySetResult(e), Cancellation);
-        await Poll.Until(
+        await Poll.Often(
             async () =>
             {
                 await sink.Writer.WriteAsync(new SourceRecord("too_long", default, new byte[100_000]), Cancellation);

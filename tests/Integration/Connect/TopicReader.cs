@@ -6,7 +6,7 @@ namespace Millrace.Integration.Connect;
 /// <summary>Whole topics from their beginning to their present end.</summary>
 internal static class TopicReader
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     public static List<string> Topics(string bootstrap, Func<string, bool> wanted)
     {

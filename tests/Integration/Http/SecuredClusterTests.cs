@@ -9,7 +9,7 @@ namespace Millrace.Integration.Http;
 
 public sealed class SecuredClusterTests(Servers servers)
 {
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task AConnectorKeepsItsPrincipalOnEveryNode()
     {
         servers.Require();

@@ -37,7 +37,7 @@ public sealed class ThreeNodeTests(Servers servers) : IAsyncDisposable
         properties["key.converter.schemas.enable"] = properties["value.converter.schemas.enable"] = "false";
         properties["max.queue.size.in.bytes"] = "8000000";
         await using var connector = new ConnectorUnderTest(properties, bootstrap);
-        await Poll.Until(async () => (await cluster.Topics.ListAsync(Cancellation)).Any(t => t.Name == Topic),
+        await Poll.Often(async () => (await cluster.Topics.ListAsync(Cancellation)).Any(t => t.Name == Topic),
             () => string.Join('\n', connector.Log));
         foreach (var node in _nodes.Keys.ToList())
         {
@@ -89,7 +89,7 @@ public sealed class ThreeNodeTests(Servers servers) : IAsyncDisposable
     private static async Task<int> LeaderAsync(KafkaCluster cluster, string topic) =>
         (await cluster.Topics.DescribeAsync(topic, Cancellation)).Partitions[0].Leader;
 
-    private static Task InSyncAsync(KafkaCluster cluster) => Poll.Until(
+    private static Task InSyncAsync(KafkaCluster cluster) => Poll.Often(
         async () => (await cluster.Topics.ListAsync(Cancellation)).SelectMany(topic => topic.Partitions)
             .All(partition => partition.InSync.Count == 3),
         () => "a replica is not in sync");
@@ -119,7 +119,7 @@ public sealed class ThreeNodeTests(Servers servers) : IAsyncDisposable
         await fail(_nodes[node]);
         var clock = Stopwatch.StartNew();
         await InsertAsync();
-        await Poll.Until(async () => (await survivor.DescribeAsync(Cancellation)).Brokers.All(b => b.Id != node),
+        await Poll.Often(async () => (await survivor.DescribeAsync(Cancellation)).Brokers.All(b => b.Id != node),
             () => $"the cluster still lists node {node}");
         var recovered = clock.Elapsed;
         await connector.CaughtUpAsync(servers.Postgres, Name);

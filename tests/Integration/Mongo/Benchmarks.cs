@@ -37,7 +37,7 @@ public sealed class Benchmarks
         await using (var server = await MillraceServer.Start("--connector", files.Write("ours.properties", properties)))
         {
             ours = await MeasureAsync("Millrace", mongo, server.Bootstrap, server.Process.Id);
-            await Poll.Until(() => TopicReader.Count(server.Bootstrap, Topic) == Rows, () => "the count is wrong");
+            await Poll.Often(() => TopicReader.Count(server.Bootstrap, Topic) == Rows, () => "the count is wrong");
         }
 
         await using var kafka = await PeerKafka.StartAsync();
@@ -133,7 +133,7 @@ public sealed class Benchmarks
             TopicMetadataRefreshIntervalMs = 100,
         }).Build();
         var end = 0L;
-        await Poll.Until(() =>
+        await Poll.Often(() =>
         {
             try
             {

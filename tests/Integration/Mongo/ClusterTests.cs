@@ -56,7 +56,7 @@ public sealed class ClusterTests(SharedMongo mongo)
         await capture.VerifiedAsync();
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task FollowsAFailover()
     {
         await using var first = await StoreTarget.StartAsync(new MongoTarget());

@@ -127,7 +127,7 @@ public sealed class Benchmarks
         Report($"{title}: {figures.RowsPerSecond:N0} rows/s, {figures.CpuPerMillion:F2} CPU-s per million, "
             + $"{figures.Megabytes:F0} MB");
         var count = 0;
-        await Poll.Until(() => (count = TopicReader.Count(bootstrap, Topic)) > Rows, () => $"{count} rows arrived");
+        await Poll.Often(() => (count = TopicReader.Count(bootstrap, Topic)) > Rows, () => $"{count} rows arrived");
         Assert.Equal(Rows + 1, count);
         return figures;
 
@@ -138,7 +138,7 @@ public sealed class Benchmarks
     /// <summary>Waits until the connector streams, and has published one row.</summary>
     private static async Task StreamingAsync(PrivateMySql mysql, IConsumer<Ignore, Ignore> consumer)
     {
-        await Poll.Until(async () => (await mysql.ScriptAsync("SHOW PROCESSLIST")).Contains("has sent all binlog"),
+        await Poll.Often(async () => (await mysql.ScriptAsync("SHOW PROCESSLIST")).Contains("has sent all binlog"),
             () => "no replica has connected", WaitTimeout);
         await mysql.ScriptAsync("INSERT INTO r (id) VALUES (-1)");
         await UntilAsync(consumer, 1);
@@ -151,7 +151,7 @@ public sealed class Benchmarks
     private static async Task<long> UntilAsync(IConsumer<Ignore, Ignore> consumer, long offset)
     {
         var end = 0L;
-        await Poll.Until(() =>
+        await Poll.Often(() =>
         {
             try
             {

@@ -145,7 +145,7 @@ internal sealed class SinkScene : IAsyncDisposable
         var ends = Ends().ToDictionary(end => end.TopicPartition, end => end.Offset);
         List<TopicPartitionOffsetError> behind = [];
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(intervalMs));
-        await Poll.Until(async () =>
+        await Poll.Often(async () =>
         {
             await pace.WaitForNextTickAsync(Cancellation);
             var groups = await _admin.ListConsumerGroupOffsetsAsync([new(Group, [.. ends.Keys])]);

@@ -7,6 +7,9 @@ namespace Millrace.Integration.Sinks.Objects;
 /// <summary>The contract of the Iceberg sink, with tables that pyiceberg reads.</summary>
 public sealed class IcebergContracts(Servers servers)
 {
+    [Fact]
+    public Task UpsertInShort() => new Contract(servers, Delivery.Keyed).KeepsTheShortContract();
+
     [Fact(Explicit = true)]
     public Task Append() => new Contract(servers, Delivery.AppendOnly).KeepsTheContract();
 

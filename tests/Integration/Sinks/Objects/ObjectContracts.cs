@@ -12,6 +12,12 @@ public sealed class ObjectContracts(Servers servers)
     public Task Files() => RunAsync("file", ("format.class", "ParquetFormat"),
         ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "name"));
 
+    [Theory]
+    [InlineData("s3", "JsonFormat")]
+    [InlineData("azure", "AvroFormat")]
+    public Task InShort(string kind, string format) =>
+        new Contract(servers, kind, [("format.class", format)]).KeepsTheShortContract();
+
     [Fact(Explicit = true)]
     public Task S3() => RunAsync("s3", ("s3.compression.type", "gzip"),
         ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "name"));

@@ -43,13 +43,13 @@ public sealed class CommitToRedisBenchmark(Servers servers)
             ["key.converter.schemas.enable"] = source.GetValueOrDefault("key.converter.schemas.enable", "true"),
             ["value.converter.schemas.enable"] = source.GetValueOrDefault("value.converter.schemas.enable", "true"),
         });
-        await Poll.Until(() => seen.ContainsKey("t:-1"), () => server.Errors);
+        await Poll.Often(() => seen.ContainsKey("t:-1"), () => server.Errors);
 
         var clock = Stopwatch.StartNew();
         await Task.WhenAll(Enumerable.Range(0, Writers).Select(
             writer => WriteAsync(postgres.ConnectionString(name), writer, clock, sent)));
         var rate = count / clock.Elapsed.TotalSeconds;
-        await Poll.Until(() => Enumerable.Range(0, count).All(id => seen.ContainsKey($"t:{id}")), () => server.Errors);
+        await Poll.Often(() => Enumerable.Range(0, count).All(id => seen.ContainsKey($"t:{id}")), () => server.Errors);
         var ms = Enumerable.Range(0, count).Skip(count / 3)
             .Select(id => Stopwatch.GetElapsedTime(sent[id], seen[$"t:{id}"]).TotalMilliseconds).Order().ToList();
         var figures = $"commit to Redis at {rate:F0} transactions/s: p50 {ms[ms.Count / 2]:F1} ms, "

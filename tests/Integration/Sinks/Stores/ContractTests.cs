@@ -21,10 +21,13 @@ public sealed class LongStoreContracts(Servers servers)
     [Fact(Explicit = true)]
     public Task RedisCluster() => new Contract(servers, new RedisTarget(isCluster: true)).KeepsTheContract();
 
+    [Fact]
+    public Task OpenSearchInShort() => new Contract(servers, new SearchTarget()).KeepsTheShortContract();
+
     [Fact(Explicit = true)]
     public Task OpenSearch() => new Contract(servers, new SearchTarget()).KeepsTheContract();
 
-#pragma warning disable xUnit1000 // It is private so that only the explicit tests run it.
+#pragma warning disable xUnit1000 // It is private so that only the tests above run it.
     private sealed class Contract(Servers servers, StoreTarget target) : SinkContract(servers)
 #pragma warning restore xUnit1000
     {

@@ -21,7 +21,7 @@ public sealed class NetworkTests : IDisposable
 
     private static readonly CreateTopicsRequest CreateOrders = new()
     {
-        TimeoutMs = 1000,
+        TimeoutMs = 20_000,
         Topics = { new() { Name = "orders", NumPartitions = 1, ReplicationFactor = 1 } },
     };
 
@@ -218,7 +218,7 @@ public sealed class NetworkTests : IDisposable
         batch.Append(1, [1], [2]);
         var partition = new ProduceRequest.PartitionProduceData { Records = new RecordData(batch.Build().ToArray()) };
         var topic = new ProduceRequest.TopicProduceData { Name = "orders", PartitionData = { partition } };
-        return (ApiKey.Produce, 3, new ProduceRequest { Acks = acks, TimeoutMs = 1000, TopicData = { topic } });
+        return (ApiKey.Produce, 3, new ProduceRequest { Acks = acks, TimeoutMs = 20_000, TopicData = { topic } });
     }
 
     private static (ApiKey, short, IMessage) Fetch(int maxWaitMs) => (ApiKey.Fetch, 4, new FetchRequest

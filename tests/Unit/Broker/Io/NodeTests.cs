@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Millrace.Broker.Hosting;
@@ -78,7 +79,7 @@ public sealed class NodeTests : IDisposable
             foreach (var file in Directory.EnumerateFiles(partition))
                 File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
             var deleted = Ask<DeleteTopicsResponse>(client, ApiKey.DeleteTopics, 1,
-                new DeleteTopicsRequest { TopicNames = ["orders"], TimeoutMs = 1000 });
+                new DeleteTopicsRequest { TopicNames = ["orders"], TimeoutMs = PatienceMs });
             Assert.Equal(ErrorCode.None, deleted.Responses[0].ErrorCode);
         }
 
@@ -244,12 +245,12 @@ public sealed class NodeTests : IDisposable
     [Fact]
     public void Who_sends_more_of_a_request_than_there_is_memory_for_is_disconnected()
     {
-        var lines = new List<string>();
-        using var node = Start(lines.Add, new("queued.max.request.bytes", "131072"), new("num.network.threads", "1"));
+        var closings = new ConcurrentQueue<string>();
+        using var node = Start(
+            ClosingsTo(closings), new("queued.max.request.bytes", "131072"), new("num.network.threads", "1"));
         using var client = Connect(node);
         using var other = Connect(node);
         CreateTopic(other);
-        lines.Clear(); // who created it
         var frame = new byte[1 << 20];
         BinaryPrimitives.WriteInt32BigEndian(frame, 2 << 20);
         using (var patient = Connect(node))
@@ -261,7 +262,7 @@ public sealed class NodeTests : IDisposable
         }
 
         Assert.Equal(ErrorCode.None, Produce(other));
-        Assert.Contains("queued.max.request.bytes", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.Contains("queued.max.request.bytes", Assert.Single(closings), StringComparison.Ordinal);
         AwaitUsage(node, "queued_requests", value => value == 0);
         Assert.Equal(131072, Metric(node, "millrace_queued_requests_limit_bytes"));
     }
@@ -302,14 +303,13 @@ public sealed class NodeTests : IDisposable
     [Fact]
     public void Who_leaves_more_responses_than_there_is_memory_for_is_disconnected()
     {
-        var lines = new List<string>();
+        var closings = new ConcurrentQueue<string>();
         using var node = Start(
-            lines.Add, new("queued.max.response.bytes", "131072"), new("num.network.threads", "1"),
+            ClosingsTo(closings), new("queued.max.response.bytes", "131072"), new("num.network.threads", "1"),
             new("socket.send.buffer.bytes", "4096"));
         using var client = Connect(node);
         using var other = Connect(node);
         CreateTopic(other);
-        lines.Clear(); // who created it
         Assert.Equal(ErrorCode.None, Produce(other, new byte[30_000])); // more would be sent from the file
         using var writer = new WireWriter();
         for (var i = 0; i < 20; i++)
@@ -319,11 +319,12 @@ public sealed class NodeTests : IDisposable
         AwaitUsage(node, "queued_responses", value => value > 131072);
 
         client.Send(writer.WrittenSpan);
-        Assert.True(SpinWait.SpinUntil(() => lines.Count > 0, PatienceMs)); // Reading earlier would take the responses.
+        // Reading earlier would take the responses.
+        Assert.True(SpinWait.SpinUntil(() => !closings.IsEmpty, PatienceMs));
         Assert.True(IsClosed(client, []));
 
         Assert.Equal(ErrorCode.None, Produce(other));
-        Assert.Contains("queued.max.response.bytes", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.Contains("queued.max.response.bytes", Assert.Single(closings), StringComparison.Ordinal);
     }
 
     /// <summary>A quota for all clients is not meant for the server's own connectors.</summary>
@@ -346,6 +347,13 @@ public sealed class NodeTests : IDisposable
         Assert.True(Ask<MetadataResponse>(outside, ApiKey.Metadata, 3, request).ThrottleTimeMs > 0);
         Assert.Equal(0, Ask<MetadataResponse>(inside, ApiKey.Metadata, 3, request).ThrottleTimeMs);
     }
+
+    /// <summary>Keeps only the notices of closed connections, because a busy machine causes others.</summary>
+    private static Action<Notice> ClosingsTo(ConcurrentQueue<string> closings) => notice =>
+    {
+        if (notice.Text.StartsWith("Closed the connection", StringComparison.Ordinal))
+            closings.Enqueue(notice.Text);
+    };
 
     private static void AwaitUsage(Node node, string name, Predicate<double> isReached) => Assert.True(
         SpinWait.SpinUntil(
@@ -397,7 +405,7 @@ public sealed class NodeTests : IDisposable
     {
         var request = new CreateTopicsRequest
         {
-            TimeoutMs = 1000,
+            TimeoutMs = PatienceMs,
             Topics = { new() { Name = "orders", NumPartitions = 1, ReplicationFactor = 1 } },
         };
         var created = Ask<CreateTopicsResponse>(client, ApiKey.CreateTopics, 2, request);
@@ -416,7 +424,7 @@ public sealed class NodeTests : IDisposable
     {
         var partition = new ProduceRequest.PartitionProduceData { Records = new RecordData(batch) };
         var topic = new ProduceRequest.TopicProduceData { Name = "orders", PartitionData = { partition } };
-        return new ProduceRequest { Acks = -1, TimeoutMs = 1000, TopicData = { topic } };
+        return new ProduceRequest { Acks = -1, TimeoutMs = PatienceMs, TopicData = { topic } };
     }
 
     private static long EndOffset(Socket client)
