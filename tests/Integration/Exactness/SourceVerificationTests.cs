@@ -66,6 +66,8 @@ public sealed class SourceVerificationTests(Servers servers)
             Assert.Single(await VerifyAsync(http, "", "named")), StringComparison.Ordinal);
 
         await http.PutAsync("source/stop", null, TestContext.Current.CancellationToken);
+        await Poll.Until(() => servers.Postgres.ScalarAsync<bool>(_name,
+            $"SELECT NOT bool_or(active) FROM pg_replication_slots WHERE database = '{_name}'"), () => server.Errors);
         await servers.Postgres.SqlAsync(_name, "INSERT INTO t (id) VALUES (5)");
         await using var command =
             InProcess.Start("connector", "verify", "sink", "--source-connector", "source", "--http", server.Http);

@@ -50,7 +50,7 @@ public sealed class KillTests
         {
             var before = await CommittedAsync(http);
             await InsertAsync();
-            await Poll.Until(async () => await CommittedAsync(http) is > 0 and var now && now != before,
+            await Poll.Often(async () => await CommittedAsync(http) is > 0 and var now && now != before,
                 () => server.Errors);
             var (killsServer, killsDatabase) = (kill % 3 != 1, kill % 3 != 2);
             await Task.WhenAll(killsServer ? server.Kill() : Task.CompletedTask,
