@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Millrace.Protocol;
-using Millrace.Protocol.Io;
+using Millrace.Protocol.Io.Http;
 using Millrace.Protocol.Sasl;
 
 namespace Millrace.Client;
@@ -20,12 +20,12 @@ internal sealed partial class ClientCredentials
     private readonly Func<string, string> _setting;
     private readonly Dictionary<string, string> _options;
     private readonly string _secret;
-    private readonly IdentityProvider? _provider;
+    private readonly TokenSource? _tokens;
 
     /// <param name="setting">Returns the value of a client property.</param>
-    /// <param name="newHttpHandler">Creates the handlers for requests to the token endpoint.</param>
+    /// <param name="http">Creates the clients for the token endpoint; null allows any host.</param>
     /// <exception cref="ClientSettingException">The credentials are incomplete.</exception>
-    public ClientCredentials(Func<string, string> setting, Func<SocketsHttpHandler>? newHttpHandler)
+    public ClientCredentials(Func<string, string> setting, HttpFactory? http)
     {
         _setting = setting;
         var jaas = setting(JaasConfig);
@@ -36,7 +36,7 @@ internal sealed partial class ClientCredentials
         if (Mechanism == SaslClient.OAuthBearer)
         {
             (User, _secret) = (Either(ClientId, "clientId"), Either(ClientSecret, "clientSecret"));
-            _provider = Provider(newHttpHandler);
+            _tokens = Tokens(http ?? HttpFactory.Unrestricted);
             return;
         }
 
@@ -55,7 +55,7 @@ internal sealed partial class ClientCredentials
     public string User { get; }
 
     /// <summary>What to do if the broker refuses the login.</summary>
-    public string Remedy => _provider is null
+    public string Remedy => _tokens is null
         ? "set sasl.username and sasl.password, or sasl.jaas.config, to valid credentials"
         : "use a provider and a scope whose tokens have the issuer and audience that the brokers expect";
 
@@ -73,7 +73,7 @@ internal sealed partial class ClientCredentials
     /// <exception cref="ClusterException">The identity provider gives no token.</exception>
     public SaslClient Begin()
     {
-        if (_provider is null)
+        if (_tokens is null)
         {
             return SaslClient.WithPassword(
                 Mechanism, User, _secret, RandomNumberGenerator.GetBytes(Scram.NonceBytes), IsDelegationToken);
@@ -81,8 +81,7 @@ internal sealed partial class ClientCredentials
 
         try
         {
-            return SaslClient.WithBearer(
-                _provider.TokenAsync(User, _secret, Scope).GetAwaiter().GetResult(), Extensions);
+            return SaslClient.WithBearer(_tokens.GetAsync().GetAwaiter().GetResult(), Extensions);
         }
         catch (IOException failure)
         {
@@ -97,9 +96,9 @@ internal sealed partial class ClientCredentials
     }
 
     /// <exception cref="IOException">The identity provider gives no token.</exception>
-    public AuthenticationHeaderValue ForHttp() => _provider is null
+    public AuthenticationHeaderValue ForHttp() => _tokens is null
         ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{User}:{_secret}")))
-        : new("Bearer", _provider.TokenAsync(User, _secret, Scope).GetAwaiter().GetResult());
+        : new("Bearer", _tokens.GetAsync().GetAwaiter().GetResult());
 
     /// <exception cref="ClusterException">The credentials are a delegation token, which librdkafka lacks.</exception>
     public void AddForLibrdkafka(Dictionary<string, string> client)
@@ -112,7 +111,7 @@ internal sealed partial class ClientCredentials
         }
 
         client["sasl.mechanism"] = Mechanism;
-        if (_provider is null)
+        if (_tokens is null)
         {
             (client["sasl.username"], client["sasl.password"]) = (User, _secret);
             return;
@@ -127,7 +126,7 @@ internal sealed partial class ClientCredentials
     }
 
     /// <summary>A file: URL is refused, because it would send a file of this machine to the broker.</summary>
-    private IdentityProvider Provider(Func<SocketsHttpHandler>? newHttpHandler)
+    private TokenSource Tokens(HttpFactory http)
     {
         if (!Uri.TryCreate(_setting(TokenUrl), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
             throw new ClientSettingException(TokenUrl, null, "OAUTHBEARER needs the https URL of a token endpoint");
@@ -137,11 +136,12 @@ internal sealed partial class ClientCredentials
                 $"OAUTHBEARER needs this property, or clientId and clientSecret in {JaasConfig}");
         }
 
-        return new IdentityProvider(
+        var provider = new IdentityProvider(
             url, _options.GetValueOrDefault("ssl.truststore.location"), Option("ssl.truststore.password"))
         {
-            NewHandler = newHttpHandler,
+            Http = http,
         };
+        return provider.TokensOf(new OAuthClient(User, _secret) { Scope = Scope });
     }
 
     private string Option(string name) => _options.GetValueOrDefault(name, "");

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.Security;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Client;
 
@@ -15,16 +16,15 @@ public sealed record ClientSettings
 
     /// <param name="bootstrapServers">The addresses of some brokers, as host:port,host:port.</param>
     /// <param name="values">Validated values by their Java names. A property that is absent has its default.</param>
-    /// <param name="newHttpHandler">Creates the handlers for requests to an OAuth token endpoint.</param>
+    /// <param name="http">Creates the clients for an OAuth token endpoint; null allows any host.</param>
     /// <exception cref="ClientSettingException">A file cannot be read, or the credentials are incomplete.</exception>
     public ClientSettings(
-        string bootstrapServers, IReadOnlyDictionary<string, string>? values = null,
-        Func<SocketsHttpHandler>? newHttpHandler = null)
+        string bootstrapServers, IReadOnlyDictionary<string, string>? values = null, HttpFactory? http = null)
     {
         _values = values ?? new Dictionary<string, string>();
         BootstrapServers = bootstrapServers;
         _certificates = SecurityProtocol.EndsWith("SSL", StringComparison.Ordinal) ? new(Text) : null;
-        Credentials = SecurityProtocol.StartsWith("SASL", StringComparison.Ordinal) ? new(Text, newHttpHandler) : null;
+        Credentials = SecurityProtocol.StartsWith("SASL", StringComparison.Ordinal) ? new(Text, http) : null;
         RequestTimeout = Time("request.timeout.ms");
         ConnectTimeout = Time("socket.connection.setup.timeout.ms");
         ApiTimeout = Time("default.api.timeout.ms");

@@ -41,8 +41,9 @@ internal sealed class MongoConnection : IDisposable
             mongo.HasTransactions = hello.Contains("setName") || hello.GetValue("msg", "") == "isdbgrid";
 
             // A replica set names its other members itself.
+            var hosts = settings.Config.Context.Hosts;
             foreach (var server in mongo.Client.Cluster.Description.Servers)
-                AllowedHosts.Current.Check("connection.uri", server.EndPoint is System.Net.DnsEndPoint named
+                hosts.Check("connection.uri", server.EndPoint is System.Net.DnsEndPoint named
                     ? named.Host : ((System.Net.IPEndPoint)server.EndPoint).Address.ToString());
             return mongo;
         }

@@ -1,8 +1,6 @@
-using System.Security.Cryptography;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Google.Apis.Auth.OAuth2;
 using Millrace.Connect.Config;
+using Millrace.Connect.Gcp;
 
 namespace Millrace.Connect.PubSub;
 
@@ -14,7 +12,9 @@ internal sealed class PubSubLogin(ConnectorConfig config)
     private const string Audience = "https://pubsub.googleapis.com/";
     private const string FileKey = "gcp.credentials.file.path";
     private const string JsonKey = "gcp.credentials.json";
-    private const int MaxKeyLength = 64 << 10;
+    private const string NoKey = "is not a service account's key: JSON with client_email and private_key. "
+        + "Other kinds of credentials work as Application Default Credentials";
+
     private ITokenAccess? _access;
 
     public static void Check(ConnectorConfig config, ConfigReport report)
@@ -25,7 +25,7 @@ internal sealed class PubSubLogin(ConnectorConfig config)
         else if (given.Count == 2)
             report.Add(JsonKey, null, $"excludes {FileKey}; give only one of them");
         else if (given is [JsonKey])
-            ServiceAccount(JsonKey, config.String(JsonKey));
+            Parse(config.String(JsonKey));
         else if (given is []
             && !PubSubTopic.AddressOf(config).IdnHost.EndsWith(".googleapis.com", StringComparison.Ordinal))
             report.Add("cps.endpoint", config.String("cps.endpoint"), "is not Google's, so it does not get the "
@@ -36,9 +36,9 @@ internal sealed class PubSubLogin(ConnectorConfig config)
     /// <exception cref="ConnectorException">There is no key, and there are no default credentials.</exception>
     public async Task<string> TokenAsync(CancellationToken cancellation)
     {
-        _access ??= config.String(JsonKey) is { Length: > 0 } json ? ServiceAccount(JsonKey, json)
+        _access ??= config.String(JsonKey) is { Length: > 0 } json ? Parse(json).Credential(config.Context.Http)
             : config.String(FileKey) is { Length: > 0 } path
-                ? ServiceAccount(FileKey, await ReadAsync(path, cancellation))
+                ? (await ReadAsync(path, cancellation)).Credential(config.Context.Http)
             : await DefaultAsync(cancellation);
         return await _access.GetAccessTokenForRequestAsync(Audience, cancellation);
     }
@@ -56,38 +56,31 @@ internal sealed class PubSubLogin(ConnectorConfig config)
         }
     }
 
-    private static async Task<string> ReadAsync(string path, CancellationToken cancellation)
+    private static async Task<GoogleKey> ReadAsync(string path, CancellationToken cancellation)
     {
         try
         {
-            if (new FileInfo(path).Length == 0)
-                return ""; // Opening a pipe would block.
-            using var file = new StreamReader(path);
-            var text = new char[MaxKeyLength];
-            return new string(text, 0, await file.ReadBlockAsync(text, cancellation));
+            return await GoogleKey.ReadAsync(path, cancellation);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (IOException e)
         {
             throw new ConfigException(FileKey, path, $"cannot be read: {e.Message}");
         }
+        catch (FormatException)
+        {
+            throw new ConfigException(FileKey, null, NoKey);
+        }
     }
 
-    private static ServiceAccountCredential ServiceAccount(string property, string json)
+    private static GoogleKey Parse(string json)
     {
         try
         {
-            if (JsonNode.Parse(json.TrimStart('\uFEFF')) is JsonObject key
-                && key["client_email"]?.ToString() is { Length: > 0 } email
-                && key["private_key"]?.ToString() is { Length: > 0 } secret)
-                return new(new ServiceAccountCredential.Initializer(email) { KeyId = key["private_key_id"]?.ToString() }
-                    .FromPrivateKey(secret));
+            return GoogleKey.Parse(json);
         }
-        catch (Exception e) when (e is JsonException or ArgumentException or FormatException or CryptographicException
-            or InvalidOperationException or NotSupportedException or IndexOutOfRangeException)
+        catch (FormatException)
         {
-            // The parser's message may quote the key.
+            throw new ConfigException(JsonKey, null, NoKey);
         }
-        throw new ConfigException(property, null, "is not a service account's key: JSON with client_email and "
-            + "private_key. Other kinds of credentials work as Application Default Credentials");
     }
 }

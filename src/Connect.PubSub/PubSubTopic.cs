@@ -4,6 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.PubSub;
 
@@ -26,8 +27,7 @@ internal sealed class PubSubTopic : IDisposable
         // Given a whole client, gRPC leaves connecting to its handler, which checks the allowed hosts.
         _channel = GrpcChannel.ForAddress(AddressOf(config), new GrpcChannelOptions
         {
-            HttpClient =
-                new HttpClient(AllowedHosts.Current.CreateHttpHandler()) { Timeout = Timeout.InfiniteTimeSpan },
+            HttpClient = config.Context.Http.Create(HttpOptions.OfSdk),
             DisposeHttpClient = true,
         });
         _client = new Publisher.PublisherClient(_channel);

@@ -110,7 +110,7 @@ internal sealed class RedisSettings
             ConfigurationChannel = "",
 
             // A cluster names its other nodes itself.
-            BeforeSocketConnect = (at, _, _) => AllowedHosts.Current.Check(
+            BeforeSocketConnect = (at, _, _) => Config.Context.Hosts.Check(
                 "redis.host", at is IPEndPoint ip ? ip.Address.ToString() : ((DnsEndPoint)at).Host),
         };
         if (usesTls)

@@ -4,8 +4,8 @@ using Amazon.Runtime;
 using Amazon.Runtime.Internal;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.S3;
 
@@ -15,15 +15,19 @@ namespace Millrace.Connect.S3;
 /// </summary>
 public sealed class S3Bucket : IDisposable
 {
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(5);
+
     private readonly S3Settings _settings;
+    private readonly Connections _connections;
     private readonly AmazonS3Client _first;
 
     /// <summary>The client for the region that the store has named; null if it has named none.</summary>
     private AmazonS3Client? _moved;
 
-    public S3Bucket(S3Settings settings)
+    public S3Bucket(S3Settings settings, HttpFactory http)
     {
         _settings = settings;
+        _connections = new Connections(http);
         _first = Connect(settings);
     }
 
@@ -88,11 +92,10 @@ public sealed class S3Bucket : IDisposable
         _moved?.Dispose();
     }
 
-    private static AmazonS3Client Connect(S3Settings settings)
+    private AmazonS3Client Connect(S3Settings settings)
     {
-        var config = new AmazonS3Config { MaxErrorRetry = 0, Timeout = TimeSpan.FromMinutes(5) };
-        if (AllowedHosts.Current.IsRestricted)
-            config.HttpClientFactory = new CheckedConnections();
+        var config = new AmazonS3Config { MaxErrorRetry = 0, Timeout = RequestTimeout };
+        config.HttpClientFactory = _connections;
         if (settings.Endpoint.Length > 0)
             (config.ServiceURL, config.AuthenticationRegion, config.ForcePathStyle) =
                 (settings.Endpoint, settings.Region, true);
@@ -162,11 +165,10 @@ public sealed class S3Bucket : IDisposable
     }
 
     /// <summary>Applies connector.allowed.hosts to every connection, also to one that a catalog names.</summary>
-    private sealed class CheckedConnections : HttpClientFactory
+    private sealed class Connections(HttpFactory http) : HttpClientFactory
     {
-        private static readonly SocketsHttpHandler Handler = AllowedHosts.Current.CreateHttpHandler();
+        private static readonly HttpOptions Options = new() { Timeout = RequestTimeout };
 
-        public override HttpClient CreateHttpClient(IClientConfig clientConfig) =>
-            new(Handler, disposeHandler: false) { Timeout = clientConfig.Timeout ?? Timeout.InfiniteTimeSpan };
+        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => http.CreateShared(Options);
     }
 }

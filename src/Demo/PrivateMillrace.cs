@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Demo;
 
@@ -11,7 +12,8 @@ internal sealed class PrivateMillrace : IDisposable
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(20);
 
     private readonly Lazy<IAdminClient> _admin;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = RequestTimeout };
+    private readonly HttpClient _http =
+        HttpFactory.Unrestricted.Create(new() { UsesEnvironmentProxy = false, Timeout = RequestTimeout });
 
     public PrivateMillrace(
         IShopDatabase database, IEnumerable<SinkCopy> sinks, DemoOptions options, string directory, Guard guard)

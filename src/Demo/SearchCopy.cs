@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Demo;
 
@@ -7,7 +8,7 @@ namespace Millrace.Demo;
 internal sealed class SearchCopy(string installation, string directory, Guard guard)
     : ServerCopy(Path.Combine(directory, "opensearch"), guard)
 {
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private readonly HttpClient _http = HttpFactory.Unrestricted.Create(new() { UsesEnvironmentProxy = false });
 
     public override string Name => "search";
 

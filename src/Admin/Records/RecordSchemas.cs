@@ -19,11 +19,11 @@ public sealed class RecordSchemas : IDisposable
     internal RecordSchemas(IReadOnlyDictionary<string, string> properties)
     {
         _properties = properties;
-        _registry = new(() => new RecordDisplay(Settings, Principal));
+        _registry = new(() => new RecordDisplay(new RegistrySource(Settings, Own)));
     }
 
-    /// <summary>Whose rights apply in the server's own registry; null for the server's.</summary>
-    public string? Principal { get; set; }
+    /// <summary>Opens the cluster's own registry; null if there is none.</summary>
+    public Func<ISchemaRegistry>? Own { get; set; }
 
     private Dictionary<string, string> Settings => _properties
         .Where(it => it.Value.Length > 0 && it.Key.StartsWith(Prefix, StringComparison.Ordinal)).ToDictionary();
@@ -43,7 +43,7 @@ public sealed class RecordSchemas : IDisposable
 
     /// <summary>Opens the registry at schema.registry.url, or else the cluster's own; null if there is neither.
     /// </summary>
-    public ISchemaRegistry? OpenRegistry() => SchemaRegistries.Open(Settings, Principal);
+    public ISchemaRegistry? OpenRegistry() => SchemaRegistries.Open(Settings, Own);
 
     /// <summary>Returns the record with its key and value as JSON, or with the decoding error.</summary>
     public async ValueTask<ReadRecord> OpenAsync(

@@ -1,11 +1,13 @@
 using System.Globalization;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Bench.Brokers;
 
 /// <summary>The .NET runtime's metrics, read from a broker's <c>/metrics</c>.</summary>
 internal sealed record RuntimeMetrics(double AllocatedBytes, double Collections)
 {
-    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10) };
+    private static readonly HttpClient Http =
+        HttpFactory.Unrestricted.Create(new HttpOptions { Timeout = TimeSpan.FromSeconds(10) });
 
     /// <exception cref="BenchException">The endpoint does not respond, or lacks the metrics.</exception>
     public static RuntimeMetrics Read(Uri metrics)

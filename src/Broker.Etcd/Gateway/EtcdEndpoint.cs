@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Broker.Io.Tls;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Broker.Etcd.Gateway;
 
@@ -36,23 +37,23 @@ internal sealed class EtcdEndpoint : IDisposable
     /// <param name="connect">Opens a connection; null uses TCP to the address.</param>
     public EtcdEndpoint(Uri address, Func<CancellationToken, Task<Stream>>? connect = null)
     {
-        var handler = new SocketsHttpHandler
+        _http = HttpFactory.Unrestricted.Create(new HttpOptions
         {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ActivityHeadersPropagator = null,
-            ConnectTimeout = Timeout,
-            MaxConnectionsPerServer = 32,
-            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20),
-            MaxResponseDrainSize = 0,
-            ConnectCallback = connect is null ? null : async (_, cancellation) => await connect(cancellation),
-        };
-        _http = new HttpClient(handler)
-        {
-            BaseAddress = new Uri(address, "/v3/"),
             Timeout = System.Threading.Timeout.InfiniteTimeSpan,
-        };
+            ConnectTimeout = Timeout,
+            MaxResponseBytes = int.MaxValue,
+            UsesEnvironmentProxy = false,
+            Adjust = handler =>
+            {
+                handler.ActivityHeadersPropagator = null;
+                handler.MaxConnectionsPerServer = 32;
+                handler.PooledConnectionIdleTimeout = TimeSpan.FromSeconds(20);
+                handler.PooledConnectionLifetime = System.Threading.Timeout.InfiniteTimeSpan;
+                handler.MaxResponseDrainSize = 0;
+                handler.ConnectCallback = connect is null ? null : async (_, stop) => await connect(stop);
+            },
+        });
+        _http.BaseAddress = new Uri(address, "/v3/");
     }
 
     /// <summary>An endpoint behind a socket or a tunnel. etcd ignores the host name.</summary>

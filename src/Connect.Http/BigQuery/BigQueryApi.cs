@@ -18,7 +18,7 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
     /// <summary>What Google advises after an exhausted quota.</summary>
     private static readonly TimeSpan QuotaBackoff = TimeSpan.FromMinutes(10);
     private static readonly string[] TransientTexts = ["concurrent update", "outstanding against table", Script.Fenced];
-    private readonly WarehouseHttp _http = new("BigQuery");
+    private readonly WarehouseHttp _http = new("BigQuery", config.Context.Http);
     private readonly GoogleLogin _login = new(config);
     private readonly string _root =
         $"{config.String("bigquery.endpoint").TrimEnd('/')}/bigquery/v2/projects/{config.String("project")}";
@@ -92,11 +92,7 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        _http.Dispose();
-        _login.Dispose();
-    }
+    public void Dispose() => _http.Dispose();
 
     private static HttpContent Request(Script script, string location, bool isDryRun)
     {

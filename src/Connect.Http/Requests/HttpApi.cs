@@ -1,12 +1,11 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Millrace.Client;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Http.Requests;
 
@@ -22,22 +21,20 @@ internal readonly record struct Response(int Status, string Text, TimeSpan? Retr
 internal sealed class HttpApi : IDisposable
 {
     private const int QuotedBytes = 300;
-    private readonly ConnectorConfig _config;
     private readonly HttpClient _http;
     private readonly TimeSpan _timeout;
-    private readonly bool _usesTokens;
+    private readonly TokenSource? _tokens;
     private readonly AuthenticationHeaderValue? _basic;
-    private volatile AuthenticationHeaderValue? _bearer;
 
     /// <exception cref="ConfigException">A certificate cannot be read.</exception>
     public HttpApi(ConnectorConfig config)
     {
-        (_config, Origin) = (config, RequestFormat.OriginOf(config));
+        Origin = RequestFormat.OriginOf(config);
         _timeout = TimeSpan.FromMilliseconds(config.Int("http.request.timeout.ms"));
-        _usesTokens = config.String("auth.type") == "OAUTH2";
+        _tokens = config.String("auth.type") == "OAUTH2" ? TokensOf(config) : null;
         _basic = config.String("auth.type") == "BASIC"
             ? Basic(config.String("connection.user"), config.String("connection.password")) : null;
-        _http = new HttpClient(Handler(config)) { Timeout = _timeout, MaxResponseContentBufferSize = 1 << 20 };
+        _http = NewClient(config);
     }
 
     /// <summary>The TLS properties of Kafka's clients, which the sink has with the prefix "https.".</summary>
@@ -49,19 +46,24 @@ internal sealed class HttpApi : IDisposable
     /// <summary>Gets a token, and sends the server a request that changes nothing. Any status will do.</summary>
     public async Task CheckAsync(CancellationToken cancellation)
     {
-        if (_usesTokens)
-            await TokenAsync(cancellation);
+        if (_tokens is not null)
+            await TokenAsync(_tokens, cancellation);
         await SendOnceAsync(() => new(HttpMethod.Options, Origin), null, cancellation);
     }
 
     /// <summary>Sends a request, and again with a new token if an earlier one is no longer accepted.</summary>
     public async Task<Response> SendAsync(Func<HttpRequestMessage> create, CancellationToken cancellation)
     {
-        if (!_usesTokens)
+        if (_tokens is null)
             return await SendOnceAsync(create, _basic, cancellation);
-        if (_bearer is { } known && await SendOnceAsync(create, known, cancellation) is { Status: not (401 or 403) } it)
-            return it;
-        return await SendOnceAsync(create, _bearer = await TokenAsync(cancellation), cancellation);
+        if (_tokens.Current is { } known)
+        {
+            var response = await SendOnceAsync(create, new("Bearer", known), cancellation);
+            if (response.Status is not (401 or 403))
+                return response;
+            _tokens.Discard(known);
+        }
+        return await SendOnceAsync(create, new("Bearer", await TokenAsync(_tokens, cancellation)), cancellation);
     }
 
     public void Dispose() => _http.Dispose();
@@ -69,7 +71,7 @@ internal sealed class HttpApi : IDisposable
     private static AuthenticationHeaderValue Basic(string user, string password) =>
         new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}")));
 
-    private static SocketsHttpHandler Handler(ConnectorConfig config)
+    private static HttpClient NewClient(ConnectorConfig config)
     {
         var values = Tls.ToDictionary(property => property.Name, property => config.String("https." + property.Name));
         values["security.protocol"] = "SSL";
@@ -82,20 +84,58 @@ internal sealed class HttpApi : IDisposable
         {
             throw new ConfigException("https." + wrong.Key, wrong.Value, wrong.Remedy);
         }
-        var handler = AllowedHosts.Current.CreateHttpHandler();
-        (handler.AllowAutoRedirect, handler.UseCookies) = (false, false);
-        handler.ConnectTimeout = TimeSpan.FromMilliseconds(config.Int("http.connect.timeout.ms"));
-        handler.PooledConnectionLifetime = TimeSpan.FromMinutes(5); // so that a changed DNS record takes effect
-        handler.SslOptions = tls.Tls(""); // The handler sets each connection's host.
+        return config.Context.Http.Create(new HttpOptions
+        {
+            Timeout = TimeSpan.FromMilliseconds(config.Int("http.request.timeout.ms")),
+            ConnectTimeout = TimeSpan.FromMilliseconds(config.Int("http.connect.timeout.ms")),
+            MaxResponseBytes = 1 << 20,
+            Proxy = ProxyOf(config),
+            Tls = tls.Tls(""), // The handler sets each connection's host.
+        });
+    }
+
+    private static WebProxy? ProxyOf(ConnectorConfig config)
+    {
         if (config.String("http.proxy.host") is not { Length: > 0 } host)
-            return handler;
-        handler.UseProxy = true;
-        handler.Proxy = new WebProxy(new UriBuilder("http", host, config.Int("http.proxy.port")).Uri)
+            return null;
+        return new WebProxy(new UriBuilder("http", host, config.Int("http.proxy.port")).Uri)
         {
             Credentials = config.String("http.proxy.user") is { Length: > 0 } user
                 ? new NetworkCredential(user, config.String("http.proxy.password")) : null,
         };
-        return handler;
+    }
+
+    private static TokenSource TokensOf(ConnectorConfig config)
+    {
+        var client = new OAuthClient(config.String("oauth2.client.id"), config.String("oauth2.client.secret"))
+        {
+            Authentication = config.String("oauth2.client.auth.mode") == "header"
+                ? ClientAuthentication.Basic : ClientAuthentication.Form,
+            Scope = config.String("oauth2.client.scope"),
+        };
+        return new TokenSource(new Uri(config.String("oauth2.token.url")), client, () => NewClient(config))
+        {
+            TokenProperty = config.String("oauth2.token.property"),
+            DefaultLifetime = TimeSpan.MaxValue, // until the API refuses it
+        };
+    }
+
+    private static async Task<string> TokenAsync(TokenSource tokens, CancellationToken cancellation)
+    {
+        try
+        {
+            return await tokens.GetAsync(cancellation);
+        }
+        catch (TokenException e)
+        {
+            var problem = e.Status is null
+                ? $"there is no response from the token endpoint: {e.GetBaseException().Message}"
+                : $"the token endpoint returns status {e.Status} and no token";
+            throw e.IsTransient
+                ? new SinkUnavailableException(problem) { RetryAfter = e.RetryAfter }
+                : new ConnectorException(problem,
+                    "check oauth2.token.url, oauth2.client.id, oauth2.client.secret and oauth2.token.property");
+        }
     }
 
     private async Task<Response> SendOnceAsync(
@@ -104,7 +144,7 @@ internal sealed class HttpApi : IDisposable
         using var request = create();
         if (login is not null)
             request.Headers.Authorization = login;
-        using var response = await CallAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+        using var response = await CallAsync(request, cancellation);
         if (response.IsSuccessStatusCode)
             return new((int)response.StatusCode, "", null);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -118,12 +158,11 @@ internal sealed class HttpApi : IDisposable
     }
 
     /// <summary>Errors name only the server, because the rest of a URL may hold a secret or a record's value.</summary>
-    private async Task<HttpResponseMessage> CallAsync(
-        HttpRequestMessage request, HttpCompletionOption completion, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> CallAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
         try
         {
-            return await _http.SendAsync(request, completion, cancellation);
+            return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException
             && !cancellation.IsCancellationRequested)
@@ -131,36 +170,5 @@ internal sealed class HttpApi : IDisposable
             throw new SinkUnavailableException($"there is no response from {request.RequestUri!.Authority}: "
                 + (e is HttpRequestException ? e.GetBaseException().Message : "the request timed out"), e);
         }
-    }
-
-    private async Task<AuthenticationHeaderValue> TokenAsync(CancellationToken cancellation)
-    {
-        var (id, secret) = (_config.String("oauth2.client.id"), _config.String("oauth2.client.secret"));
-        var form = new Dictionary<string, string> { ["grant_type"] = "client_credentials" };
-        using var request = new HttpRequestMessage(HttpMethod.Post, _config.String("oauth2.token.url"));
-        if (_config.String("oauth2.client.auth.mode") == "header")
-            request.Headers.Authorization = Basic(Uri.EscapeDataString(id), Uri.EscapeDataString(secret));
-        else
-            (form["client_id"], form["client_secret"]) = (id, secret);
-        if (_config.String("oauth2.client.scope") is { Length: > 0 } scope)
-            form["scope"] = scope;
-        request.Content = new FormUrlEncodedContent(form);
-        using var response = await CallAsync(request, HttpCompletionOption.ResponseContentRead, cancellation);
-        var problem = $"the token endpoint returns status {(int)response.StatusCode} and no token";
-        if ((int)response.StatusCode is 408 or 429 or >= 500)
-            throw new SinkUnavailableException(problem);
-        try
-        {
-            if (JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(cancellation)) is JsonObject fields
-                && fields[_config.String("oauth2.token.property")]?.ToString() is { Length: > 0 } token
-                && token.All(c => c is > ' ' and <= '~'))
-                return new("Bearer", token);
-        }
-        catch (JsonException)
-        {
-            // A response that is not JSON has no token either.
-        }
-        throw new ConnectorException(
-            problem, "check oauth2.token.url, oauth2.client.id, oauth2.client.secret and oauth2.token.property");
     }
 }

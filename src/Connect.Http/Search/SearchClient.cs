@@ -1,7 +1,6 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Authentication;
-using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -9,6 +8,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Io.Certificates;
+using Millrace.Protocol.Io.Http;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Http.Search;
@@ -27,16 +27,8 @@ internal sealed class SearchClient : IDisposable
     public SearchClient(SearchSettings settings)
     {
         var config = settings.Config;
-        var tls = Tls(config);
-        var handler = AllowedHosts.Current.CreateHttpHandler();
-        (handler.AllowAutoRedirect, handler.ConnectTimeout) = (false, TimeSpan.FromSeconds(10));
-        handler.SslOptions = tls;
-        _http = new HttpClient(handler)
-        {
-            BaseAddress = settings.Nodes[RandomNumberGenerator.GetInt32(settings.Nodes.Count)],
-            Timeout = TimeSpan.FromMilliseconds(config.Int("read.timeout.ms")),
-            MaxResponseContentBufferSize = MaxResponseBytes,
-        };
+        _http = NewClient(config);
+        _http.BaseAddress = settings.Nodes[RandomNumberGenerator.GetInt32(settings.Nodes.Count)];
         var login = $"{config.String("connection.username")}:{config.String("connection.password")}";
         _http.DefaultRequestHeaders.Authorization =
             config.String("connection.api.key").Trim() is { Length: > 0 } key ? new("ApiKey", key)
@@ -134,7 +126,7 @@ internal sealed class SearchClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static SslClientAuthenticationOptions Tls(ConnectorConfig config)
+    private static HttpClient NewClient(ConnectorConfig config)
     {
         var truststore = new Truststore(Setting("truststore.location"), Setting("truststore.password"));
         var keystore = new Keystore(Setting("keystore.location"), Setting("keystore.password"))
@@ -143,11 +135,14 @@ internal sealed class SearchClient : IDisposable
         };
         try
         {
-            return new SslClientAuthenticationOptions
+            return config.Context.Http.Create(new HttpOptions
             {
-                CertificateChainPolicy = truststore.Policy(),
-                ClientCertificateContext = keystore.Context(),
-            };
+                Timeout = TimeSpan.FromMilliseconds(config.Int("read.timeout.ms")),
+                ConnectTimeout = TimeSpan.FromSeconds(10),
+                MaxResponseBytes = MaxResponseBytes,
+                Truststore = truststore,
+                Keystore = keystore,
+            });
         }
         catch (CertificateException wrong)
         {

@@ -11,7 +11,8 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
     /// <summary>Snowflake's OAuth tokens, which expire first, last ten minutes.</summary>
     private static readonly TimeSpan TokenAge = TimeSpan.FromMinutes(4);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
-    private readonly WarehouseHttp _http = new("Snowflake");
+    private readonly WarehouseHttp _http = new("Snowflake", settings.Config.Context.Http);
+    private readonly SnowflakeLogin _login = new(settings);
     private (string Token, long At)? _account;
     private (string Root, string Token, long At)? _ingest;
 
@@ -127,8 +128,7 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
         HttpMethod method, string path, HttpContent? body, CancellationToken cancellation)
     {
         if (_account is not { } known || Stopwatch.GetElapsedTime(known.At) >= TokenAge)
-            _account = known =
-                (await SnowflakeLogin.TokenAsync(settings, _http, cancellation), Stopwatch.GetTimestamp());
+            _account = known = (await _login.TokenAsync(cancellation), Stopwatch.GetTimestamp());
         return await _http.SendAsync(method, settings.Url.GetLeftPart(UriPartial.Authority) + path, body,
             [
                 ("Authorization", "Bearer " + known.Token),

@@ -4,34 +4,45 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Http.Warehouses;
+using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Http.Snowflake;
 
 /// <summary>Makes the bearer token for the account's host: a JWT signed with the user's key, or OAuth's.</summary>
-internal static class SnowflakeLogin
+internal sealed class SnowflakeLogin(SnowflakeSettings settings)
 {
-    public static async Task<string> TokenAsync(
-        SnowflakeSettings settings, WarehouseHttp http, CancellationToken cancellation)
+    private TokenSource Tokens => field ??= NewTokens();
+
+    public async Task<string> TokenAsync(CancellationToken cancellation)
     {
-        if (!settings.UsesOAuth)
-            return Jwt(settings);
-        var config = settings.Config;
-        var client = $"{config.String("snowflake.oauth.client.id")}:{config.String("snowflake.oauth.client.secret")}";
-        var refresh = config.String("snowflake.oauth.refresh.token");
-        var members = new Dictionary<string, string>
+        try
         {
-            ["grant_type"] = refresh.Length > 0 ? "refresh_token" : "client_credentials",
-            ["scope"] = settings.Scope,
-            ["refresh_token"] = refresh,
-        };
-        using var form = new FormUrlEncodedContent(members.Where(member => member.Value.Length > 0));
-        var reply = await http.SendAsync(HttpMethod.Post, settings.TokenUrl.AbsoluteUri, form,
-            [("Authorization", "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(client)))], cancellation);
-        return reply.Json?["access_token"]?.ToString() ?? throw new ConnectorException(
-            $"the OAuth server issued no token: HTTP {reply.Status} {reply.Json?["error"]}", "check snowflake.oauth.*");
+            return settings.UsesOAuth ? await Tokens.GetAsync(cancellation) : Jwt();
+        }
+        catch (TokenException e)
+        {
+            var problem = $"the OAuth server issued no token: {e.Message}";
+            throw e.IsTransient
+                ? new SinkUnavailableException(problem, e) { RetryAfter = e.RetryAfter }
+                : new ConnectorException(problem, "check snowflake.oauth.*");
+        }
     }
 
-    private static string Jwt(SnowflakeSettings settings)
+    private TokenSource NewTokens()
+    {
+        var config = settings.Config;
+        var client = new OAuthClient(
+            config.String("snowflake.oauth.client.id"), config.String("snowflake.oauth.client.secret"))
+        {
+            Authentication = ClientAuthentication.UnencodedBasic,
+            Scope = settings.Scope,
+            RefreshToken = config.String("snowflake.oauth.refresh.token"),
+        };
+        return new TokenSource(settings.TokenUrl, client, () => WarehouseHttp.NewClient(config.Context.Http));
+    }
+
+    private string Jwt()
     {
         using var key = RSA.Create();
         var text = settings.Config.String("snowflake.private.key");

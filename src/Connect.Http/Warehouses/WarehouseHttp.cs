@@ -1,9 +1,9 @@
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Http.Warehouses;
 
@@ -18,12 +18,12 @@ internal sealed record Reply(int Status, string Text, JsonObject? Json)
 }
 
 /// <summary>Sends requests to a service's JSON API. A timeout, 408, 429 and 5xx are transient failures.</summary>
-internal sealed class WarehouseHttp(string service) : IDisposable
+internal sealed class WarehouseHttp(string service, HttpFactory http) : IDisposable
 {
     /// <summary>Requests carry bearer tokens, so only a loopback address may do without TLS.</summary>
     public static readonly ConfigRule Endpoint = new("must be an https:// URL without a user or a query", IsEndpoint);
 
-    private readonly HttpClient _client = Create();
+    private readonly HttpClient _client = NewClient(http);
 
     public static bool IsEndpoint(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url)
         && url is { UserInfo: "", Query: "" } && (url.Scheme == "https" || (url.Scheme == "http" && url.IsLoopback));
@@ -62,16 +62,12 @@ internal sealed class WarehouseHttp(string service) : IDisposable
 
     public void Dispose() => _client.Dispose();
 
-    private static HttpClient Create()
+    public static HttpClient NewClient(HttpFactory factory)
     {
-        var handler = AllowedHosts.Current.CreateHttpHandler();
-        (handler.AllowAutoRedirect, handler.AutomaticDecompression) = (false, System.Net.DecompressionMethods.GZip);
-        handler.PooledConnectionLifetime = TimeSpan.FromMinutes(10);
-        return new HttpClient(handler)
-        {
-            MaxResponseContentBufferSize = 64 << 20,
-            DefaultRequestHeaders = { { "User-Agent", "Millrace/1" }, { "Accept", "application/json" } },
-        };
+        var client = factory.Create(new HttpOptions { AcceptsGzip = true });
+        client.DefaultRequestHeaders.Add("User-Agent", "Millrace/1");
+        client.DefaultRequestHeaders.Add("Accept", "application/json");
+        return client;
     }
 
     private static JsonObject? Parse(string text)

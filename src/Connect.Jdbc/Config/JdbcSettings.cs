@@ -54,6 +54,7 @@ internal sealed class JdbcSettings
         Zone = JavaZones.Find(config.String(Named("use.time.zone", "db.timezone")))!;
         Names = new Naming(config, _isDebezium);
         Staging = config.String("s3.bucket.name").Length > 0 ? S3Settings.Of(config) : null;
+        Context = config.Context;
     }
 
     public string Connector => _config.Name;
@@ -86,6 +87,8 @@ internal sealed class JdbcSettings
 
     /// <summary>Where Redshift's files are staged; null to send the rows in statements.</summary>
     public S3Settings? Staging { get; }
+
+    public ConnectorContext Context { get; }
 
     public string StagingPrefix => _config.String("s3.staging.prefix").Trim('/');
 

@@ -11,7 +11,7 @@ namespace Millrace.Connect.Jdbc.Redshift;
 /// </summary>
 internal sealed class StagedFiles(JdbcSettings settings, S3Settings place, string owner) : IDisposable
 {
-    private readonly S3Bucket _bucket = new(place);
+    private readonly S3Bucket _bucket = new(place, settings.Context.Http);
     private long _count;
 
     public Task CheckAsync(CancellationToken cancellation) => _bucket.CheckAsync(settings.StagingPrefix, cancellation);

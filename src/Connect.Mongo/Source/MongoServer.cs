@@ -13,10 +13,12 @@ namespace Millrace.Connect.Mongo.Source;
 internal sealed class MongoServer : IServerSelector, IDisposable
 {
     private const int WireVersion7 = 21;
+    private readonly AllowedHosts _hosts;
     private volatile EndPoint? _chosen;
 
-    private MongoServer(MongoClientSettings settings)
+    private MongoServer(MongoClientSettings settings, AllowedHosts hosts)
     {
+        _hosts = hosts;
         settings.ClusterConfigurator = builder =>
             builder.ConfigureCluster(cluster => cluster.With(postServerSelector: this));
 
@@ -40,7 +42,7 @@ internal sealed class MongoServer : IServerSelector, IDisposable
     public static async Task<MongoServer> OpenAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         var settings = ClientSettings.Of(config);
-        var server = new MongoServer(settings);
+        var server = new MongoServer(settings, config.Context.Hosts);
         try
         {
             var hello = await server.RunAsync("admin", new("hello", 1), cancellation);
@@ -106,7 +108,7 @@ internal sealed class MongoServer : IServerSelector, IDisposable
             return [];
 
         // A replica set or an SRV record names servers that the connection string does not.
-        AllowedHosts.Current.Check(ClientSettings.Url, nearest.EndPoint is DnsEndPoint named
+        _hosts.Check(ClientSettings.Url, nearest.EndPoint is DnsEndPoint named
             ? named.Host : ((IPEndPoint)nearest.EndPoint).Address.ToString());
         _chosen = nearest.EndPoint;
         return [nearest];

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.S3;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -12,23 +13,24 @@ namespace Millrace.Connect.Objects.Iceberg;
 internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
 {
     public const string Prefix = "iceberg.catalog.";
+    private const string Remedy = $"check {Prefix}uri, {Prefix}warehouse, the login and its permissions";
     private const string Delegation = "X-Iceberg-Access-Delegation";
-    private const int MaxResponseBytes = 256 << 20;
-    private readonly HttpClient _http = new(AllowedHosts.Current.CreateHttpHandler())
-    {
-        MaxResponseContentBufferSize = MaxResponseBytes,
-    };
-
+    private static readonly HttpOptions Options = new() { MaxResponseBytes = 256 << 20, FollowsRedirects = true };
+    private readonly HttpClient _http = config.Context.Http.Create(Options);
     private readonly string _uri = config.String(Prefix + "uri").TrimEnd('/') + "/v1/";
     private readonly RequestSigner? _signer = !Signs(config) ? null : new(config.String(Prefix + "rest.signing-name"),
         SigningRegion(config), config.String(Prefix + "rest.access-key-id"),
         config.String(Prefix + "rest.secret-access-key"), config.String(Prefix + "rest.session-token"));
 
-    private (string Text, DateTime Expiry) _token = (config.String(Prefix + "token"), DateTime.MinValue);
     private Dictionary<string, string>? _settings;
 
     /// <summary>The catalog's defaults, the connector's iceberg.catalog.* and the catalog's overrides.</summary>
     public IReadOnlyDictionary<string, string> Settings => _settings!;
+
+    /// <summary>Creates the clients for the tables' stores.</summary>
+    public HttpFactory Http => config.Context.Http;
+
+    private TokenSource Tokens => field ??= NewTokens();
 
     public static bool Signs(ConnectorConfig config) =>
         config.Bool(Prefix + "rest.sigv4-enabled") || config.String(Prefix + "rest.auth.type") == "sigv4";
@@ -130,31 +132,31 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
         string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation)
     {
         if (config.String(Prefix + "credential").Length == 0)
-            return await SendOnceAsync(path, body, expected, cancellation);
-        if (DateTime.UtcNow < _token.Expiry)
+            return await SendOnceAsync(path, body, config.String(Prefix + "token"), expected, cancellation);
+        if (Tokens.Current is { } known)
         {
             try
             {
-                return await SendOnceAsync(path, body, expected, cancellation);
+                return await SendOnceAsync(path, body, known, expected, cancellation);
             }
             catch (ConnectorException e)
                 when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.Unauthorized })
             {
                 // A token can be revoked, as by a restart of the catalog.
+                Tokens.Discard(known);
             }
         }
-        await LogInAsync(cancellation);
-        return await SendOnceAsync(path, body, expected, cancellation);
+        return await SendOnceAsync(path, body, await LogInAsync(cancellation), expected, cancellation);
     }
 
     private async Task<JsonNode?> SendOnceAsync(
-        string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation)
+        string path, JsonNode? body, string token, HttpStatusCode expected, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, _uri + path);
         request.Content =
             body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
-        if (_token.Text.Length > 0)
-            request.Headers.Authorization = new("Bearer", _token.Text);
+        if (token.Length > 0)
+            request.Headers.Authorization = new("Bearer", token);
         foreach (var (key, value) in config.Family(Prefix + "header."))
             request.Headers.TryAddWithoutValidation(key[(Prefix + "header.").Length..], value);
         if (config.String(Prefix + "s3.access-key-id").Length == 0 && !request.Headers.Contains(Delegation))
@@ -164,25 +166,34 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
         return await ExchangeAsync(request, expected, cancellation);
     }
 
-    /// <summary>OAuth 2's client credentials flow. The token is renewed after half of its life.</summary>
-    private async Task LogInAsync(CancellationToken cancellation)
+    /// <summary>The credential is ID:SECRET, or a secret alone.</summary>
+    private TokenSource NewTokens()
     {
         var credential = config.String(Prefix + "credential").Split(':', 2);
-        using var request = new HttpRequestMessage(HttpMethod.Post,
-            config.String(Prefix + "oauth2-server-uri") is { Length: > 0 } server ? server : _uri + "oauth/tokens");
-        var form = new Dictionary<string, string>
+        var client = new OAuthClient(credential.Length > 1 ? credential[0] : "", credential[^1])
         {
-            ["grant_type"] = "client_credentials",
-            ["client_id"] = credential.Length > 1 ? credential[0] : "",
-            ["client_secret"] = credential[^1],
-            ["scope"] = config.String(Prefix + "scope"),
+            Authentication = ClientAuthentication.Form,
+            Scope = config.String(Prefix + "scope"),
+            Fields =
+                [("audience", config.String(Prefix + "audience")), ("resource", config.String(Prefix + "resource"))],
         };
-        foreach (var name in ((string[])["audience", "resource"]).Where(name => config.String(Prefix + name) != ""))
-            form[name] = config.String(Prefix + name);
-        request.Content = new FormUrlEncodedContent(form);
-        var granted = (await ExchangeAsync(request, default, cancellation))!;
-        var seconds = int.TryParse($"{granted["expires_in"]}", out var given) ? given : 3600;
-        _token = ($"{granted["access_token"]}", DateTime.UtcNow.AddSeconds(seconds / 2.0));
+        var url = config.String(Prefix + "oauth2-server-uri") is { Length: > 0 } own ? own : _uri + "oauth/tokens";
+        return new(new Uri(url), client, () => Http.Create(Options)) { DefaultLifetime = TimeSpan.FromHours(1) };
+    }
+
+    private async Task<string> LogInAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await Tokens.GetAsync(cancellation);
+        }
+        catch (TokenException e)
+        {
+            var problem = $"there is no token for the catalog: {e.Message}";
+            throw e.IsTransient || e.Status == 419
+                ? new SinkUnavailableException(problem, e) { RetryAfter = e.RetryAfter }
+                : new ConnectorException(problem, Remedy);
+        }
     }
 
     private async Task<JsonNode?> ExchangeAsync(
@@ -204,9 +215,7 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
                 + reason[..Math.Min(reason.Length, 500)];
             throw (int)response.StatusCode is 408 or 419 or 429 or >= 500
                 ? new SinkUnavailableException(problem) { RetryAfter = response.Headers.RetryAfter?.Delta }
-                : new ConnectorException(problem,
-                    $"check {Prefix}uri, {Prefix}warehouse, the login and its permissions",
-                    new HttpRequestException(problem, null, response.StatusCode));
+                : new ConnectorException(problem, Remedy, new HttpRequestException(problem, null, response.StatusCode));
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using Millrace.Connect.Config;
+using Millrace.Connect.Gcp;
 using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.S3;
 using Millrace.Protocol.Config;
@@ -61,7 +62,7 @@ public sealed class S3Sink() : ObjectSink("s3.compression.type")
             KmsKey = config.String("s3.sse.kms.key.id"),
             Acl = config.String("s3.acl.canned"),
             FindsRegion = !config.Given.ContainsKey("s3.region"),
-        }));
+        }, config.Context.Http));
 }
 
 /// <summary>Confluent's AzureBlobStorageSinkConnector.</summary>
@@ -93,7 +94,7 @@ public sealed class AzureBlobSink() : ObjectSink("az.compression.type")
     private protected override Task<IObjectStore> OpenStoreAsync(
         ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<IObjectStore>(new AzureStore(ContainerOf(config), config.String("azblob.account.name"),
-            config.String("azblob.account.key"), config.String("azblob.sas.token")));
+            config.String("azblob.account.key"), config.String("azblob.sas.token"), config.Context.Http));
 
     private static Uri ContainerOf(ConnectorConfig config) => new((config.String("store.url") is { Length: > 0 } url
         ? url.TrimEnd('/') : $"https://{config.String("azblob.account.name")}.blob.core.windows.net")
@@ -130,17 +131,27 @@ public sealed class GcsSink() : ObjectSink("gcs.compression.type")
     }
 
     private protected override async Task<IObjectStore> OpenStoreAsync(
-        ConnectorConfig config, CancellationToken cancellation)
+        ConnectorConfig config, CancellationToken cancellation) =>
+        await GcsStore.OpenAsync(config.String("gcs.bucket.name"), config.String("store.url"),
+            await KeyAsync(config, cancellation), config.Context.Http, cancellation);
+
+    private static async Task<GoogleKey?> KeyAsync(ConnectorConfig config, CancellationToken cancellation)
     {
-        var key = config.String(Json) is { Length: > 0 } json ? json : null;
-        if (config.String(KeyFile) is { Length: > 0 } path)
-            key = new FileInfo(path) is { Exists: true } file
-                && (file.ResolveLinkTarget(returnFinalTarget: true) ?? file)
-                    is FileInfo { Exists: true, Length: > 0 and < 65536 }
-                ? await File.ReadAllTextAsync(path, cancellation)
-                : throw new ConnectorException($"{path} is not a key file", $"check {KeyFile}");
-        return await GcsStore.OpenAsync(config.String("gcs.bucket.name"), config.String("store.url"), key,
-            cancellation);
+        var (path, json) = (config.String(KeyFile), config.String(Json));
+        try
+        {
+            if (path.Length > 0)
+                return await GoogleKey.ReadAsync(path, cancellation);
+            return json.Length > 0 ? GoogleKey.Parse(json) : null;
+        }
+        catch (IOException)
+        {
+            throw new ConnectorException($"{path} is not a key file", $"check {KeyFile}");
+        }
+        catch (FormatException wrong)
+        {
+            throw new ConnectorException(wrong.Message, GcsStore.KeyRemedy);
+        }
     }
 }
 
@@ -167,7 +178,7 @@ public sealed class FileSink() : ObjectSink("file.compression.type")
 
     private protected override Task<IObjectStore> OpenStoreAsync(
         ConnectorConfig config, CancellationToken cancellation) =>
-        Task.FromResult<IObjectStore>(new FileStore(Path.GetFullPath(RootOf(config))));
+        Task.FromResult<IObjectStore>(new FileStore(Path.GetFullPath(RootOf(config)), config.Context.Directories));
 
     private static string RootOf(ConnectorConfig config) => config.String("store.url") is ['/', ..] path ? path
         : Uri.UnescapeDataString(config.String("store.url")["file://".Length..]);

@@ -3,22 +3,22 @@ using Azure.Core.Pipeline;
 using Azure.Storage;
 using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
-using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Objects.Stores;
 
 /// <summary>A container of Azure Blob Storage.</summary>
 internal sealed class AzureStore : IObjectStore
 {
-    private readonly HttpClient _http =
-        new(AllowedHosts.Current.CreateHttpHandler()) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http;
     private readonly HttpClientTransport _transport;
     private readonly BlobContainerClient _container;
 
     /// <param name="key">The account's key; empty if there is a shared access signature.</param>
-    public AzureStore(Uri container, string account, string key, string signature)
+    public AzureStore(Uri container, string account, string key, string signature, HttpFactory http)
     {
+        _http = http.Create(HttpOptions.OfSdk);
         var options = new BlobClientOptions(BlobClientOptions.ServiceVersion.V2024_08_04)
         {
             Transport = _transport = new HttpClientTransport(_http),

@@ -10,7 +10,7 @@ namespace Millrace.Connect.Objects.Stores;
 /// versions is a directory with the files VERSION and VERSION.head. Renaming the head is the conditional write; a lock
 /// would let a frozen process block its successor.
 /// </summary>
-internal sealed class FileStore(string root) : IObjectStore
+internal sealed class FileStore(string root, AllowedDirectories allowed) : IObjectStore
 {
     private const string Head = ".head";
 
@@ -147,7 +147,7 @@ internal sealed class FileStore(string root) : IObjectStore
     private Task<T> Run<T>(string key, Func<string, T> action, CancellationToken cancellation) => Task.Run(() =>
     {
         var path = Path.Join(root, key);
-        if (key.Split('/').Contains("..") || !AllowedDirectories.Current.Contains(path))
+        if (key.Split('/').Contains("..") || !allowed.Contains(path))
             throw new ConnectorException($"{path} is not in a directory that connectors may write to",
                 $"check store.url and symbolic links; an operator can add a directory to {AllowedDirectories.Setting}");
         if (!Directory.Exists(root))

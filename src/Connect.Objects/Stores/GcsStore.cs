@@ -5,10 +5,10 @@ using System.Net;
 using Google;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
-using Google.Apis.Http;
 using Google.Cloud.Storage.V1;
-using Millrace.Connect.Config;
+using Millrace.Connect.Gcp;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Objects.Stores;
 
@@ -16,6 +16,7 @@ namespace Millrace.Connect.Objects.Stores;
 /// <param name="isLimited">Whether the service is known to allow only one write of an object in a second.</param>
 internal sealed class GcsStore(StorageClient client, string bucket, bool isLimited) : IObjectStore
 {
+    public const string KeyRemedy = "give a service account's JSON key as gcs.credentials.json or gcs.credentials.path";
     private const string ContentType = "application/octet-stream";
     private const int MaxAttempts = 5;
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
@@ -23,33 +24,14 @@ internal sealed class GcsStore(StorageClient client, string bucket, bool isLimit
     private bool _isLimited = isLimited;
 
     /// <param name="endpoint">Empty for Google's.</param>
-    /// <param name="key">A service account's key file; null for Application Default Credentials.</param>
+    /// <param name="key">Null for Application Default Credentials.</param>
     public static async Task<IObjectStore> OpenAsync(
-        string bucket, string endpoint, string? key, CancellationToken cancellation)
+        string bucket, string endpoint, GoogleKey? key, HttpFactory http, CancellationToken cancellation)
     {
-        var http = new HttpClientFromMessageHandlerFactory(_ =>
-        {
-            var handler = AllowedHosts.Current.CreateHttpHandler();
-            handler.AllowAutoRedirect = false; // the SDK follows redirects itself
-            return new(handler, performsAutomaticDecompression: false, handlesRedirect: false);
-        });
-        GoogleCredential credential;
-        try
-        {
-            credential = key is null ? await GoogleCredential.GetApplicationDefaultAsync(cancellation)
-                : CredentialFactory.FromJson<ServiceAccountCredential>(key).ToGoogleCredential();
-        }
-        catch (Exception e) when (e is not OperationCanceledException)
-        {
-            // The parser's message can quote the key.
-            throw new ConnectorException(
-                key is null ? "there are no Application Default Credentials" : "the key is not a service account's",
-                "give a service account's JSON key as gcs.credentials.json or gcs.credentials.path");
-        }
         var builder = new StorageClientBuilder
         {
-            GoogleCredential = key is null ? credential : credential.CreateWithHttpClientFactory(http),
-            HttpClientFactory = http,
+            GoogleCredential = key?.Credential(http).ToGoogleCredential() ?? await DefaultAsync(cancellation),
+            HttpClientFactory = GoogleKey.ClientsOf(http),
             BaseUri = endpoint.Length > 0 ? endpoint.TrimEnd('/') + "/storage/v1/" : null,
         };
         return new GcsStore(await builder.BuildAsync(cancellation), bucket, isLimited: endpoint.Length == 0);
@@ -105,6 +87,19 @@ internal sealed class GcsStore(StorageClient client, string bucket, bool isLimit
         }, cancellation, expected: 412);
 
     public void Dispose() => client.Dispose();
+
+    private static async Task<GoogleCredential> DefaultAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await GoogleCredential.GetApplicationDefaultAsync(cancellation);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            // The parser's message can quote a key.
+            throw new ConnectorException("there are no Application Default Credentials", KeyRemedy);
+        }
+    }
 
     private async Task<string> UploadAsync(
         string key, ArraySegment<byte> content, long? generation, CancellationToken cancellation)

@@ -1,11 +1,12 @@
 using Millrace.Connect.S3;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Objects.Stores;
 
 /// <summary>A bucket of Amazon S3 or of a compatible store.</summary>
-internal sealed class S3Store(S3Settings settings) : IObjectStore
+internal sealed class S3Store(S3Settings settings, HttpFactory http) : IObjectStore
 {
-    private readonly S3Bucket _bucket = new(settings);
+    private readonly S3Bucket _bucket = new(settings, http);
 
     public Task CheckAsync(string prefix, CancellationToken cancellation) => _bucket.CheckAsync(prefix, cancellation);
 

@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text.Json;
 using Millrace.Connect.Cdc;
-using Millrace.Connect.Io;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Rows.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Sources;
+using Millrace.Protocol.Encryption;
 
 namespace Millrace.Connect.Postgres.Rows;
 
@@ -37,13 +37,14 @@ internal sealed class RowState : IDisposable
     private byte[] _row = new byte[4096];
 
     /// <param name="path">The file.</param>
+    /// <param name="keys">Encrypt the file; null leaves it unencrypted.</param>
     /// <param name="source">Identifies the database and the slot. Rows from another source are ignored.</param>
     /// <param name="topics">The writer of the connector's topics.</param>
     /// <param name="stored">Called with each position after it is stored.</param>
-    public RowState(string path, string source, TransactionWriter topics, Action<Lsn> stored)
+    public RowState(string path, MasterKeys? keys, string source, TransactionWriter topics, Action<Lsn> stored)
     {
         (_source, _topics, _stored) = (source, topics, stored);
-        _store = new RowStore(path, LocalState.MasterKeys);
+        _store = new RowStore(path, keys);
         var facts = _store.Facts();
         if (facts.GetValueOrDefault(SourceFact) != source)
             return;

@@ -248,8 +248,8 @@ internal sealed class PostgresTask : IAsyncDisposable
         var (node, tenure) = Lease is null ? ("", "") : ($".node{Lease.NodeId}", $"/{Lease.Tenure}");
         var file = Path.Combine(
             _config.String("row.state.directory"), $"{Uri.EscapeDataString(_config.Name)}{node}.rows");
-        var rows = new RowState(
-            file, $"{server.SystemId}/{_config.String("database.dbname")}/{_slot}{tenure}", _output.Writer,
+        var rows = new RowState(file, _config.Context.MasterKeys,
+            $"{server.SystemId}/{_config.String("database.dbname")}/{_slot}{tenure}", _output.Writer,
             stored => Volatile.Read(ref _stream)?.Confirm(stored));
         rows.Retain(publication.Tables.Where(t => _filter.KeepsRows(t)).Select(t => t.Oid).ToHashSet());
         var end = await ShapeQuery.EndAsync(_sql, cancellation);

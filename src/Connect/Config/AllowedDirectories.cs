@@ -9,9 +9,6 @@ public sealed class AllowedDirectories(string list)
     private readonly string[] _roots =
         list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <summary>The list of this process. It is set once, before any connector starts.</summary>
-    public static AllowedDirectories Current { get; set; } = new("");
-
     /// <summary>Whether a path is such a directory or below one, after its symbolic links are resolved.</summary>
     public bool Contains(string path) => ConfigProviders.RealPath(path) is { } real && _roots.Any(root =>
         ConfigProviders.RealPath(root) is { } allowed

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Config;
 
@@ -33,10 +34,10 @@ public sealed class AllowedHosts
         }
     }
 
-    /// <summary>The list of this process. It is set once, before any connector starts.</summary>
-    public static AllowedHosts Current { get; set; } = new("");
-
     public bool IsRestricted => _names.Count + _networks.Count > 0;
+
+    /// <summary>Creates HTTP clients that check every connection that they open, also after a redirect.</summary>
+    public HttpFactory Http => IsRestricted ? field ??= new(ConnectAsync) : HttpFactory.Unrestricted;
 
     /// <summary>Checks a host that a connector's property names.</summary>
     /// <exception cref="ConfigException">The host is not allowed.</exception>
@@ -57,14 +58,6 @@ public sealed class AllowedHosts
         throw new ConfigException(key, null, "names a host that connectors may not reach. "
             + $"An operator can add it to {Setting} in the server's settings");
     }
-
-    /// <summary>Creates a handler that checks every connection that it opens, also after a redirect.</summary>
-    public SocketsHttpHandler CreateHttpHandler() => !IsRestricted ? new() : new()
-    {
-        UseProxy = false, // the check would see only the proxy's address
-        ConnectCallback = async (context, cancellation) =>
-            new NetworkStream(await ConnectAsync(context.DnsEndPoint, cancellation), ownsSocket: true),
-    };
 
     /// <summary>Connects to the very addresses that were checked, so a changed DNS record cannot evade the list.
     /// </summary>

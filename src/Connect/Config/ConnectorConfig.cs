@@ -25,6 +25,9 @@ public sealed class ConnectorConfig : SettingValues
     /// <summary>The warning that names the properties without effect; empty if there are none.</summary>
     public IReadOnlyList<string> Ignored { get; internal init; } = [];
 
+    /// <summary>What the server or worker that runs the connector allows it and provides for it.</summary>
+    public ConnectorContext Context { get; private set; } = ConnectorContext.OfCommand;
+
     /// <summary>The login to the server's own cluster; null if that needs none.</summary>
     internal (string BootstrapServers, IReadOnlyDictionary<string, string> Properties)? Login { get; init; }
 
@@ -102,6 +105,7 @@ public sealed class ConnectorConfig : SettingValues
         {
             Login = hasLogin ? (login!.BootstrapServers, properties!) : null,
             Logins = login,
+            Context = Context,
             Ignored = warning is null ? Ignored : [.. Ignored, warning],
         };
     }
@@ -148,6 +152,14 @@ public sealed class ConnectorConfig : SettingValues
     {
         var copy = With(_values);
         copy.Sources = sources;
+        return copy;
+    }
+
+    /// <summary>Returns a copy that runs in a context.</summary>
+    public ConnectorConfig In(ConnectorContext context)
+    {
+        var copy = With(_values);
+        copy.Context = context;
         return copy;
     }
 

@@ -187,7 +187,11 @@ internal static class ConverterConfig
         ConnectorConfig config, string part, ConverterPlugin plugin, string prefix) =>
         new(part, plugin.Properties.ToDictionary(it => it.Name, it => ValueOf(config, prefix, it)))
         {
-            OpenRegistry = settings => SchemaRegistries.Open(settings,
-                config.Given.GetValueOrDefault(ConnectorLogin.Property), AllowedHosts.Current.CreateHttpHandler),
+            OpenRegistry = settings => SchemaRegistries.Open(settings, OwnRegistryOf(config), config.Context.Http),
         };
+
+    /// <summary>Opens the server's registry with the connector's rights; null if there is none.</summary>
+    private static Func<ISchemaRegistry>? OwnRegistryOf(ConnectorConfig config) =>
+        config.Context.OwnRegistry is { } open
+            ? () => open(config.Given.GetValueOrDefault(ConnectorLogin.Property)) : null;
 }

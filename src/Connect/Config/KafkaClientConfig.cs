@@ -17,7 +17,7 @@ public static class KafkaClientConfig
             if (config.Login is var (own, login) && own == bootstrapServers && config.BootstrapServers is null)
                 values = values.Where(it => !KafkaProperties.IsAboutSecurity(it.Key) && !login.ContainsKey(it.Key))
                     .Concat(login);
-            return new ClientSettings(bootstrapServers, values.ToDictionary(), AllowedHosts.Current.CreateHttpHandler)
+            return new ClientSettings(bootstrapServers, values.ToDictionary(), config.Context.Http)
             {
                 ClientId = clientId,
             };

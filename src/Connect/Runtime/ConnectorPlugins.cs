@@ -14,6 +14,9 @@ public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> insta
 
     public IReadOnlyList<InstalledPlugin> Installed => installed;
 
+    /// <summary>Every configuration that <see cref="Validate"/> returns runs in this context.</summary>
+    public ConnectorContext Context { get; init; } = ConnectorContext.OfCommand;
+
     /// <summary>How connectors log in to the server's own cluster; null in a process without a broker.</summary>
     public ConnectorLogin? Login { get; init; }
 
@@ -49,14 +52,14 @@ public sealed class ConnectorPlugins(params IReadOnlyList<InstalledPlugin> insta
         properties = Defaults?.AddTo(properties, plugin.Properties) ?? properties;
         var config = plugin.Validate(
             user is null ? properties : properties.Where(p => p.Key != ConnectorLogin.Property).ToDictionary());
-        if (AllowedHosts.Current.IsRestricted)
+        if (Context.Hosts.IsRestricted)
         {
             foreach (var (key, host) in NamedHosts.Of(config).Concat(plugin.Hosts(config).Select(KeyOf)))
-                AllowedHosts.Current.Check(key, host);
+                Context.Hosts.Check(key, host);
         }
 
         config = Login is null && user is null ? config : config.As(Login, user);
-        return Defaults?.WithLogin(config, user) ?? config;
+        return (Defaults?.WithLogin(config, user) ?? config).In(Context);
 
         (string, string) KeyOf(string host) => (properties.FirstOrDefault(
             p => p.Value.Contains(host, StringComparison.OrdinalIgnoreCase)).Key ?? Property, host);

@@ -33,7 +33,8 @@ internal sealed class ClusterCommand(string name, string description, params str
         SetAction((arguments, cancelled) => Failure.RunAsync(async () =>
         {
             using var cluster = ClusterOptions.Connect(arguments);
-            using var registry = ClusterRegistry.Use(() => cluster.Settings);
+            using var registry = new ClusterRegistry(() => cluster.Settings);
+            cluster.Schemas.Own = registry.Open;
             foreach (var warning in Options.Contains(ClusterOptions.SchemaRegistry) ? cluster.Schemas.Warnings() : [])
                 await Console.Error.WriteLineAsync(TerminalText.Line(warning));
             return await work(new ClusterRun(

@@ -82,8 +82,9 @@ internal static class Plugins
     ]);
 
     /// <summary>The same plugins, whose connectors log in to the node's cluster as their principals.</summary>
-    public static ConnectorPlugins Of(Node node) => new(All.Installed)
+    public static ConnectorPlugins Of(Node node, ConnectorContext context) => new(All.Installed)
     {
+        Context = context,
         Login = new ConnectorLogin($"{node.InProcessAddress}",
             user => node.ClientPropertiesOf(user is null ? null : KafkaPrincipal.User(user))),
     };

@@ -1,7 +1,7 @@
 using Microsoft.IdentityModel.Tokens;
 using Millrace.Core.Security;
 using Millrace.Protocol;
-using Millrace.Protocol.Io;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Logins;
 

@@ -54,10 +54,13 @@ public static class ConverterPlugins
     /// <param name="name">Its class.</param>
     /// <param name="part">"key" or "value".</param>
     /// <param name="settings">Valid settings, without a prefix.</param>
-    public static IRecordConverter Create(string name, string part, IReadOnlyDictionary<string, string> settings)
+    /// <param name="ownRegistry">Opens the registry for settings that name none.</param>
+    public static IRecordConverter Create(string name, string part, IReadOnlyDictionary<string, string> settings,
+        Func<ISchemaRegistry>? ownRegistry = null)
     {
         var plugin = Named(name) ?? throw new ArgumentException($"{name} is not a converter", nameof(name));
-        return plugin.Create(plugin.Options(part, settings));
+        return plugin.Create(
+            plugin.Options(part, settings) with { OpenRegistry = all => SchemaRegistries.Open(all, ownRegistry) });
     }
 
     private static ConverterPlugin OfRegistry(

@@ -13,9 +13,7 @@ namespace Millrace.Schemas.Display;
 /// Shows records as JSON, and caches the schemas that it fetches for that. If the registry is unavailable, all lookups
 /// are suspended for a minute so that reading continues. Thread-safe.
 /// </summary>
-/// <param name="properties">The schema.registry.* settings of Confluent's client.</param>
-/// <param name="principal">Whose rights apply in the server's own registry; null for the server's.</param>
-internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properties, string? principal) : IDisposable
+internal sealed class RecordDisplay(RegistrySource registry) : IDisposable
 {
     private const string NoRegistry = "seems to need a schema registry: --schema-registry URL shows it as JSON";
     private const int MaxUnknown = 100;
@@ -29,7 +27,7 @@ internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properti
         MaxDepth = 64,
     };
 
-    private readonly bool _isOwn = !properties.ContainsKey(SchemaRegistries.Url);
+    private readonly bool _isOwn = !registry.Settings.ContainsKey(SchemaRegistries.Url);
 
     /// <summary>By subject too, because that selects the context, and each context has its own ids.</summary>
     private readonly ConcurrentDictionary<(WireFrame Frame, string Subject), Known> _known = new();
@@ -44,7 +42,7 @@ internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properti
 
     /// <summary>The cluster's own registry first reads all of its schemas, which takes longer than one request.
     /// </summary>
-    private TimeSpan Timeout => int.TryParse(properties.GetValueOrDefault(TimeoutSetting), out var ms) && ms > 0
+    private TimeSpan Timeout => int.TryParse(registry.Settings.GetValueOrDefault(TimeoutSetting), out var ms) && ms > 0
         ? TimeSpan.FromMilliseconds(ms) : TimeSpan.FromSeconds(_isOwn ? 30 : 3);
 
     /// <summary>Returns the JSON and the schema's name, or the decoding error.</summary>
@@ -144,7 +142,7 @@ internal sealed class RecordDisplay(IReadOnlyDictionary<string, string> properti
 
     private async Task<Known> LoadAsync(WireFrame frame, string subject, CancellationToken cancellation)
     {
-        if ((_client ??= SchemaRegistries.Open(properties, principal)) is not { } client)
+        if ((_client ??= registry.Open()) is not { } client)
             return Failed(NoRegistry);
         if (await (frame.Guid is { } guid ? client.GetByGuidAsync(guid, cancellation)
             : client.GetByIdAsync(frame.Id, subject, cancellation)) is not { } found)

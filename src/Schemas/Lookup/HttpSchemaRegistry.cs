@@ -1,13 +1,14 @@
 using System.Text.Json.Nodes;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Schemas.Lookup;
 
 /// <summary>A registry that is reached through Confluent's REST API; <see cref="RegistryHttp"/> has its settings.
 /// </summary>
 public sealed class HttpSchemaRegistry(
-    IReadOnlyDictionary<string, string> properties, Func<SocketsHttpHandler>? newHandler = null) : ISchemaRegistry
+    IReadOnlyDictionary<string, string> properties, HttpFactory? http = null) : ISchemaRegistry
 {
-    private readonly RegistryHttp _http = new(properties, newHandler);
+    private readonly RegistryHttp _http = new(properties, http);
 
     public async Task<RegistrySchema?> GetByIdAsync(int id, string? subject, CancellationToken cancellation)
     {

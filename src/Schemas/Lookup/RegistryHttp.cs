@@ -1,10 +1,9 @@
-using System.Diagnostics.CodeAnalysis;
-using System.Net.Security;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Protocol;
 using Millrace.Protocol.Io.Certificates;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Schemas.Lookup;
 
@@ -15,12 +14,10 @@ namespace Millrace.Schemas.Lookup;
 public sealed class RegistryHttp : IDisposable
 {
     public const string Prefix = "schema.registry.";
-    private const int MaxResponseBytes = 64 << 20;
     private const string Verification = "enable.ssl.certificate.verification";
 
     private readonly IReadOnlyDictionary<string, string> _properties;
     private readonly Uri[] _urls;
-    private readonly SocketsHttpHandler _handler;
     private readonly HttpClient _client;
     private readonly RegistryLogin _login;
     private readonly int _maxRetries;
@@ -28,7 +25,7 @@ public sealed class RegistryHttp : IDisposable
     private volatile int _current;
 
     /// <exception cref="RegistryException">A setting is invalid.</exception>
-    public RegistryHttp(IReadOnlyDictionary<string, string> properties, Func<SocketsHttpHandler>? newHandler = null)
+    public RegistryHttp(IReadOnlyDictionary<string, string> properties, HttpFactory? http = null)
     {
         _properties = properties;
         const StringSplitOptions Trimmed = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
@@ -37,15 +34,9 @@ public sealed class RegistryHttp : IDisposable
             : Number("http.read.timeout.ms") is > 0 and var read ? read : 30_000;
         _maxRetries = Number("max.retries") ?? 0;
         _backoff = new(Number("retries.wait.ms") ?? 1000, Number("retries.max.wait.ms") ?? 20_000);
-        _login = new RegistryLogin(Setting, newHandler);
-        var tls = Tls();
-        _handler = newHandler?.Invoke() ?? new SocketsHttpHandler();
-        (_handler.SslOptions, _handler.AllowAutoRedirect) = (tls, false);
-        _client = new HttpClient(_handler)
-        {
-            Timeout = TimeSpan.FromMilliseconds(timeout),
-            MaxResponseContentBufferSize = MaxResponseBytes,
-        };
+        http ??= HttpFactory.Unrestricted;
+        _login = new RegistryLogin(Setting, http);
+        _client = NewClient(http, TimeSpan.FromMilliseconds(timeout));
     }
 
     /// <summary>The settings that have an effect, without their prefix.</summary>
@@ -100,11 +91,7 @@ public sealed class RegistryHttp : IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        _client.Dispose();
-        _handler.Dispose();
-    }
+    public void Dispose() => _client.Dispose();
 
     private static Uri UrlOf(string text) =>
         Uri.TryCreate((text.Contains("://", StringComparison.Ordinal) ? "" : "http://") + text.TrimEnd('/') + "/",
@@ -151,21 +138,23 @@ public sealed class RegistryHttp : IDisposable
         }
     }
 
-    [SuppressMessage("Security", "CA5359", Justification = "Only if the user's setting turns the verification off.")]
-    private SslClientAuthenticationOptions Tls()
+    private HttpClient NewClient(HttpFactory http, TimeSpan timeout)
     {
-        var options = new SslClientAuthenticationOptions();
-        if (Setting(Verification) is { Length: > 0 } text && !(bool.TryParse(text, out var verifies) ? verifies
-            : throw new RegistryException(400, $"{Prefix}{Verification} must be true or false")))
-            options.RemoteCertificateValidationCallback = (_, _, _, _) => true;
+        var verifies = true;
+        if (Setting(Verification) is { Length: > 0 } text && !bool.TryParse(text, out verifies))
+            throw new RegistryException(400, $"{Prefix}{Verification} must be true or false");
+        var truststore = Truststore.OfKafka(Named);
+        if (Named("ssl.ca.location") is { IsSet: true } authorities)
+            truststore = truststore with { Location = authorities };
         try
         {
-            var truststore = Truststore.OfKafka(Named);
-            if (Named("ssl.ca.location") is { IsSet: true } authorities)
-                truststore = truststore with { Location = authorities };
-            options.CertificateChainPolicy = truststore.Policy();
-            options.ClientCertificateContext = Keystore.OfKafka(Named).Context();
-            return options;
+            return http.Create(new HttpOptions
+            {
+                Timeout = timeout,
+                Truststore = truststore,
+                Keystore = Keystore.OfKafka(Named),
+                VerifiesServer = verifies,
+            });
         }
         catch (CertificateException wrong)
         {

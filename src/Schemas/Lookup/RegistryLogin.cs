@@ -2,7 +2,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Protocol.Io;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Schemas.Lookup;
 
@@ -20,9 +20,9 @@ internal sealed class RegistryLogin
     private readonly Func<Task<string>>? _token;
 
     /// <param name="setting">Returns a setting by its name without prefix; empty if it is not given.</param>
-    /// <param name="newHandler">Creates the handler for the token endpoint, which may restrict the hosts.</param>
+    /// <param name="http">Creates the clients for the token endpoint.</param>
     /// <exception cref="RegistryException">A setting is invalid or missing.</exception>
-    public RegistryLogin(Func<string, string> setting, Func<SocketsHttpHandler>? newHandler)
+    public RegistryLogin(Func<string, string> setting, HttpFactory http)
     {
         _setting = setting;
         if (setting("basic.auth.credentials.source").ToUpperInvariant() is not ("" or "USER_INFO" or "URL"))
@@ -39,19 +39,20 @@ internal sealed class RegistryLogin
                 // Each of Confluent's clients has its own name for the endpoint, and its own place for the secret.
                 var isJava = setting(JavaEndpoint).Length > 0;
                 var name = isJava ? JavaEndpoint : Endpoint;
-                var provider = new IdentityProvider(UrlOf(name, Required(name)))
-                {
-                    NewHandler = newHandler,
-                    SendsSecretInForm = !isJava,
-                };
-                var (id, secret) = (Required("bearer.auth.client.id"), Required("bearer.auth.client.secret"));
-                _token = () => provider.TokenAsync(id, secret, setting("bearer.auth.scope"));
+                var provider = new IdentityProvider(UrlOf(name, Required(name))) { Http = http };
+                var tokens = provider.TokensOf(
+                    new OAuthClient(Required("bearer.auth.client.id"), Required("bearer.auth.client.secret"))
+                    {
+                        Authentication = isJava ? ClientAuthentication.Basic : ClientAuthentication.Form,
+                        Scope = setting("bearer.auth.scope"),
+                    });
+                _token = () => tokens.GetAsync();
                 break;
             case Azure:
                 var url = setting(Endpoint) is { Length: > 0 } given ? UrlOf(Endpoint, given) : null;
                 if (url is null || setting(Query).Length > 0)
                     url = new UriBuilder(url ?? new Uri(AzureEndpoint)) { Query = Required(Query) }.Uri;
-                var service = new IdentityProvider(url) { NewHandler = newHandler };
+                var service = new IdentityProvider(url) { Http = http };
                 _token = () => InstanceTokenAsync(service);
                 break;
             default:

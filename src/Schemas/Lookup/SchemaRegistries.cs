@@ -1,3 +1,4 @@
+using Millrace.Protocol.Io.Http;
 using Millrace.Schemas.Formats;
 
 namespace Millrace.Schemas.Lookup;
@@ -9,22 +10,15 @@ public static class SchemaRegistries
     public const int MaxReferences = 1000;
     public const int MaxReferenceDepth = 100;
 
-    /// <summary>
-    /// Opens the registry of the server that this process runs, with the rights of a principal, or of the server for
-    /// null. A command that only looks schemas up has its cluster's, and a worker has none.
-    /// </summary>
-    public static Func<string?, ISchemaRegistry?>? Own { get; set; }
-
     /// <summary>Opens the registry at schema.registry.url, or else the server's own; null if there is neither.
     /// </summary>
     /// <param name="properties">The settings of Confluent's clients; see <see cref="HttpSchemaRegistry"/>.</param>
-    /// <param name="principal">Whose rights apply in the server's own registry; null for the server's.</param>
-    /// <param name="newHandler">Creates the HTTP handler, which may restrict the hosts.</param>
+    /// <param name="own">Opens the server's own registry; null if there is none.</param>
+    /// <param name="http">Decides which hosts may be reached; null allows all.</param>
     /// <exception cref="RegistryException">A setting is invalid.</exception>
-    public static ISchemaRegistry? Open(IReadOnlyDictionary<string, string> properties, string? principal = null,
-        Func<SocketsHttpHandler>? newHandler = null) =>
-        properties.GetValueOrDefault(Url) is { Length: > 0 } ? new HttpSchemaRegistry(properties, newHandler)
-            : Own?.Invoke(principal);
+    public static ISchemaRegistry? Open(
+        IReadOnlyDictionary<string, string> properties, Func<ISchemaRegistry>? own = null, HttpFactory? http = null) =>
+        properties.GetValueOrDefault(Url) is { Length: > 0 } ? new HttpSchemaRegistry(properties, http) : own?.Invoke();
 
     /// <summary>Parses a registered schema with its references.</summary>
     /// <exception cref="FormatException">It cannot be parsed.</exception>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Millrace.Schemas.Lookup;
 using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
@@ -22,7 +23,7 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     public BindContext Context => ContextAt(0);
 
     /// <inheritdoc cref="Relation.Registry"/>
-    internal IReadOnlyDictionary<string, string> Registry { get; init; } = new Dictionary<string, string>();
+    internal RegistrySource Registry { get; init; } = RegistrySource.None;
 
     /// <summary>Returns the server's connector that writes a topic; null if there is none.</summary>
     internal Func<string, TopicSource?> SourceOf { get; init; } = _ => null;

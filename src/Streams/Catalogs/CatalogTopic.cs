@@ -6,6 +6,7 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
+using Millrace.Schemas.Lookup;
 using Millrace.Streams.Inputs;
 
 namespace Millrace.Streams.Catalogs;
@@ -14,7 +15,7 @@ namespace Millrace.Streams.Catalogs;
 /// The catalog in its compacted topic. All nodes write with one transactional id, which serves as a lock: a change
 /// opens the producer, reads to the end and commits, and fails if another node has opened it meanwhile. Thread-safe.
 /// </summary>
-public sealed class CatalogTopic(RequestRouter router, IReadOnlyDictionary<string, string> registry,
+public sealed class CatalogTopic(RequestRouter router, RegistrySource registry,
     Func<string, Planning.TopicSource?> sourceOf, Action<Notice> log)
     : IDisposable
 {

@@ -42,5 +42,5 @@ internal sealed class RegistryRecords(Relation relation, string topic, bool isKe
     /// <summary>The transaction metadata of JSON events may be in a registry's format too.</summary>
     private RegistryConverter Create(Dictionary<string, string> settings) => (RegistryConverter)ConverterPlugins.Create(
         relation.Encoding == Encoding.Json ? ConverterPlugins.Avro : ConverterOf(relation), Part,
-        settings.UnionBy(relation.Registry, setting => setting.Key).ToDictionary());
+        settings.UnionBy(relation.Registry.Settings, setting => setting.Key).ToDictionary(), relation.Registry.Own);
 }

@@ -27,8 +27,9 @@ internal sealed class TypedEncoder : IRowEncoder
         _view = view;
         _columns = [.. key ?? Enumerable.Range(0, view.Columns.Count)];
         _schema = SchemaOf(view, key);
-        _converter =
-            ConverterPlugins.Create(RegistryRecords.ConverterOf(view), key is null ? "value" : "key", view.Registry);
+        _converter = ConverterPlugins.Create(
+            RegistryRecords.ConverterOf(view), key is null ? "value" : "key",
+            view.Registry.Settings, view.Registry.Own);
     }
 
     /// <inheritdoc cref="TypedEncoder(Relation, IReadOnlyList{int})"/>

@@ -1,4 +1,5 @@
 using Millrace.Schemas.Converters;
+using Millrace.Schemas.Lookup;
 using Millrace.Schemas.Types;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Syntax;
@@ -70,8 +71,8 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
 
     public Encoding Encoding { get; init; }
 
-    /// <summary>The converter settings that name the schema registry; none for the server's own.</summary>
-    internal IReadOnlyDictionary<string, string> Registry { get; init; } = new Dictionary<string, string>();
+    /// <summary>The schema registry of the topic's records.</summary>
+    internal RegistrySource Registry { get; init; } = RegistrySource.None;
 
     /// <summary>Whether values are Debezium's envelopes.</summary>
     public bool IsDebezium { get; init; }

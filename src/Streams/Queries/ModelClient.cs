@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Millrace.Protocol.Io.Http;
 using Millrace.Schemas.Json;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
@@ -9,20 +10,15 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Queries;
 
 /// <summary>Calls models by the protocol of TensorFlow Serving, KServe V1 and MLflow. Thread-safe.</summary>
-/// <param name="createHandler">Creates a handler that reaches only the allowed hosts.</param>
-public sealed class ModelClient(Func<SocketsHttpHandler> createHandler) : IDisposable
+/// <param name="http">Creates a client that reaches only the allowed hosts.</param>
+public sealed class ModelClient(HttpFactory http) : IDisposable
 {
     private const int Attempts = 3, MaxResponseBytes = 16 << 20, MaxQuotedBytes = 200;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30), Backoff = TimeSpan.FromMilliseconds(200);
 
-    private readonly Lazy<HttpClient> _http = new(() =>
-    {
-        var handler = createHandler();
-        (handler.AllowAutoRedirect, handler.UseCookies) = (false, false);
-        handler.PooledConnectionLifetime = TimeSpan.FromMinutes(5);
-        return new HttpClient(handler) { Timeout = Timeout, MaxResponseContentBufferSize = MaxResponseBytes };
-    });
+    private readonly Lazy<HttpClient> _http =
+        new(() => http.Create(new HttpOptions { Timeout = Timeout, MaxResponseBytes = MaxResponseBytes }));
 
     public void Dispose()
     {

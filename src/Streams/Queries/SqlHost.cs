@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Protocol;
+using Millrace.Schemas.Lookup;
 using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
@@ -22,8 +23,8 @@ public sealed record SqlHost(Func<string?, ClientSettings> ClientOf, string Dire
     /// <summary>The most of those that one user with a login runs.</summary>
     public int MaxStatementsPerUser { get; init; } = 100;
 
-    /// <summary>schema.registry.url and its login, if the registry is not the server's own.</summary>
-    public IReadOnlyDictionary<string, string> Registry { get; init; } = new Dictionary<string, string>();
+    /// <summary>The server's own schema registry, or the one that its settings name.</summary>
+    public RegistrySource Registry { get; init; } = RegistrySource.None;
 
     /// <summary>The broker as other programs reach it; null if they can use the engine's own addresses.</summary>
     public (string Host, int Port)? Advertised { get; init; }

@@ -1,5 +1,4 @@
 using System.Buffers.Text;
-using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -8,7 +7,7 @@ using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Millrace.Broker.Sasl;
 using Millrace.Core.Model;
-using Millrace.Protocol.Io;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Web.Access;
 
@@ -18,16 +17,13 @@ namespace Millrace.Web.Access;
 /// </summary>
 internal sealed class OidcLogin(OidcSettings settings) : IDisposable
 {
-    private const int MaxResponseBytes = 1 << 20;
-
     private static readonly string[] Algorithms =
         ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false })
-    {
-        Timeout = TimeSpan.FromSeconds(20),
-        MaxResponseContentBufferSize = MaxResponseBytes,
-    };
+    private static readonly HttpOptions Options =
+        new() { Timeout = TimeSpan.FromSeconds(20), MaxResponseBytes = 1 << 20 };
+
+    private readonly HttpClient _http = NewClient();
 
     private volatile Provider? _provider;
 
@@ -56,7 +52,7 @@ internal sealed class OidcLogin(OidcSettings settings) : IDisposable
         try
         {
             var provider = await DiscoverAsync();
-            var token = Text(await ExchangeAsync(provider, verifier, code, redirectUrl), "id_token");
+            var token = await TokensOf(provider).IdTokenAsync(code, verifier, redirectUrl);
             // Logins are rare, so the keys are read for each and a rotation needs no handling.
             using var keys = new HttpRequestMessage(HttpMethod.Get, provider.Keys);
             return await ValidateAsync(token, $"{await SendAsync(keys)}", provider.Issuer, Hash("nonce " + verifier));
@@ -100,6 +96,8 @@ internal sealed class OidcLogin(OidcSettings settings) : IDisposable
         bool? Flag(string name) => result.Claims.TryGetValue(name, out var value) ? value is true or "true" : null;
     }
 
+    private static HttpClient NewClient() => HttpFactory.Unrestricted.Create(Options);
+
     private static string Hash(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
     private static string Text(JsonElement json, string name) =>
@@ -124,26 +122,14 @@ internal sealed class OidcLogin(OidcSettings settings) : IDisposable
             Url(json, "jwks_uri"));
     }
 
-    private async Task<JsonElement> ExchangeAsync(Provider provider, string verifier, string code, string redirectUrl)
+    private TokenSource TokensOf(Provider provider)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, provider.Token);
-        var form = new Dictionary<string, string>
-        {
-            ["grant_type"] = "authorization_code",
-            ["code"] = code,
-            ["code_verifier"] = verifier,
-            ["redirect_uri"] = redirectUrl,
-        };
-
         // Okta refuses a client that is named both in the form and in the header.
-        if (settings.ClientSecret.Length == 0)
-            form["client_id"] = settings.ClientId;
-        else
-            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(
-                Encoding.UTF8.GetBytes(
-                    $"{Uri.EscapeDataString(settings.ClientId)}:{Uri.EscapeDataString(settings.ClientSecret)}")));
-        request.Content = new FormUrlEncodedContent(form);
-        return await SendAsync(request);
+        var client = new OAuthClient(settings.ClientId, settings.ClientSecret)
+        {
+            Authentication = settings.ClientSecret.Length == 0 ? ClientAuthentication.Form : ClientAuthentication.Basic,
+        };
+        return new TokenSource(new Uri(provider.Token), client, NewClient);
     }
 
     private async Task<JsonElement> SendAsync(HttpRequestMessage request)

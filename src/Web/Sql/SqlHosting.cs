@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Millrace.Broker.Hosting;
 using Millrace.Client;
 using Millrace.Connect.Config;
-using Millrace.Connect.Io;
 using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
 using Millrace.Core.Model;
@@ -57,20 +56,23 @@ public sealed class SqlHosting(
                 {
                     Limits = new StateLimits(settings.MemoryBytes, settings.MaxStateBytes)
                     {
-                        MasterKeys = LocalState.MasterKeys,
+                        MasterKeys = Context.MasterKeys,
                     },
                     MaxStatements = settings.MaxStatements,
                     MaxStatementsPerUser = settings.MaxStatementsPerUser,
                     NodeId = settings.NodeId,
                     Advertised = (node.Listeners.FirstOrDefault(it => !it.IsProtected) ?? node.Listeners[0]).Advertised,
-                    Models = new ModelClient(AllowedHosts.Current.CreateHttpHandler),
-                    Registry = settings.Registry,
+                    Models = new ModelClient(Context.Http),
+                    Registry = new(settings.Registry, Context.OwnRegistry is { } open ? () => open(null) : null),
                     SourceOf = SourceOf,
                     ConnectorStateOf = name => connectors.States.FirstOrDefault(report => report.Name == name)?.State,
                 }));
             }
         }
     }
+
+    /// <summary>Views have the connectors' allowed hosts, keys and registry.</summary>
+    private ConnectorContext Context => connectors.Plugins.Context;
 
     /// <summary>Starts the views if there is a catalog. In a cluster another node may create it later.</summary>
     public void Start()
@@ -102,14 +104,14 @@ public sealed class SqlHosting(
         CheckModel = address => CheckModel(caller, address),
     });
 
-    private static void CheckModel(Caller caller, Uri address)
+    private void CheckModel(Caller caller, Uri address)
     {
         var needed = Permission.OnPath(AclOperation.Read, $"/models/{address.IdnHost}:{address.Port}");
         if (!caller.May(needed))
             throw new SqlException(SqlState.InsufficientPrivilege, caller.Deny("predict", needed));
         try
         {
-            AllowedHosts.Current.Check("predict", address.IdnHost);
+            Context.Hosts.Check("predict", address.IdnHost);
         }
         catch (ConfigException)
         {

@@ -23,7 +23,7 @@ public sealed class RegistryHost(Node node, HttpSettings http, RegistrySettings 
 
     public RegistrySettings Settings => settings;
 
-    /// <inheritdoc cref="SchemaRegistries.Own"/>
+    /// <summary>Opens the registry with the rights of a principal, or of the server for null.</summary>
     public ISchemaRegistry Open(string? principal) => new LocalRegistry(principal is null
         ? new RegistrySession(Store(), RegistryAccess.All)
         : SessionOf(new Caller(KafkaPrincipal.Parse(principal) ?? KafkaPrincipal.User(principal), IPAddress.Loopback,

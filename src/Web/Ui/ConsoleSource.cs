@@ -40,7 +40,7 @@ public sealed record ConsoleSource(string BootstrapServers, IConnectors Connecto
         new(BootstrapServers, SchemaRegistry.Concat(security.ClientPropertiesOf(caller)).ToDictionary())
         {
             DescribedAddress = BrokerAddress,
-            Schemas = { Principal = caller.Name },
+            Schemas = { Own = () => Registry.Open(caller.Name) },
         };
 
     /// <summary>With logins, each circuit has its own client and view of the cluster, which act as its user.</summary>

@@ -40,7 +40,7 @@ public sealed class AllowedHostsTests
         using var other = new TcpListener(IPAddress.Parse("127.0.0.2"), 0);
         allowed.Start();
         other.Start();
-        using var client = new HttpClient(new AllowedHosts("127.0.0.1").CreateHttpHandler());
+        using var client = new AllowedHosts("127.0.0.1").Http.Create(new() { FollowsRedirects = true });
 
         var request = client.GetAsync(new Uri($"http://{allowed.LocalEndpoint}/"), cancelled);
         using var connection = await allowed.AcceptSocketAsync(cancelled);

@@ -22,7 +22,8 @@ internal sealed class SqlClient : IAsyncDisposable
         {
             Limits = limits ?? new(),
             NodeId = nodeId,
-            Registry = registry is null ? [] : new Dictionary<string, string> { ["schema.registry.url"] = registry },
+            Registry = new(
+                registry is null ? [] : new Dictionary<string, string> { ["schema.registry.url"] = registry }),
         };
         Engine = new SqlEngine(_host);
     }

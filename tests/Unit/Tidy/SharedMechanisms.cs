@@ -5,10 +5,17 @@ namespace Millrace.Unit.Tidy;
 /// <summary>What the program does in one place only, so that it behaves the same for every feature.</summary>
 public sealed class SharedMechanisms
 {
+    /// <summary>A handler, or a client by its name or as the target of a <c>new</c> without one.</summary>
+    private const string NewHttpClient = @"SocketsHttpHandler|HttpClientHandler|new (HttpClient|HttpMessageInvoker)\b"
+        + @"|HttpClient\?? \w+(\([^)]*\)| \{ get; \})?\s*=>?\s*new\b";
+
     [Theory]
     [InlineData("src/Protocol/Io/Certificates/",
         @"X509CertificateLoader|X509Certificate2\.CreateFrom|ImportFromPemFile|JksStore")]
     [InlineData("src/Protocol/ExponentialBackoff.cs", @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b")]
+    [InlineData("src/Protocol/Io/Http/HttpFactory.cs", NewHttpClient)]
+    [InlineData("src/Protocol/Io/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
+    [InlineData("src/Connect.Gcp/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
     public void OnlyItsOwnerDoesIt(string owner, string pattern)
     {
         var users = SourceFile.Code

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using Millrace.Core.Security;
-using Millrace.Protocol.Io;
+using Millrace.Protocol.Io.Http;
 using Millrace.Protocol.Sasl;
 
 namespace Millrace.Broker.Io.Logins;
@@ -8,14 +8,14 @@ namespace Millrace.Broker.Io.Logins;
 /// <summary>Begins this node's logins at one listener of the other nodes. Thread-safe.</summary>
 internal sealed class NodeLogin(NodeCredentials credentials)
 {
-    private readonly IdentityProvider? _provider =
-        credentials.TokenEndpoint is { } at ? new(at.Url, at.Truststore, at.TruststorePassword) : null;
+    private readonly TokenSource? _tokens = credentials.TokenEndpoint is not { } at ? null
+        : new IdentityProvider(at.Url, at.Truststore, at.TruststorePassword)
+            .TokensOf(new OAuthClient(credentials.User, credentials.Secret) { Scope = credentials.Scope });
 
     /// <exception cref="IOException">The identity provider gives no token.</exception>
-    public async Task<SaslClient> BeginAsync() => _provider is null
+    public async Task<SaslClient> BeginAsync() => _tokens is null
         ? SaslClient.WithPassword(
             credentials.Mechanism, credentials.User, credentials.Secret,
             RandomNumberGenerator.GetBytes(Scram.NonceBytes))
-        : SaslClient.WithBearer(
-            await _provider.TokenAsync(credentials.User, credentials.Secret, credentials.Scope).ConfigureAwait(false));
+        : SaslClient.WithBearer(await _tokens.GetAsync().ConfigureAwait(false));
 }

@@ -50,7 +50,7 @@ internal static class CdcVerifyCommand
     private static async Task<int> RunAsync(ConnectorConfig config, AnswerForm form, string[] tables, int chunk,
         ParseResult result, CancellationToken cancelled)
     {
-        using var registry = ClusterRegistry.Use(() => config.ClientSettings(config.BootstrapServers!));
+        using var registry = new ClusterRegistry(() => config.ClientSettings(config.BootstrapServers!));
         var isTable = form == AnswerForm.Table;
         var verified = new List<(VerifiedTable Table, List<string> Keys)>();
         var differing = new List<string>();
@@ -59,7 +59,7 @@ internal static class CdcVerifyCommand
             Plugins.All.TypeOf(config.Given) == ConnectorType.Sink
                 ? $"Connector {config.Name} is a sink; use 'millrace connector verify'."
                 : $"Connector {config.Name} cannot be verified: only Debezium's connector classes can."))
-            .NewVerification(config, config.BootstrapServers!);
+            .NewVerification(config.In(new() { OwnRegistry = _ => registry.Open() }), config.BootstrapServers!);
         verification.Differs = isTable ? Print : differing.Add;
         verification.Progress = (table, rows) => line.Show($"{table}: {rows} rows");
         string? reported = null;

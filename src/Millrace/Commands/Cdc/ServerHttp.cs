@@ -9,6 +9,7 @@ using Millrace.Client;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Options;
 using Millrace.Configuration;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Commands.Cdc;
 
@@ -64,11 +65,11 @@ internal static class ServerHttp
                 : $"{TokenVariable} is sent only over HTTPS or to this machine. Give --http https://HOST:PORT.");
         var login = token is not null ? new AuthenticationHeaderValue("Bearer", token)
             : isPrivate ? settings.HttpAuthorization() : null;
-        return new HttpClient(Handler(isHttps ? settings : null, url.IdnHost))
-        {
-            BaseAddress = url,
-            DefaultRequestHeaders = { Authorization = login },
-        };
+        var client = HttpFactory.Unrestricted.Create(
+            new HttpOptions { Tls = isHttps ? settings.Tls(url.IdnHost) : null, MaxResponseBytes = int.MaxValue });
+        client.BaseAddress = url;
+        client.DefaultRequestHeaders.Authorization = login;
+        return client;
     }
 
     /// <summary>
@@ -130,9 +131,6 @@ internal static class ServerHttp
     public static string RemedyFor(HttpStatusCode status) => status != HttpStatusCode.Unauthorized ? ""
         : $". Give a login with --profile, --client-config or {TokenVariable}; it is sent only over HTTPS or to this "
             + "machine.";
-
-    private static SocketsHttpHandler Handler(ClientSettings? tls, string host) =>
-        new() { AllowAutoRedirect = false, SslOptions = tls?.Tls(host) };
 
     /// <summary>The profile's settings, with TLS as the URL has it.</summary>
     public static ClientSettings SettingsOf(Dictionary<string, string> properties, bool isHttps)

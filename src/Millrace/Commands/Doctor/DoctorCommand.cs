@@ -4,6 +4,7 @@ using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
 using Millrace.Configuration;
 using Millrace.Connect;
+using Millrace.Connect.Config;
 
 namespace Millrace.Commands.Doctor;
 
@@ -35,12 +36,13 @@ internal static class DoctorCommand
             }
 
             List<Finding> findings = [.. await run.Cluster.CheckAsync(looksBack: true, run.Cancelled)];
+            var context = ConnectorContext.OfCommand with { OwnRegistry = _ => run.Cluster.Schemas.Own!() };
             foreach (var given in run.Get(connectors) ?? [])
             {
                 var config = Plugins.All.Validate(
                     await GivenConnector.PropertiesAsync(run.Arguments, given, run.Cancelled));
                 findings.AddRange(await Plugins.All.Of(config.Given).PreflightAsync(
-                    GivenConnector.BesideStoredSources(run.Arguments, config),
+                    GivenConnector.BesideStoredSources(run.Arguments, config.In(context)),
                     config.BootstrapServers ?? run.Cluster.BootstrapServers, run.Cancelled));
             }
 

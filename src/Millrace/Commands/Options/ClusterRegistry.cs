@@ -10,27 +10,23 @@ namespace Millrace.Commands.Options;
 /// The default registry of commands that only look schemas up: the topic _schemas of their cluster. An HTTP port
 /// would have to be guessed, and another server's registry gives the same ids to other schemas.
 /// </summary>
+/// <param name="client">Reaches the cluster. Nothing is loaded or read until a schema is needed.</param>
 internal sealed class ClusterRegistry(Func<ClientSettings> client) : IDisposable
 {
-    private static readonly AsyncLocal<ClusterRegistry?> Current = new();
-
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private IDisposable? _store;
 
-    /// <summary>Applies to the calling command. Nothing is loaded or read until a schema is needed.</summary>
-    public static ClusterRegistry Use(Func<ClientSettings> client)
+    /// <summary>All lookups share one copy of the topic.</summary>
+    public ISchemaRegistry Open()
     {
-        SchemaRegistries.Own = _ => Current.Value?.Open();
-        return Current.Value = new ClusterRegistry(client);
-    }
-
-    public void Dispose() => _store?.Dispose();
-
-    /// <summary>All lookups of the command share one copy of the topic.</summary>
-    private LocalRegistry Open()
-    {
-        lock (_gate)
+        lock (_lock)
             _store ??= new SchemaStore(client(), new RegistryOptions(_ => { }));
         return new LocalRegistry(new RegistrySession((SchemaStore)_store, RegistryAccess.All));
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+            _store?.Dispose();
     }
 }

@@ -21,9 +21,6 @@ using Millrace.Core.Configs;
 using Millrace.Logging;
 using Millrace.Logins;
 using Millrace.Protocol;
-using Millrace.Protocol.Records;
-using Millrace.Schemas.Lookup;
-using Millrace.Schemas.Validation;
 using Millrace.Web;
 using Millrace.Web.Metrics;
 using Millrace.Web.Sql;
@@ -70,6 +67,7 @@ internal static class ServerCommand
         var (listeners, data) = (settings.Listeners, settings.Broker.Text("log.dirs"));
         using var stop = new StopSignal();
         SecuredStart.CreateDataDirectories(settings);
+        var validation = new SchemaValidation();
         Node? node = null;
         try
         {
@@ -83,7 +81,8 @@ internal static class ServerCommand
                 settings.Cluster is { } cluster
                     ? (tls, log) => StartMember(cluster, settings.Broker, tls, logins, log)
                     : null,
-                Log.Line, settings.Broker.Boolean("trace.requests") ? Log.Write : null, logins, new(NewValidator));
+                Log.Line, settings.Broker.Boolean("trace.requests") ? Log.Write : null, logins,
+                new(validation.NewValidator));
             if (!node.Ready.IsCompleted)
                 Task.WaitAny(node.Ready, node.Left, stop.Requested);
         }
@@ -104,11 +103,11 @@ internal static class ServerCommand
         }
 
         using (node)
-            return node.Ready.IsCompleted ? ServeAsync(node, settings, stop).GetAwaiter().GetResult() : Outcome(node);
+        {
+            return node.Ready.IsCompleted
+                ? ServeAsync(node, settings, validation, stop).GetAwaiter().GetResult() : Outcome(node);
+        }
     }
-
-    /// <summary>Runs at the first record of a topic with schema validation, so other servers load nothing.</summary>
-    private static IRecordValidator NewValidator() => new RecordValidator(() => SchemaRegistries.Own?.Invoke(null));
 
     /// <summary>Not inlined, so that a single node loads no etcd client.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -147,14 +146,13 @@ internal static class ServerCommand
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     [SuppressMessage("Reliability", "CA2025", Justification = "The next start repeats an interrupted ShareAsync.")]
-    private static async Task<int> ServeAsync(Node node, ServerSettings settings, StopSignal stop)
+    private static async Task<int> ServeAsync(
+        Node node, ServerSettings settings, SchemaValidation validation, StopSignal stop)
     {
         var data = settings.Broker.Text("log.dirs");
-        AllowedHosts.Current = new AllowedHosts(settings.Broker.Text(AllowedHosts.Setting));
-        AllowedDirectories.Current = new AllowedDirectories(settings.Broker.Text(AllowedDirectories.Setting));
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
-        SchemaRegistries.Own = registry.Open;
-        var (plugins, login) = (Plugins.Of(node), node.ClientPropertiesOf(null));
+        validation.Use(registry);
+        var (plugins, login) = (Plugins.Of(node, ContextOf(settings.Broker, registry)), node.ClientPropertiesOf(null));
         var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine) { NodeLog = node.Log };
         var (files, providers) = (settings.Connectors, Plugins.Providers(settings.Given, plugins));
         var secrets = new ServerSecrets(
@@ -197,6 +195,14 @@ internal static class ServerCommand
 
         return Outcome(node);
     }
+
+    private static ConnectorContext ContextOf(BrokerSettings settings, RegistryHost registry) => new()
+    {
+        Hosts = new AllowedHosts(settings.Text(AllowedHosts.Setting)),
+        Directories = new AllowedDirectories(settings.Text(AllowedDirectories.Setting)),
+        MasterKeys = settings.MasterKeys,
+        OwnRegistry = registry.Open,
+    };
 
     /// <summary>
     /// Kafka refuses a data directory with a folder that is no partition, so the state is inside one.

@@ -1,7 +1,6 @@
 using Millrace.Admin.Connectors;
 using Millrace.Broker.Cluster.Quorum;
 using Millrace.Broker.Io.Disk;
-using Millrace.Connect.Io;
 using Millrace.Logging;
 using Millrace.Protocol.Encryption;
 
@@ -30,7 +29,7 @@ internal sealed class ServerSecrets
     /// <exception cref="DataDirectoryException">A key cannot be read.</exception>
     public ServerSecrets(string directory, MasterKeys? master, IQuorumStore? quorum)
     {
-        (_file, _master, _quorum) = (Path.Combine(directory, OwnKeyFile), LocalState.MasterKeys = master, quorum);
+        (_file, _master, _quorum) = (Path.Combine(directory, OwnKeyFile), master, quorum);
         var own = File.Exists(_file) ? MasterKeySource.Read(_file, "") : null;
         _own = own is null ? [] : ClusterKeys.Parse(File.ReadAllText(_file));
         Stored = new StoredSecrets(quorum is null ? BehindMaster(own) : null, Log.Line)

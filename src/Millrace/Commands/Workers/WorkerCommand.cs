@@ -8,12 +8,12 @@ using Millrace.Broker.Io.Disk;
 using Millrace.Client.Producing;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
-using Millrace.Connect.Io;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Runtime.Cluster;
 using Millrace.Core.Configs;
 using Millrace.Logging;
 using Millrace.Protocol;
+using Millrace.Protocol.Encryption;
 using Millrace.Web;
 using Millrace.Web.Rest;
 
@@ -50,15 +50,20 @@ internal static class WorkerCommand
 
     private static async Task<int> RunAsync(WorkerSettings settings, string[] paths)
     {
-        AllowedHosts.Current = new AllowedHosts(settings[AllowedHosts.Setting]);
-        AllowedDirectories.Current = new AllowedDirectories(settings[AllowedDirectories.Setting]);
-        var plugins = new ConnectorPlugins(Plugins.All.Installed) { Defaults = settings.Defaults };
+        var context = new ConnectorContext
+        {
+            Hosts = new AllowedHosts(settings[AllowedHosts.Setting]),
+            Directories = new AllowedDirectories(settings[AllowedDirectories.Setting]),
+            MasterKeys = KeysOf(settings),
+        };
+        var plugins = new ConnectorPlugins(Plugins.All.Installed) { Defaults = settings.Defaults, Context = context };
         var files = paths
             .Select(path => new GivenProperties { Host = settings.Given }.WithConnectorFile(path))
             .Select(properties => properties.Check(plugins.Validate)).ToList();
         if (files.CountBy(file => file.Name).FirstOrDefault(count => count.Value > 1).Key is { } twice)
             throw new UsageException($"Two connectors are named {twice}: give each a name of its own.");
-        var (servers, client, secrets) = (settings.BootstrapServers, settings.Defaults.Client, SecretsOf(settings));
+        var (servers, client) = (settings.BootstrapServers, settings.Defaults.Client);
+        var secrets = new StoredSecrets(context.MasterKeys, Log.Line);
         if (settings.Defaults.Warning is { } warning)
             Log.Line(warning);
         using var cluster = new KafkaCluster(servers, client);
@@ -89,13 +94,12 @@ internal static class WorkerCommand
         return ExitCode.Success;
     }
 
-    private static StoredSecrets SecretsOf(WorkerSettings settings)
+    private static MasterKeys? KeysOf(WorkerSettings settings)
     {
         try
         {
-            var keys = LocalState.MasterKeys =
-                MasterKeySource.Read(settings[EncryptionConfigs.MasterKeyFile], settings[EncryptionConfigs.MasterKey]);
-            return new StoredSecrets(keys, Log.Line);
+            return MasterKeySource.Read(
+                settings[EncryptionConfigs.MasterKeyFile], settings[EncryptionConfigs.MasterKey]);
         }
         catch (DataDirectoryException unreadable)
         {

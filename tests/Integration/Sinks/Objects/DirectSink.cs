@@ -27,7 +27,11 @@ internal sealed class DirectSink
         };
         foreach (var property in more.Select(text => text.Split('=', 2)))
             all[property[0]] = property[1];
-        (_sink, Config) = (sink, new SinkPlugin(sink).Validate(all));
+
+        // A file sink may write to the directory of its server, whatever the further properties say.
+        var directory = properties.GetValueOrDefault("store.url", "").Split("file://") is ["", var path] ? path : "";
+        var context = new ConnectorContext { Directories = new(directory) };
+        (_sink, Config) = (sink, new SinkPlugin(sink).Validate(all).In(context));
     }
 
     /// <summary>The partition that the records come from.</summary>

@@ -2,20 +2,17 @@ using System.Text;
 using Millrace.Client;
 using Millrace.Connect;
 using Millrace.Connect.Config;
+using Millrace.Connect.Gcp;
 using Millrace.Connect.Objects.Layout;
 using Millrace.Connect.Objects.Stores;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Integration.Sinks.Objects;
 
-/// <summary>
-/// Only this class changes the allowed directories of the test process, and its tests run one by one.
-/// </summary>
 public sealed class ObjectSinkTests : IAsyncDisposable
 {
     private readonly LocalFiles _files = new();
-
-    public ObjectSinkTests() => AllowedDirectories.Current = new(_files.Root);
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -27,7 +24,6 @@ public sealed class ObjectSinkTests : IAsyncDisposable
     public async Task AStoreKeepsOffsetsAndFencesTheEarlierTask(string kind)
     {
         await using var server = await ObjectServer.StartAsync(kind);
-        AllowedDirectories.Current = new(server.Scratch.FullName);
         ISink plugin = kind == "s3" ? new S3Sink() : kind == "azure" ? new AzureBlobSink()
             : kind == "gcs" ? new GcsSink() : new FileSink();
         (server as FakeGcs)?.LimitsNextReplace = true;
@@ -40,7 +36,7 @@ public sealed class ObjectSinkTests : IAsyncDisposable
             await ListAsync(server));
 
         var place = kind == "s3" ? "s3.bucket.name=absent" : kind == "azure" ? "azblob.container.name=absent"
-            : kind == "gcs" ? "gcs.bucket.name=absent" : $"store.url={server.Scratch.FullName}/absent";
+            : kind == "gcs" ? "gcs.bucket.name=absent" : $"store.url={server.Properties["store.url"]}/absent";
         await Assert.ThrowsAsync<ConnectorException>(new DirectSink(plugin, server.Properties, place).PreflightAsync);
     }
 
@@ -54,8 +50,8 @@ public sealed class ObjectSinkTests : IAsyncDisposable
         var prefix = $"millrace-test-{Guid.NewGuid():N}";
         await FenceAsync(new DirectSink(new GcsSink(), [], "connector.class=GcsSinkConnector", "flush.size=2",
             $"gcs.bucket.name={bucket}", $"gcs.credentials.path={key}", $"topics.dir={prefix}"));
-        using var store =
-            await GcsStore.OpenAsync(bucket, "", await File.ReadAllTextAsync(key, Cancellation), Cancellation);
+        using var store = await GcsStore.OpenAsync(
+            bucket, "", await GoogleKey.ReadAsync(key, Cancellation), HttpFactory.Unrestricted, Cancellation);
         var last = await store.ReadAsync($"{prefix}/t/partition=0/t+0+0000000003.json", Cancellation);
         Assert.Equal("3\n4\n"u8.ToArray(), last?.Content);
     }
@@ -224,7 +220,7 @@ public sealed class ObjectSinkTests : IAsyncDisposable
     [Fact]
     public async Task IsoTimesGetTimeColumnsExceptInATopicThatTheReleaseBegan()
     {
-        using var store = new FileStore(_files.Root);
+        using var store = new FileStore(_files.Root, new(_files.Root));
         await store.ReplaceAsync("old/_millrace/lake/t+0", """{"next":0}"""u8.ToArray(), null, Cancellation);
         foreach (var (directory, type) in ((string, string)[])[("old", "VARCHAR"), ("new", "TIMESTAMP")])
         {

@@ -47,7 +47,8 @@ internal sealed class FakeSnowflake : FakeCloud
     {
         var (path, token) = (request.Path.Value!, $"{request.Headers.Authorization}".Split(' ')[^1]);
         if (path == "/oauth/token-request")
-            return token == Convert.ToBase64String("app:secret"u8) && body.EndsWith("=again", StringComparison.Ordinal)
+            return token == Convert.ToBase64String("app:secret"u8)
+                && HttpUtility.ParseQueryString(body)["refresh_token"] == "again"
                 && HttpUtility.ParseQueryString(body)["scope"] == Scope
                 ? (200, new JsonObject { ["access_token"] = "oauth" }) : Error(400, "invalid_client");
         var pipe = Regex.Match(path, "^/v2/streaming(?:/data)?/databases/SHOP/schemas/DATA/pipes/([^/:]+)(.+)$");

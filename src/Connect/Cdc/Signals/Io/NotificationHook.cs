@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
+using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Connect.Cdc.Signals.Io;
 
@@ -12,7 +13,8 @@ internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> lo
 {
     private const int MaxQueued = 1000;
     private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(1);
-    private static readonly HttpClient Client = new(AllowedHosts.Current.CreateHttpHandler());
+    private static readonly HttpOptions Options = new() { FollowsRedirects = true };
+    private readonly HttpClient _http = config.Context.Http.CreateShared(Options);
     private readonly Uri _url = new(config.String("notification.http.url"));
     private readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(config.Int("notification.http.timeout.ms"));
     private readonly int _retries = config.Int("notification.http.retries");
@@ -55,7 +57,7 @@ internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> lo
         using var timeout = new CancellationTokenSource(_timeout);
         try
         {
-            using var response = await Client.PostAsync(_url, content, timeout.Token);
+            using var response = await _http.PostAsync(_url, content, timeout.Token);
             return response.IsSuccessStatusCode ? null : $"{(int)response.StatusCode} {response.ReasonPhrase}";
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)

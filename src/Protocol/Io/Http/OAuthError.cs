@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Millrace.Protocol.Io;
+namespace Millrace.Protocol.Io.Http;
 
 /// <summary>Describes an identity provider's refusal (RFC 6749, section 5.2).</summary>
 public static class OAuthError

@@ -1,0 +1,32 @@
+using Millrace.Protocol.Encryption;
+using Millrace.Protocol.Io.Http;
+using Millrace.Schemas.Lookup;
+
+namespace Millrace.Connect.Config;
+
+/// <summary>
+/// What the server or worker that runs a connector allows it and provides for it. Each has its own, also where several
+/// share a process. A connector finds it in <see cref="ConnectorConfig.Context"/>.
+/// </summary>
+public sealed record ConnectorContext
+{
+    /// <summary>The context of a command, which acts for its user: all hosts, and no directory, key or registry.
+    /// </summary>
+    public static ConnectorContext OfCommand { get; } = new();
+
+    public AllowedHosts Hosts { get; init; } = new("");
+
+    public AllowedDirectories Directories { get; init; } = new("");
+
+    /// <summary>Encrypts the files that a connector keeps, such as row state; null leaves them unencrypted.</summary>
+    public MasterKeys? MasterKeys { get; init; }
+
+    /// <summary>
+    /// Opens the server's own schema registry with the rights of a principal, or of the server for null. A command
+    /// that only looks schemas up has its cluster's, and a worker has none.
+    /// </summary>
+    public Func<string?, ISchemaRegistry>? OwnRegistry { get; init; }
+
+    /// <summary>Creates HTTP clients that reach only the allowed hosts.</summary>
+    public HttpFactory Http => Hosts.Http;
+}
