@@ -81,7 +81,8 @@ internal sealed class TunnelTls(ClusterSettings cluster, NodeTls tls)
             Uri.CheckHostName(voter.Host) != UriHostNameType.Unknown
             && certificate.MatchesHostname(voter.Host, allowCommonName: false));
         return isOpen || isLikeOwn || isVoter
-            || (principal is not null && tls.Settings.Text("super.users").Split(';', StringSplitOptions.TrimEntries)
+            || (principal is not null
+            && tls.Settings[AuthorizationConfigs.SuperUsers].Split(';', StringSplitOptions.TrimEntries)
                 .Contains($"{principal}"))
             ? null
             : "is not a node's: it names no voter's host, and its principal is not in super.users";

@@ -145,15 +145,17 @@ internal sealed class MetadataPublisher(
 
     private TopicSettings SettingsOf(TopicImage topic, ConfigsImage cluster)
     {
-        string Text(string name) => EffectiveConfigs.Text(name, settings, cluster, topic.Configs);
+        var configs = new EffectiveValues(settings, cluster, topic.Configs);
         var nodeId = settings.NodeId;
         return new TopicSettings(
             TopicLogSettings.Of(topic, cluster, settings) with { Cipher = Cipher },
-            new ReplicaSettings(nodeId, int.Parse(Text("min.insync.replicas"), CultureInfo.InvariantCulture))
+            new ReplicaSettings(nodeId, configs[TopicConfigs.MinInsyncReplicas])
             {
-                ThrottledAsLeader = ThrottledPartitions.Parse(Text("leader.replication.throttled.replicas"), nodeId),
+                ThrottledAsLeader =
+                    ThrottledPartitions.Parse(configs.TextOf(TopicConfigs.LeaderReplicationThrottledReplicas), nodeId),
                 ThrottledAsFollower =
-                    ThrottledPartitions.Parse(Text("follower.replication.throttled.replicas"), nodeId),
+                    ThrottledPartitions.Parse(configs.TextOf(TopicConfigs.FollowerReplicationThrottledReplicas),
+                        nodeId),
             });
     }
 

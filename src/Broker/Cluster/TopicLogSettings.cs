@@ -1,4 +1,3 @@
-using System.Globalization;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Log;
@@ -17,50 +16,48 @@ internal static class TopicLogSettings
 
     public static LogSettings Of(TopicImage topic, ConfigsImage cluster, BrokerSettings settings)
     {
-        string Text(string name) => EffectiveConfigs.Text(name, settings, cluster, topic.Configs);
-        var policies = ConfigText.Items(Text("cleanup.policy"));
+        var configs = new EffectiveValues(settings, cluster, topic.Configs);
+        var policies = configs[TopicConfigs.CleanupPolicy];
         var compacts = policies.Contains("compact");
-        var compression = Text("compression.type");
-        var isBounded = settings.Long("log.page.cache.bytes") >= 0;
+        var compression = configs[TopicConfigs.CompressionType];
+        var isBounded = settings[BrokerConfigs.LogPageCacheBytes] >= 0;
         return new LogSettings
         {
-            SegmentBytes = int.Parse(Text("segment.bytes")),
+            SegmentBytes = configs[TopicConfigs.SegmentBytes],
             SegmentMs = compacts
-                ? Math.Min(long.Parse(Text("segment.ms")), long.Parse(Text("max.compaction.lag.ms")))
-                : long.Parse(Text("segment.ms")),
-            SegmentIndexBytes = int.Parse(Text("segment.index.bytes")),
-            IndexIntervalBytes = int.Parse(Text("index.interval.bytes")),
-            MaxMessageBytes = int.Parse(Text("max.message.bytes")),
-            TimestampType = Enum.Parse<TimestampType>(Text("message.timestamp.type")),
-            TimestampBeforeMaxMs = long.Parse(Text("message.timestamp.before.max.ms")),
-            TimestampAfterMaxMs = long.Parse(Text("message.timestamp.after.max.ms")),
+                ? Math.Min(configs[TopicConfigs.SegmentMs], configs[TopicConfigs.MaxCompactionLagMs])
+                : configs[TopicConfigs.SegmentMs],
+            SegmentIndexBytes = configs[TopicConfigs.SegmentIndexBytes],
+            IndexIntervalBytes = configs[TopicConfigs.IndexIntervalBytes],
+            MaxMessageBytes = configs[TopicConfigs.MaxMessageBytes],
+            TimestampType = Enum.Parse<TimestampType>(configs[TopicConfigs.MessageTimestampType]),
+            TimestampBeforeMaxMs = configs[TopicConfigs.MessageTimestampBeforeMaxMs],
+            TimestampAfterMaxMs = configs[TopicConfigs.MessageTimestampAfterMaxMs],
             Compact = compacts,
             Delete = policies.Contains("delete"),
             Compression = Codec(compression),
-            CompressionLevel = compression is "gzip" or "lz4" or "zstd"
-                ? Level(compression, Text($"compression.{compression}.level"))
-                : Protocol.Records.Compression.Codec.DefaultLevel,
-            RetentionMs = long.Parse(Text("retention.ms")),
-            RetentionBytes = long.Parse(Text("retention.bytes")),
+            CompressionLevel = Level(compression, configs),
+            RetentionMs = configs[TopicConfigs.RetentionMs],
+            RetentionBytes = configs[TopicConfigs.RetentionBytes],
             MaxDecompressedBytes = Math.Min(
-                int.Parse(Text("max.decompressed.message.bytes")),
-                DecompressedBytes(int.Parse(Text("max.message.bytes")))),
-            SegmentJitterMs = long.Parse(Text("segment.jitter.ms")),
-            FileDeleteDelayMs = long.Parse(Text("file.delete.delay.ms")),
-            FlushMessages = long.Parse(Text("flush.messages")),
-            FlushMs = long.Parse(Text("flush.ms")),
-            IsRelaxed = settings.Boolean("log.flush.relaxed"),
+                configs[TopicConfigs.MaxDecompressedMessageBytes],
+                DecompressedBytes(configs[TopicConfigs.MaxMessageBytes])),
+            SegmentJitterMs = configs[TopicConfigs.SegmentJitterMs],
+            FileDeleteDelayMs = configs[TopicConfigs.FileDeleteDelayMs],
+            FlushMessages = configs[TopicConfigs.FlushMessages],
+            FlushMs = configs[TopicConfigs.FlushMs],
+            IsRelaxed = settings[BrokerConfigs.LogFlushRelaxed],
             WriteBehindBytes = isBounded ? WriteBehindBytes : long.MaxValue,
-            MaxPendingBytes = isBounded ? settings.Long("log.flush.max.pending.bytes") : long.MaxValue,
-            Encrypts = bool.Parse(Text(EncryptionConfigs.Enable)),
-            Schemas = ValidationConfigs.Rules(Text),
-            Preallocate = bool.Parse(Text("preallocate")),
-            WritesZerosAhead = !bool.Parse(Text("preallocate")),
-            MinCleanableDirtyRatio = double.Parse(Text("min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture),
-            MinCompactionLagMs = long.Parse(Text("min.compaction.lag.ms")),
-            MaxCompactionLagMs = long.Parse(Text("max.compaction.lag.ms")),
-            DeleteRetentionMs = long.Parse(Text("delete.retention.ms")),
-            ProducerIdExpirationMs = settings.Int("producer.id.expiration.ms"),
+            MaxPendingBytes = isBounded ? settings[BrokerConfigs.LogFlushMaxPendingBytes] : long.MaxValue,
+            Encrypts = configs[TopicConfigs.EncryptionEnable],
+            Schemas = ValidationConfigs.Rules(configs),
+            Preallocate = configs[TopicConfigs.Preallocate],
+            WritesZerosAhead = !configs[TopicConfigs.Preallocate],
+            MinCleanableDirtyRatio = configs[TopicConfigs.MinCleanableDirtyRatio],
+            MinCompactionLagMs = configs[TopicConfigs.MinCompactionLagMs],
+            MaxCompactionLagMs = configs[TopicConfigs.MaxCompactionLagMs],
+            DeleteRetentionMs = configs[TopicConfigs.DeleteRetentionMs],
+            ProducerIdExpirationMs = settings[BrokerConfigs.ProducerIdExpirationMs],
         };
     }
 
@@ -78,6 +75,11 @@ internal static class TopicLogSettings
         _ => Enum.Parse<CompressionType>(name, ignoreCase: true),
     };
 
-    private static int Level(string codec, string text) =>
-        codec == "gzip" && text == "-1" ? Protocol.Records.Compression.Codec.DefaultLevel : int.Parse(text);
+    private static int Level(string codec, SettingValues configs) => codec switch
+    {
+        "gzip" when configs[TopicConfigs.CompressionGzipLevel] is not -1 and var level => level,
+        "lz4" => configs[TopicConfigs.CompressionLz4Level],
+        "zstd" => configs[TopicConfigs.CompressionZstdLevel],
+        _ => Protocol.Records.Compression.Codec.DefaultLevel,
+    };
 }

@@ -16,10 +16,10 @@ internal sealed class TransactionCoordinators(ShardSetup setup, BrokerSettings s
     private readonly Action<MarkerDelivery> _deliver = deliver;
     private readonly TransactionSettings _settings = new()
     {
-        MaxTimeoutMs = settings.Int("transaction.max.timeout.ms"),
-        MaxIds = settings.Int("transaction.coordinator.max.ids"),
-        IdExpirationMs = settings.Int("transactional.id.expiration.ms"),
-        ExpirationCheckIntervalMs = settings.Int("transaction.remove.expired.transaction.cleanup.interval.ms"),
+        MaxTimeoutMs = settings[BrokerConfigs.TransactionMaxTimeoutMs],
+        MaxIds = settings[BrokerConfigs.TransactionCoordinatorMaxIds],
+        IdExpirationMs = settings[BrokerConfigs.TransactionalIdExpirationMs],
+        ExpirationCheckIntervalMs = settings[BrokerConfigs.TransactionCleanupIntervalMs],
     };
 
     private readonly Dictionary<string, List<Action>> _waiting = []; // by transactional id; its own lock

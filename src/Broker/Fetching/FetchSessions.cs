@@ -14,9 +14,6 @@ internal sealed class FetchSessions(int slots, IRandomness randomness)
     /// <summary>The maximum number of partitions in all sessions, given typical topic names.</summary>
     public const long MaxWeight = 1_000_000;
 
-    /// <summary>The name of the setting for the maximum number of sessions.</summary>
-    public const string Slots = "max.incremental.fetch.session.cache.slots";
-
     private const long IdleMs = 120_000;
 
     private readonly Lock _gate = new();

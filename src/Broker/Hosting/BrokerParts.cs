@@ -50,7 +50,7 @@ internal sealed class BrokerParts
         };
         Directories = new LogDirs(settings.NodeId, first, machine.Directories, log);
         _quotas = new ClientQuotas(new QuotaWindows(
-            settings.Int("quota.window.num"), 1000L * settings.Int("quota.window.size.seconds")));
+            settings[BrokerConfigs.QuotaWindowNum], 1000L * settings[BrokerConfigs.QuotaWindowSizeSeconds]));
         _control = new ControlParts(machine, settings, Directories, _quotas);
         _creator = new TopicCreator(Channel);
         Coordinators = new CoordinatorParts(
@@ -62,7 +62,7 @@ internal sealed class BrokerParts
         {
             Cipher = settings.MasterKeys is { } master
                 ? BatchCipher.Open(
-                    disk, master, machine.Randomness, settings.Long(EncryptionConfigs.RotationMs),
+                    disk, master, machine.Randomness, settings[EncryptionConfigs.RotationMs],
                     [.. Directories.Opened.Skip(1).Select(dir => dir.Disk)])
                 : null,
             Replication = ReplicationParts.Create(machine, settings, Topics, _control, _tasks),
@@ -70,7 +70,7 @@ internal sealed class BrokerParts
             Log = log,
         };
         _publishing = new PublishingQueue(background, Metadata, _publisher, Directories, log);
-        Telemetry = new ClientTelemetry(Metadata, machine.Randomness, settings.Int("telemetry.max.bytes"));
+        Telemetry = new ClientTelemetry(Metadata, machine.Randomness, settings[BrokerConfigs.TelemetryMaxBytes]);
     }
 
     public LocalReplicas Topics { get; } = new();

@@ -40,7 +40,7 @@ internal sealed class ControlParts : IDisposable
         var options = new MetadataLogOptions(settings.NodeId)
         {
             RecoveryPoint = directories.Metadata.Checkpoints.RecoveryPointOf(MetadataFiles.Partition),
-            BytesBetweenSnapshots = settings.Long("metadata.log.max.record.bytes.between.snapshots"),
+            BytesBetweenSnapshots = settings[BrokerConfigs.BytesBetweenSnapshots],
             MakeReadOnly = machine.MakeReadOnly,
             Log = log,
         };
@@ -115,7 +115,7 @@ internal sealed class ControlParts : IDisposable
         var (cluster, _, loop) = _machine.Cluster!;
         var log = (QuorumMetadataLog)_log;
         var known = new KnownCluster(
-            membership, host.StoredClusterId ?? (_settings.Text("cluster.id") is { Length: > 0 } id ? id : null));
+            membership, host.StoredClusterId ?? (_settings[BrokerConfigs.ClusterId] is { Length: > 0 } id ? id : null));
         _directory = new MemberDirectory(cluster, _directories, copy, known, _machine.Log);
         var member = new ClusterMember
         {
@@ -138,7 +138,7 @@ internal sealed class ControlParts : IDisposable
             VoterDuties = new VoterDuties(session, cluster.Known, log, _voters!, _machine.Log),
             Voters = new VoterWatch(session, cluster, _directory, Metadata, _machine.Log),
             AreLogsWhole = !_directories.HasOutdated
-                && (_directories.WereLogsClosed || !_settings.Boolean("log.flush.relaxed")),
+                && (_directories.WereLogsClosed || !_settings[BrokerConfigs.LogFlushRelaxed]),
             Log = _machine.Log,
         };
         member.Start();
@@ -153,7 +153,7 @@ internal sealed class ControlParts : IDisposable
     }
 
     private void RemoveExpiredTokensLater(ILoop loop) => loop.Schedule(
-        loop.Steady + _settings.Long(SaslConfigs.TokenCheckMs),
+        loop.Steady + _settings[SaslConfigs.TokenCheckMs],
         () =>
         {
             if (Metadata.Image.DelegationTokens.Tokens.IsEmpty) // as it is until the node has started

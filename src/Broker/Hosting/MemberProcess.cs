@@ -42,7 +42,7 @@ internal sealed class MemberProcess : IDisposable
 
         Network = new NetworkLoops(settings, log, count: 1, name: "controller-net");
         _loop = new Loop("controller", log);
-        var fetchers = cluster.IsBroker ? Math.Clamp(settings.Int(ReplicationConfigs.Fetchers), 2, 16) : 1;
+        var fetchers = cluster.IsBroker ? Math.Clamp(settings[ReplicationConfigs.Fetchers], 2, 16) : 1;
         _fetchers = [.. Enumerable.Range(0, fetchers).Select(i => new Loop($"fetcher-{i}", log))];
         Machine = new ClusterMachine(cluster, store, _loop) { Fetchers = _fetchers };
     }

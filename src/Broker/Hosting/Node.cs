@@ -233,7 +233,7 @@ public sealed class Node : IDisposable
         logins ??= new LoginParts(settings, newValidator: null, log);
         settings.MasterKeys = MasterKeySource.ReadFor(DataDirectories.AllPaths(path, settings), settings);
         var directories =
-            DataDirectories.Open(path, settings, startMember is null ? settings.Text("cluster.id") : null);
+            DataDirectories.Open(path, settings, startMember is null ? settings[BrokerConfigs.ClusterId] : null);
         var directory = directories.Metadata;
         Acceptor? acceptor = null;
         MemberProcess? process = null;
@@ -305,7 +305,7 @@ public sealed class Node : IDisposable
         Action<Notice>? trace)
     {
         var limits = new ConnectionLimits(
-            settings.Int("socket.request.max.bytes"), settings.Long(ConnectionConfigs.MaxIdle));
+            settings[BrokerConfigs.SocketRequestMaxBytes], settings[ConnectionConfigs.MaxIdle]);
         var quotas = new ConnectionQuotas(
             new ConnectionSettings(settings, () => _parts.Metadata.Image.Configs, _log),
             OpenFiles.ForClients(_network.Loops.Count))
@@ -323,7 +323,7 @@ public sealed class Node : IDisposable
         };
         acceptor.Start(
             network, setup, quotas,
-            _tls, settings.Int("socket.send.buffer.bytes"), settings.Int("socket.receive.buffer.bytes"));
+            _tls, settings[BrokerConfigs.SocketSendBufferBytes], settings[BrokerConfigs.SocketReceiveBufferBytes]);
     }
 
     private void MarkShutdown(DataDirectory directory, bool isClean)

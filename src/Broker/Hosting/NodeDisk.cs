@@ -17,7 +17,8 @@ internal sealed class NodeDisk : IDisposable
     /// <param name="among">The number of directories that share the descriptors and the page cache.</param>
     public NodeDisk(DataDirectory directory, int among, BrokerSettings settings, Action<Notice> log)
     {
-        var cache = settings.Long("log.page.cache.bytes") is var given and not 0 ? given : CachedPages.DefaultBudget;
+        var cache = settings[BrokerConfigs.LogPageCacheBytes] is var given and not 0 ? given
+            : CachedPages.DefaultBudget;
         Directory = directory;
         Files = new FileDisk(directory.Path, Math.Max(OpenFiles.ForLogs / among, 2), cache < 0 ? cache : cache / among);
         Disk = new FailStopDisk(Files, directory.Path);

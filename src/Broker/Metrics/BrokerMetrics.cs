@@ -2,6 +2,7 @@ using System.Globalization;
 using Millrace.Broker.Fetching;
 using Millrace.Broker.Io;
 using Millrace.Broker.Network;
+using Millrace.Core.Configs;
 using Millrace.Core.Log;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
@@ -75,8 +76,8 @@ public static class BrokerMetrics
         },
         { Gauge, "millrace_fetch_sessions", "Incremental fetch sessions.", it => it.Apis.FetchSessions.Count },
         {
-            Gauge, "millrace_fetch_sessions_limit", "Maximum fetch sessions: " + FetchSessions.Slots + ".",
-            it => it.Apis.Settings.Int(FetchSessions.Slots)
+            Gauge, "millrace_fetch_sessions_limit", "Maximum fetch sessions: " + BrokerConfigs.FetchSessionSlots + ".",
+            it => it.Apis.Settings[BrokerConfigs.FetchSessionSlots]
         },
         {
             Gauge, "millrace_fetch_session_partitions", "Partitions in all fetch sessions.",
@@ -96,7 +97,7 @@ public static class BrokerMetrics
         },
         {
             Gauge, "millrace_coordinator_groups_limit", "Maximum groups per partition: group.coordinator.max.groups.",
-            it => it.Apis.Settings.Int("group.coordinator.max.groups")
+            it => it.Apis.Settings[BrokerConfigs.GroupCoordinatorMaxGroups]
         },
         {
             Gauge, "millrace_coordinator_member_bytes", "Most memory held for group members in any one partition.",
@@ -105,7 +106,7 @@ public static class BrokerMetrics
         {
             Gauge, "millrace_coordinator_member_limit_bytes",
             "Member memory limit per partition: group.coordinator.max.member.bytes.",
-            it => it.Apis.Settings.Long("group.coordinator.max.member.bytes")
+            it => it.Apis.Settings[BrokerConfigs.GroupCoordinatorMaxMemberBytes]
         },
         {
             Gauge, "millrace_coordinator_transactional_ids",
@@ -115,7 +116,7 @@ public static class BrokerMetrics
         {
             Gauge, "millrace_coordinator_transactional_ids_limit",
             "Maximum transactional ids per partition: transaction.coordinator.max.ids.",
-            it => it.Apis.Settings.Int("transaction.coordinator.max.ids")
+            it => it.Apis.Settings[BrokerConfigs.TransactionCoordinatorMaxIds]
         },
         {
             Gauge, "millrace_partition_producers", "Most idempotent producers tracked by any one partition.",

@@ -39,17 +39,17 @@ internal sealed record ReplicationSetup(
 /// <summary>Kafka's settings for follower fetches.</summary>
 internal sealed class FetchSettings(BrokerSettings settings)
 {
-    public int MaxPartitionBytes { get; } = settings.Given.ContainsKey("replica.fetch.max.bytes")
-        ? Math.Max(settings.Int("replica.fetch.max.bytes"), 1)
+    public int MaxPartitionBytes { get; } = settings.Given.ContainsKey(ReplicationConfigs.FetchMaxBytes)
+        ? Math.Max(settings[ReplicationConfigs.FetchMaxBytes], 1)
         : 8 << 20;
 
-    public int MaxResponseBytes { get; } = Math.Max(settings.Int("replica.fetch.response.max.bytes"), 1);
+    public int MaxResponseBytes { get; } = Math.Max(settings[ReplicationConfigs.FetchResponseMaxBytes], 1);
 
-    public int MinBytes { get; } = settings.Int("replica.fetch.min.bytes");
+    public int MinBytes { get; } = settings[ReplicationConfigs.FetchMinBytes];
 
-    public int MaxWaitMs { get; } = Math.Max(settings.Int("replica.fetch.wait.max.ms"), 1);
+    public int MaxWaitMs { get; } = Math.Max(settings[ReplicationConfigs.FetchWaitMaxMs], 1);
 
-    public int MaxBackoffMs { get; } = Math.Max(settings.Int("replica.fetch.backoff.ms"), 10);
+    public int MaxBackoffMs { get; } = Math.Max(settings[ReplicationConfigs.FetchBackoffMs], 10);
 
-    public int TimeoutMs { get; } = settings.Int("replica.socket.timeout.ms");
+    public int TimeoutMs { get; } = settings[ReplicationConfigs.SocketTimeoutMs];
 }

@@ -35,7 +35,7 @@ internal sealed class Replicator(
 
     public ILeaderWatch Leaders { get; } = new LeaderWatch(
         loops.Background, new IsrProposals(loops.Background, controller, setup.Metadata, setup.NodeId, setup.Log),
-        settings.Long("replica.lag.time.max.ms"));
+        settings[ReplicationConfigs.LagTimeMaxMs]);
 
     public void OnAssigned(Partition replica, PartitionImage before)
     {

@@ -75,7 +75,8 @@ internal sealed class ApiTable
 
     public TransactionCoordinators Transactions => Coordinators.Transactions;
 
-    public FetchSessions FetchSessions => field ??= new FetchSessions(Settings.Int(FetchSessions.Slots), Randomness);
+    public FetchSessions FetchSessions =>
+        field ??= new FetchSessions(Settings[BrokerConfigs.FetchSessionSlots], Randomness);
 
     public RequestDispatcher Dispatcher()
     {

@@ -33,7 +33,7 @@ internal sealed class CoordinatorParts
         Shared = new SharedPartitions(
             new ShareStateChannel(Share, channels), setup.Timers,
             new ShareGroupSettings(settings, () => channels.Metadata.Image.Configs).Of);
-        ShareSessions = new ShareSessionCache(Shared, settings.Int("group.share.max.share.sessions"));
+        ShareSessions = new ShareSessionCache(Shared, settings[ShareConfigs.MaxShareSessions]);
         ShareStates = new ShareGroupStates(Groups, Shared.States, setup.Timers, topics);
     }
 

@@ -19,7 +19,7 @@ internal sealed class ShareCoordinators(
     ShardSetup setup, BrokerSettings settings, Action<SharePartitionKey> onReplaced, Action<ClusterImage> onPublished)
     : CoordinatorShards<ShareCoordinator>(TopicName.ShareGroupState, setup)
 {
-    private readonly int _updatesPerSnapshot = settings.Int("share.coordinator.snapshot.update.records.per.snapshot");
+    private readonly int _updatesPerSnapshot = settings[ShareConfigs.UpdatesPerSnapshot];
 
     public override void Publish(ClusterImage image)
     {

@@ -36,8 +36,8 @@ public sealed class Authorizer
         IsEnabled = AuthorizationConfigs.HasAuthorizer(settings);
         if (!IsEnabled)
             return;
-        _superUsers = [ServerPrincipal, .. AuthorizationConfigs.Principals(settings.Text("super.users"))];
-        _withoutAcl = settings.Boolean("allow.everyone.if.no.acl.found") ? Operations.Every : Operations.None;
+        _superUsers = [ServerPrincipal, .. AuthorizationConfigs.Principals(settings[AuthorizationConfigs.SuperUsers])];
+        _withoutAcl = settings[AuthorizationConfigs.AllowEveryoneIfNoAclFound] ? Operations.Every : Operations.None;
     }
 
     public bool IsEnabled { get; }

@@ -57,20 +57,13 @@ public sealed class BrokerSettings : SettingValues
     /// <summary>Gives <see cref="SecurityConfigs.Listeners"/>; null for a broker that is part of no server.</summary>
     internal Func<string>? Ports { get; set; }
 
-    internal int NodeId => Int("node.id");
+    internal int NodeId => this[BrokerConfigs.NodeId];
 
     internal ListenerConfig OfListener(string name) => new(name, _given);
 
     public override string TextOf(ConfigDefinition setting) => Text(setting.Name);
 
-    internal int Int(string key) => int.Parse(Text(key));
-
-    internal long Long(string key) => long.Parse(Text(key));
-
-    internal double Double(string key) => double.Parse(Text(key));
-
-    internal bool Boolean(string key) => bool.Parse(Text(key));
-
+    /// <summary>The value of a setting whose name is only known at run time.</summary>
     internal string Text(string key) => Find(key, out _)
         ?? throw new KeyNotFoundException($"{key} has no value and no default.");
 
@@ -105,9 +98,9 @@ public sealed class BrokerSettings : SettingValues
 
     internal static (string Name, long UnitMs)[] InOtherUnits(string topicConfig) => topicConfig switch
     {
-        "retention.ms" => [("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)],
-        "segment.ms" => [("log.roll.hours", 3_600_000)],
-        "segment.jitter.ms" => [("log.roll.jitter.hours", 3_600_000)],
+        "retention.ms" => [(BrokerConfigs.LogRetentionMinutes, 60_000), (BrokerConfigs.LogRetentionHours, 3_600_000)],
+        "segment.ms" => [(BrokerConfigs.LogRollHours, 3_600_000)],
+        "segment.jitter.ms" => [(BrokerConfigs.LogRollJitterHours, 3_600_000)],
         _ => [],
     };
 }

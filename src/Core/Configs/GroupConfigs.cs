@@ -9,131 +9,109 @@ namespace Millrace.Core.Configs;
 /// </summary>
 internal static class GroupConfigs
 {
-    public static IReadOnlyList<ConfigDefinition> All { get; } =
-    [
-        new("consumer.assignment.interval.ms", ConfigType.Int, "1000",
-            "Minimum interval between two assignments of a consumer group.", AtLeast(0))
-        {
-            BrokerSynonym = "group.consumer.assignment.interval.ms",
-        },
-        new("consumer.heartbeat.interval.ms", ConfigType.Int, "5000",
-            "Heartbeat interval of consumer group members.", AtLeast(1))
-        {
-            BrokerSynonym = "group.consumer.heartbeat.interval.ms",
-        },
-        new("consumer.session.timeout.ms", ConfigType.Int, "45000",
-            "How long a consumer group member may send no heartbeat before it is removed.", AtLeast(1))
-        {
-            BrokerSynonym = "group.consumer.session.timeout.ms",
-        },
-        new("errors.deadletterqueue.copy.record.enable", ConfigType.Boolean, "false",
-            "Whether a dead-letter record includes the original key and value."),
-        new("errors.deadletterqueue.topic.name", ConfigType.String, "",
-            "The dead-letter topic of a share group; empty means none."),
-        new("share.assignment.interval.ms", ConfigType.Int, "1000",
-            "Minimum interval between two assignments of a share group.", AtLeast(0))
-        {
-            BrokerSynonym = "group.share.assignment.interval.ms",
-        },
-        new("share.auto.offset.reset", ConfigType.String, "latest",
-            "Where a share group begins: latest, earliest or by_duration: and a duration.", OffsetReset),
-        new("share.delivery.count.limit", ConfigType.Int, "5",
-            "Maximum number of delivery attempts for a record in a share group.", AtLeast(2))
-        {
-            BrokerSynonym = "group.share.delivery.count.limit",
-        },
-        new("share.heartbeat.interval.ms", ConfigType.Int, "5000",
-            "Heartbeat interval of share group members.", AtLeast(1))
-        {
-            BrokerSynonym = "group.share.heartbeat.interval.ms",
-        },
-        new("share.isolation.level", ConfigType.String, "read_uncommitted",
-            "Whether a share group reads records of open transactions.",
-            Among("read_committed", "read_uncommitted")),
-        new("share.partition.max.record.locks", ConfigType.Int, "2000",
-            "Records of a partition that a share group may have in flight.", AtLeast(100))
-        {
-            BrokerSynonym = "group.share.partition.max.record.locks",
-        },
-        new("share.record.lock.duration.ms", ConfigType.Int, "30000",
-            "How long a consumer holds a record's acquisition lock before the record is redelivered.", AtLeast(1000))
-        {
-            BrokerSynonym = "group.share.record.lock.duration.ms",
-        },
-        new("share.renew.acknowledge.enable", ConfigType.Boolean, "true",
-            "Whether consumers may renew the lock of a record."),
-        new("share.session.timeout.ms", ConfigType.Int, "45000",
-            "How long a share group member may send no heartbeat before it is removed.", AtLeast(1))
-        {
-            BrokerSynonym = "group.share.session.timeout.ms",
-        },
-        new("streams.assignment.interval.ms", ConfigType.Int, "1000",
-            "Minimum interval between two assignments of a streams group.", AtLeast(0))
-        {
-            BrokerSynonym = "group.streams.assignment.interval.ms",
-        },
-        new("streams.assignor.name", ConfigType.String, "sticky", "The assignor of a streams group.", Among("sticky"))
-        {
-            BrokerSynonym = "group.streams.assignors",
-        },
-        new("streams.heartbeat.interval.ms", ConfigType.Int, "5000",
-            "Heartbeat interval of streams group members.", AtLeast(1))
-        {
-            BrokerSynonym = "group.streams.heartbeat.interval.ms",
-        },
-        new("streams.initial.rebalance.delay.ms", ConfigType.Int, "3000",
-            "How long a new streams group waits for more members.", AtLeast(0))
-        {
-            BrokerSynonym = "group.streams.initial.rebalance.delay.ms",
-        },
-        new("streams.num.standby.replicas", ConfigType.Int, "0", "Standby tasks for each task with state.", AtLeast(0))
-        {
-            BrokerSynonym = "group.streams.num.standby.replicas",
-        },
-        new("streams.rack.aware.assignment.tags", ConfigType.List, "",
-            "Tags of clients that standby tasks are spread over.")
-        {
-            BrokerSynonym = "group.streams.rack.aware.assignment.tags",
-        },
-        new("streams.session.timeout.ms", ConfigType.Int, "45000",
-            "How long a streams group member may send no heartbeat before it is removed.", AtLeast(1))
-        {
-            BrokerSynonym = "group.streams.session.timeout.ms",
-        },
-    ];
+    public static readonly SettingList All = new();
 
     /// <summary>Broker settings for groups that have no per-group counterpart.</summary>
+    private static readonly SettingList OnlyOfBroker = new();
+
+    public static readonly IntSetting ConsumerAssignmentIntervalMs = new(All, "consumer.assignment.interval.ms", 1000,
+        "Minimum interval between two assignments of a consumer group.", AtLeast(0))
+    { BrokerSynonym = "group.consumer.assignment.interval.ms" };
+    public static readonly IntSetting ConsumerHeartbeatIntervalMs = new(All, "consumer.heartbeat.interval.ms", 5000,
+        "Heartbeat interval of consumer group members.", AtLeast(1))
+    { BrokerSynonym = "group.consumer.heartbeat.interval.ms" };
+    public static readonly IntSetting ConsumerSessionTimeoutMs = new(All, "consumer.session.timeout.ms", 45_000,
+        "How long a consumer group member may send no heartbeat before it is removed.", AtLeast(1))
+    { BrokerSynonym = "group.consumer.session.timeout.ms" };
+    public static readonly BoolSetting DeadLetterCopiesRecord = new(All, "errors.deadletterqueue.copy.record.enable",
+        false,
+        "Whether a dead-letter record includes the original key and value.");
+    public static readonly StringSetting DeadLetterTopic = new(All, "errors.deadletterqueue.topic.name", "",
+        "The dead-letter topic of a share group; empty means none.");
+    public static readonly IntSetting ShareAssignmentIntervalMs = new(All, "share.assignment.interval.ms", 1000,
+        "Minimum interval between two assignments of a share group.", AtLeast(0))
+    { BrokerSynonym = "group.share.assignment.interval.ms" };
+    public static readonly StringSetting ShareAutoOffsetReset = new(All, "share.auto.offset.reset", "latest",
+        "Where a share group begins: latest, earliest or by_duration: and a duration.", OffsetReset);
+    public static readonly IntSetting ShareDeliveryCountLimit = new(All, "share.delivery.count.limit", 5,
+        "Maximum number of delivery attempts for a record in a share group.", AtLeast(2))
+    { BrokerSynonym = "group.share.delivery.count.limit" };
+    public static readonly IntSetting ShareHeartbeatIntervalMs = new(All, "share.heartbeat.interval.ms", 5000,
+        "Heartbeat interval of share group members.", AtLeast(1))
+    { BrokerSynonym = "group.share.heartbeat.interval.ms" };
+    public static readonly StringSetting ShareIsolationLevel = new(All, "share.isolation.level", "read_uncommitted",
+        "Whether a share group reads records of open transactions.", Among("read_committed", "read_uncommitted"));
+    public static readonly IntSetting SharePartitionMaxRecordLocks = new(All, "share.partition.max.record.locks", 2000,
+        "Records of a partition that a share group may have in flight.", AtLeast(100))
+    { BrokerSynonym = "group.share.partition.max.record.locks" };
+    public static readonly IntSetting ShareRecordLockDurationMs = new(All, "share.record.lock.duration.ms", 30_000,
+        "How long a consumer holds a record's acquisition lock before the record is redelivered.", AtLeast(1000))
+    { BrokerSynonym = "group.share.record.lock.duration.ms" };
+    public static readonly BoolSetting ShareRenewAcknowledgeEnable = new(All, "share.renew.acknowledge.enable", true,
+        "Whether consumers may renew the lock of a record.");
+    public static readonly IntSetting ShareSessionTimeoutMs = new(All, "share.session.timeout.ms", 45_000,
+        "How long a share group member may send no heartbeat before it is removed.", AtLeast(1))
+    { BrokerSynonym = "group.share.session.timeout.ms" };
+    public static readonly IntSetting StreamsAssignmentIntervalMs = new(All, "streams.assignment.interval.ms", 1000,
+        "Minimum interval between two assignments of a streams group.", AtLeast(0))
+    { BrokerSynonym = "group.streams.assignment.interval.ms" };
+    public static readonly StringSetting StreamsAssignorName = new(All, "streams.assignor.name", "sticky",
+        "The assignor of a streams group.", Among("sticky"))
+    { BrokerSynonym = "group.streams.assignors" };
+    public static readonly IntSetting StreamsHeartbeatIntervalMs = new(All, "streams.heartbeat.interval.ms", 5000,
+        "Heartbeat interval of streams group members.", AtLeast(1))
+    { BrokerSynonym = "group.streams.heartbeat.interval.ms" };
+    public static readonly IntSetting StreamsInitialRebalanceDelayMs = new(All, "streams.initial.rebalance.delay.ms",
+        3000,
+        "How long a new streams group waits for more members.", AtLeast(0))
+    { BrokerSynonym = "group.streams.initial.rebalance.delay.ms" };
+    public static readonly IntSetting StreamsNumStandbyReplicas = new(All, "streams.num.standby.replicas", 0,
+        "Standby tasks for each task with state.", AtLeast(0))
+    { BrokerSynonym = "group.streams.num.standby.replicas" };
+    public static readonly ListSetting StreamsRackAwareAssignmentTags = new(All, "streams.rack.aware.assignment.tags",
+        "",
+        "Tags of clients that standby tasks are spread over.")
+    { BrokerSynonym = "group.streams.rack.aware.assignment.tags" };
+    public static readonly IntSetting StreamsSessionTimeoutMs = new(All, "streams.session.timeout.ms", 45_000,
+        "How long a streams group member may send no heartbeat before it is removed.", AtLeast(1))
+    { BrokerSynonym = "group.streams.session.timeout.ms" };
+
+    public static readonly ListSetting ConsumerAssignors = new(OnlyOfBroker, "group.consumer.assignors",
+        "uniform,range",
+        "The server-side assignors of consumer groups; the first is the default.", Among("uniform", "range"));
+    public static readonly IntSetting ConsumerMaxSize = new(OnlyOfBroker, "group.consumer.max.size", int.MaxValue,
+        "Maximum number of members in a consumer group.", AtLeast(1));
+    public static readonly StringSetting ConsumerMigrationPolicy = new(OnlyOfBroker, "group.consumer.migration.policy",
+        "bidirectional", "Whether non-empty classic groups may be upgraded to consumer groups, and downgraded again.",
+        Among("bidirectional", "upgrade", "downgrade", "disabled"));
+    public static readonly IntSetting ConsumerRegexRefreshIntervalMs = new(OnlyOfBroker,
+        "group.consumer.regex.refresh.interval.ms", 600_000,
+        "Accepted for compatibility: subscription patterns are matched again whenever the topics change.",
+        AtLeast(10000));
+    public static readonly IntSetting ShareMaxSize = new(OnlyOfBroker, "group.share.max.size", 200,
+        "Maximum number of members in a share group.", Between(1, 1000));
+    public static readonly IntSetting StreamsMaxSize = new(OnlyOfBroker, "group.streams.max.size", int.MaxValue,
+        "Maximum number of members in a streams group.", AtLeast(1));
+    public static readonly IntSetting StreamsMaxStandbyReplicas = new(OnlyOfBroker,
+        "group.streams.max.standby.replicas", 2,
+        "Maximum number of standby replicas that a group may configure.", AtLeast(0));
+
+    /// <summary>The broker settings for groups, with the bounds of the per-group ones.</summary>
     public static IReadOnlyList<ConfigDefinition> OfBroker { get; } =
     [
-        new("group.consumer.assignors", ConfigType.List, "uniform,range",
-            "The server-side assignors of consumer groups; the first is the default.",
-            Among("uniform", "range")),
-        new("group.consumer.max.size", ConfigType.Int, "2147483647",
-            "Maximum number of members in a consumer group.", AtLeast(1)),
-        new("group.consumer.migration.policy", ConfigType.String, "bidirectional",
-            "Whether non-empty classic groups may be upgraded to consumer groups, and downgraded again.",
-            Among("bidirectional", "upgrade", "downgrade", "disabled")),
-        new("group.consumer.regex.refresh.interval.ms", ConfigType.Int, "600000",
-            "Accepted for compatibility: subscription patterns are matched again whenever the topics change.",
-            AtLeast(10000)),
-        new("group.share.max.size", ConfigType.Int, "200",
-            "Maximum number of members in a share group.", Between(1, 1000)),
-        new("group.streams.max.size", ConfigType.Int, "2147483647",
-            "Maximum number of members in a streams group.", AtLeast(1)),
-        .. Bounds("consumer.session.timeout.ms", "45000", "60000"),
-        .. Bounds("consumer.heartbeat.interval.ms", "5000", "15000"),
-        .. Bounds("consumer.assignment.interval.ms", "0", "15000"),
-        .. Bounds("share.session.timeout.ms", "45000", "60000"),
-        .. Bounds("share.heartbeat.interval.ms", "5000", "15000"),
-        .. Bounds("share.assignment.interval.ms", "0", "15000"),
-        .. Bounds("share.delivery.count.limit", "2", "10"),
-        .. Bounds("share.record.lock.duration.ms", "15000", "60000"),
-        .. Bounds("share.partition.max.record.locks", "100", "4000"),
-        .. Bounds("streams.session.timeout.ms", "45000", "60000"),
-        .. Bounds("streams.heartbeat.interval.ms", "5000", "15000"),
-        .. Bounds("streams.assignment.interval.ms", "0", "15000"),
-        new("group.streams.max.standby.replicas", ConfigType.Int, "2",
-            "Maximum number of standby replicas that a group may configure.", AtLeast(0)),
+        .. OnlyOfBroker,
+        .. Bounds(ConsumerSessionTimeoutMs, "45000", "60000"),
+        .. Bounds(ConsumerHeartbeatIntervalMs, "5000", "15000"),
+        .. Bounds(ConsumerAssignmentIntervalMs, "0", "15000"),
+        .. Bounds(ShareSessionTimeoutMs, "45000", "60000"),
+        .. Bounds(ShareHeartbeatIntervalMs, "5000", "15000"),
+        .. Bounds(ShareAssignmentIntervalMs, "0", "15000"),
+        .. Bounds(ShareDeliveryCountLimit, "2", "10"),
+        .. Bounds(ShareRecordLockDurationMs, "15000", "60000"),
+        .. Bounds(SharePartitionMaxRecordLocks, "100", "4000"),
+        .. Bounds(StreamsSessionTimeoutMs, "45000", "60000"),
+        .. Bounds(StreamsHeartbeatIntervalMs, "5000", "15000"),
+        .. Bounds(StreamsAssignmentIntervalMs, "0", "15000"),
     ];
 
     private static readonly Dictionary<string, ConfigDefinition> ByName = All.ToDictionary(config => config.Name);
@@ -157,14 +135,14 @@ internal static class GroupConfigs
     {
         void MustNotExceed(string key, string max, bool mayEqual = true)
         {
-            var (value, bound) = (settings.Int(key), settings.Int(max));
+            var (value, bound) = (Number(settings, key), Number(settings, max));
             if (value > bound || (value == bound && !mayEqual))
                 throw new InvalidConfigException(
                     key, $"{value}", $"must {(mayEqual ? "not exceed" : "be below")} {max}={bound}");
         }
 
-        MustNotExceed("group.min.session.timeout.ms", "group.max.session.timeout.ms");
-        MustNotExceed("group.streams.num.standby.replicas", "group.streams.max.standby.replicas");
+        MustNotExceed(BrokerConfigs.GroupMinSessionTimeoutMs, BrokerConfigs.GroupMaxSessionTimeoutMs);
+        MustNotExceed(StreamsNumStandbyReplicas.BrokerSynonym!, StreamsMaxStandbyReplicas);
         foreach (var config in All.Where(config => BrokerConfigs.Find(BoundOf(config.Name, "min")) is not null))
         {
             MustNotExceed(BoundOf(config.Name, "min"), BoundOf(config.Name, "max"));
@@ -179,13 +157,16 @@ internal static class GroupConfigs
     /// <summary>The broker's limits for a group's own value; null where there is none.</summary>
     public static (int? Min, int? Max) Bounds(ConfigDefinition config, BrokerSettings settings)
     {
-        if (config.Name == "streams.num.standby.replicas")
-            return (null, settings.Int("group.streams.max.standby.replicas"));
+        if (config.Name == StreamsNumStandbyReplicas)
+            return (null, settings[StreamsMaxStandbyReplicas]);
         var min = BoundOf(config.Name, "min");
         return BrokerConfigs.Find(min) is null
             ? (null, null)
-            : (settings.Int(min), settings.Int(BoundOf(config.Name, "max")));
+            : (Number(settings, min), Number(settings, BoundOf(config.Name, "max")));
     }
+
+    /// <summary>Reads a synonym or a bound, whose name follows from that of a group's setting.</summary>
+    private static int Number(BrokerSettings settings, string name) => int.Parse(settings.Find(name, out _)!);
 
     private static IEnumerable<ConfigDefinition> Bounds(string config, string min, string max) =>
     [

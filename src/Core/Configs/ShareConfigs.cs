@@ -6,18 +6,19 @@ namespace Millrace.Core.Configs;
 /// <summary>Broker-wide settings for share groups. Per-group settings are in <see cref="GroupConfigs"/>.</summary>
 internal static class ShareConfigs
 {
-    public static IReadOnlyList<ConfigDefinition> OfBroker { get; } =
-    [
-        new("group.share.max.share.sessions", ConfigType.Int, "2000",
-            "Maximum number of share sessions on this broker.", AtLeast(1)),
-        new("share.coordinator.state.topic.num.partitions", ConfigType.Int, "50",
-            "Partitions of __share_group_state, when it is created.", AtLeast(1)),
-        new("share.coordinator.state.topic.replication.factor", ConfigType.Short, "3",
-            "Replication factor of __share_group_state, capped at the number of brokers.", AtLeast(1)),
-        new("share.coordinator.state.topic.min.isr", ConfigType.Short, "1",
-            "min.insync.replicas of __share_group_state; if not set, 2 when it has three or more replicas.",
-            AtLeast(1)),
-        new("share.coordinator.snapshot.update.records.per.snapshot", ConfigType.Int, "500",
-            "Number of update records between two snapshots of a share partition's state.", AtLeast(0)),
-    ];
+    public static readonly SettingList OfBroker = new();
+
+    public static readonly IntSetting MaxShareSessions = new(OfBroker, "group.share.max.share.sessions", 2000,
+        "Maximum number of share sessions on this broker.", AtLeast(1));
+    public static readonly IntSetting StateTopicNumPartitions = new(OfBroker,
+        "share.coordinator.state.topic.num.partitions", 50,
+        "Partitions of __share_group_state, when it is created.", AtLeast(1));
+    public static readonly ShortSetting StateTopicReplicationFactor = new(OfBroker,
+        "share.coordinator.state.topic.replication.factor", 3,
+        "Replication factor of __share_group_state, capped at the number of brokers.", AtLeast(1));
+    public static readonly ShortSetting StateTopicMinIsr = new(OfBroker, "share.coordinator.state.topic.min.isr", 1,
+        "min.insync.replicas of __share_group_state; if not set, 2 when it has three or more replicas.", AtLeast(1));
+    public static readonly IntSetting UpdatesPerSnapshot = new(OfBroker,
+        "share.coordinator.snapshot.update.records.per.snapshot", 500,
+        "Number of update records between two snapshots of a share partition's state.", AtLeast(0));
 }

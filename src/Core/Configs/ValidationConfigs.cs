@@ -11,26 +11,24 @@ internal static class ValidationConfigs
     private static readonly string[] Strategies =
         [$"{Package}TopicNameStrategy", $"{Package}RecordNameStrategy", $"{Package}TopicRecordNameStrategy"];
 
-    public static readonly ConfigDefinition[] OfTopic = [.. Define("key"), .. Define("value")];
+    public static BoolSetting Switch(SettingList list, string part) =>
+        new(list, $"confluent.{part}.schema.validation", false,
+            $"Whether a produced {part} must fit a schema that is registered under its subject.");
+
+    public static StringSetting Strategy(SettingList list, string part) =>
+        new(list, $"confluent.{part}.subject.name.strategy", Strategies[0],
+            $"How schema validation names the subject of a {part}.", ConfigRule.Among(Strategies));
 
     /// <summary>Returns null if the topic validates neither keys nor values.</summary>
-    /// <param name="text">Returns the value of a topic's setting.</param>
-    public static SchemaRules? Rules(Func<string, string> text)
+    public static SchemaRules? Rules(SettingValues topic)
     {
-        var (keys, values) = (Strategy(OfTopic[0], OfTopic[1]), Strategy(OfTopic[2], OfTopic[3]));
+        var keys = Of(TopicConfigs.ValidatesKeys, TopicConfigs.KeyStrategy);
+        var values = Of(TopicConfigs.ValidatesValues, TopicConfigs.ValueStrategy);
         return keys is null && values is null ? null : new(keys, values);
 
-        SubjectStrategy? Strategy(ConfigDefinition enable, ConfigDefinition strategy) =>
-            bool.TryParse(text(enable.Name), out var isOn) && isOn
-                ? (SubjectStrategy)Math.Max(0, Array.IndexOf(Strategies, strategy.Normalize(text(strategy.Name))))
+        SubjectStrategy? Of(BoolSetting enable, StringSetting strategy) =>
+            bool.TryParse(topic.TextOf(enable), out var isOn) && isOn
+                ? (SubjectStrategy)Math.Max(0, Array.IndexOf(Strategies, strategy.Normalize(topic[strategy])))
                 : null;
     }
-
-    private static ConfigDefinition[] Define(string part) =>
-    [
-        new($"confluent.{part}.schema.validation", ConfigType.Boolean, "false",
-            $"Whether a produced {part} must fit a schema that is registered under its subject."),
-        new($"confluent.{part}.subject.name.strategy", ConfigType.String, Strategies[0],
-            $"How schema validation names the subject of a {part}.", ConfigRule.Among(Strategies)),
-    ];
 }

@@ -45,11 +45,11 @@ internal sealed class ClusterControl
         _activation = activation;
 
         // A longer heartbeat interval alone lengthens the session too, in the ratio of Kafka's defaults.
-        const string Session = "broker.session.timeout.ms";
-        _heartbeatMs = settings.Given.TryGetValue("broker.heartbeat.interval.ms", out var interval)
+        _heartbeatMs = settings.Given.TryGetValue(QuorumConfigs.Heartbeat, out var interval)
             ? long.Parse(interval)
             : DefaultHeartbeatMs;
-        _sessionMs = Math.Max(settings.Int(Session), settings.Given.ContainsKey(Session) ? 0 : _heartbeatMs * 9 / 2);
+        _sessionMs = Math.Max(settings[ControllerConfigs.BrokerSessionTimeoutMs],
+            settings.Given.ContainsKey(ControllerConfigs.BrokerSessionTimeoutMs) ? 0 : _heartbeatMs * 9 / 2);
         _sessions = new BrokerSessions(_sessionMs, _heartbeatMs, now);
         Logs = new ReplicaLogs(_sessions);
         Index = new ReplicaIndex(image.Topics);
@@ -184,7 +184,7 @@ internal sealed class ClusterControl
             decision.Add(ConfigsImage.Record(ConfigResource.Broker, ConfigsImage.AllBrokers, Name, value));
     }
 
-    private Instant NextBalance(Instant now) => _settings.Boolean("auto.leader.rebalance.enable")
-        ? now + (Math.Min(_settings.Long("leader.imbalance.check.interval.seconds"), int.MaxValue) * 1000)
+    private Instant NextBalance(Instant now) => _settings[ControllerConfigs.AutoLeaderRebalanceEnable]
+        ? now + (Math.Min(_settings[ControllerConfigs.LeaderImbalanceCheckIntervalSeconds], int.MaxValue) * 1000)
         : Instant.Never;
 }

@@ -13,13 +13,17 @@ internal readonly record struct EffectiveConfig(ConfigDefinition Definition, str
 /// </summary>
 internal static class EffectiveConfigs
 {
+    private static readonly ConfigDefinition[] NotInKafka =
+    [
+        TopicConfigs.EncryptionEnable, TopicConfigs.CopySourceTopics, TopicConfigs.ValidatesKeys,
+        TopicConfigs.KeyStrategy, TopicConfigs.ValidatesValues, TopicConfigs.ValueStrategy,
+    ];
+
     /// <summary>Configs that Kafka lacks are listed only where set, so that other topics look as in Kafka.</summary>
     public static List<EffectiveConfig> Describe(
         BrokerSettings settings, ConfigsImage cluster, ImmutableSortedDictionary<string, string> own) =>
         [.. TopicConfigs.All.Select(config => Of(config, settings, cluster, own))
-            .Where(it => it.Source != ConfigSource.Default
-                || (it.Definition.Name is not (EncryptionConfigs.Enable or CopySources.Setting)
-                    && !ValidationConfigs.OfTopic.Contains(it.Definition)))];
+            .Where(it => it.Source != ConfigSource.Default || !NotInKafka.Contains(it.Definition))];
 
     public static EffectiveConfig Of(
         ConfigDefinition config, BrokerSettings settings, ConfigsImage cluster,
@@ -44,9 +48,13 @@ internal static class EffectiveConfigs
         if (cluster.OfAllBrokers.TryGetValue(synonym, out value) && config.WhatIsWrong(value) is null)
             yield return (value, ConfigSource.DynamicDefaultBroker);
     }
+}
 
-    /// <summary>The effective value of a topic config.</summary>
-    public static string Text(
-        string name, BrokerSettings settings, ConfigsImage cluster, ImmutableSortedDictionary<string, string> own) =>
-        Of(TopicConfigs.Find(name)!, settings, cluster, own).Value!;
+/// <summary>The effective configs of one topic or group.</summary>
+/// <param name="own">The configs that are set on it.</param>
+internal sealed class EffectiveValues(
+    BrokerSettings settings, ConfigsImage cluster, ImmutableSortedDictionary<string, string> own) : SettingValues
+{
+    public override string TextOf(ConfigDefinition setting) =>
+        EffectiveConfigs.Of(setting, settings, cluster, own).Value!;
 }

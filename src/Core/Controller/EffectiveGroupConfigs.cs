@@ -1,4 +1,5 @@
 using Millrace.Core.Configs;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Controller;
 
@@ -9,19 +10,17 @@ internal static class EffectiveGroupConfigs
     /// Returns a group's effective value: its own, clamped to the broker's bounds; else the dynamic value for this
     /// broker or the cluster; else the static value.
     /// </summary>
-    public static int Int(string name, string groupId, BrokerSettings settings, ConfigsImage cluster)
+    public static int Int(IntSetting config, string groupId, BrokerSettings settings, ConfigsImage cluster)
     {
-        var config = GroupConfigs.Find(name)!;
         var own = cluster.Of(ConfigResource.Group, groupId);
-        var value = int.Parse(EffectiveConfigs.Of(config, settings, cluster, own).Value!);
-        if (!own.ContainsKey(name))
+        var value = new EffectiveValues(settings, cluster, own)[config];
+        if (!own.ContainsKey(config))
             return value;
         var (min, max) = GroupConfigs.Bounds(config, settings);
         return Math.Clamp(value, min ?? value, Math.Max(min ?? value, max ?? value));
     }
 
     /// <summary>Returns a group's effective value as text.</summary>
-    public static string Text(string name, string groupId, BrokerSettings settings, ConfigsImage cluster) =>
-        EffectiveConfigs.Of(
-            GroupConfigs.Find(name)!, settings, cluster, cluster.Of(ConfigResource.Group, groupId)).Value!;
+    public static string Text(ConfigDefinition config, string groupId, BrokerSettings settings, ConfigsImage cluster) =>
+        new EffectiveValues(settings, cluster, cluster.Of(ConfigResource.Group, groupId)).TextOf(config);
 }

@@ -37,7 +37,7 @@ internal static class EncryptionRules
 
     /// <summary>Refuses to turn encryption on if the controller has no master key.</summary>
     public static ApiError? KeyProblem(string name, string? value, BrokerSettings settings) =>
-        name is EncryptionConfigs.Enable or EncryptionConfigs.EnableAll && EncryptionConfigs.IsOn(value)
+        (name == TopicConfigs.EncryptionEnable || name == EncryptionConfigs.EnableAll) && EncryptionConfigs.IsOn(value)
         && settings.MasterKeys is null
             ? new ApiError(ErrorCode.InvalidConfig, $"{name}=true needs a master key, and node {settings.NodeId} has "
                 + $"none. Set {EncryptionConfigs.MasterKeyFile} on every node.")
@@ -51,7 +51,7 @@ internal static class EncryptionRules
         ImmutableSortedDictionary<string, string> present, ImmutableSortedDictionary<string, string> after,
         BrokerSettings settings)
     {
-        foreach (var name in (string[])[EncryptionConfigs.Enable, EncryptionConfigs.EnableAll])
+        foreach (var name in (string[])[TopicConfigs.EncryptionEnable, EncryptionConfigs.EnableAll])
         {
             var wasOn = EncryptionConfigs.IsOn(present.GetValueOrDefault(name));
             if (wasOn && !after.ContainsKey(name))

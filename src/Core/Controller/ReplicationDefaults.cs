@@ -1,5 +1,6 @@
 using System.Globalization;
 using Millrace.Core.Configs;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Controller;
 
@@ -18,7 +19,7 @@ internal sealed class ReplicationDefaults(BrokerSettings settings, int brokers)
     /// <summary>True if the size of the cluster is only a lower bound, because its brokers are not voters.</summary>
     public bool MayGrow { get; init; }
 
-    public int Factor => Given("default.replication.factor") ?? Math.Clamp(brokers, 1, FullFactor);
+    public int Factor => Given(BrokerConfigs.DefaultReplicationFactor) ?? Math.Clamp(brokers, 1, FullFactor);
 
     /// <summary>The cluster-wide minimum ISR size; null if Kafka's default of 1 applies.</summary>
     public string? ClusterMinInSync =>
@@ -26,12 +27,12 @@ internal sealed class ReplicationDefaults(BrokerSettings settings, int brokers)
 
     public int FactorOf(InternalTopic topic) => Given(topic.FactorSetting) is { } given && MayGrow
         ? given
-        : Math.Clamp(brokers, 1, settings.Int(topic.FactorSetting));
+        : Math.Clamp(brokers, 1, settings[topic.FactorSetting]);
 
     /// <summary>The topic's own minimum ISR size; null if it follows the cluster's.</summary>
     public string? MinInSyncOf(InternalTopic topic) => topic.MinIsrSetting is { } setting && brokers > 1
         ? (Given(setting) ?? (FactorOf(topic) >= FullFactor ? 2 : 1)).ToString(CultureInfo.InvariantCulture)
         : null;
 
-    private int? Given(string setting) => settings.Given.ContainsKey(setting) ? settings.Int(setting) : null;
+    private int? Given(IntSetting setting) => settings.Given.ContainsKey(setting) ? settings[setting] : null;
 }

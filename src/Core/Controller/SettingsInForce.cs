@@ -1,5 +1,6 @@
 using Millrace.Core.Configs;
 using Millrace.Protocol;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Controller;
 
@@ -7,8 +8,6 @@ namespace Millrace.Core.Controller;
 /// </summary>
 internal static class SettingsInForce
 {
-    private const string Factor = "default.replication.factor";
-
     private static readonly InternalTopic[] InternalTopics =
     [
         InternalTopic.Of(TopicName.ConsumerOffsets), InternalTopic.Of(TopicName.TransactionState),
@@ -18,10 +17,11 @@ internal static class SettingsInForce
     /// <summary>The settings of which only the active controller's value counts.</summary>
     private static readonly HashSet<string> OfController =
     [
-        "num.partitions", Factor, ReplicationDefaults.MinInSync, ReplicationDefaults.Unclean, "delete.topic.enable",
-        "auto.leader.rebalance.enable", "leader.imbalance.check.interval.seconds", "broker.session.timeout.ms",
+        BrokerConfigs.NumPartitions, BrokerConfigs.DefaultReplicationFactor, ReplicationDefaults.MinInSync,
+            ReplicationDefaults.Unclean, BrokerConfigs.DeleteTopicEnable, ControllerConfigs.AutoLeaderRebalanceEnable,
+        ControllerConfigs.LeaderImbalanceCheckIntervalSeconds, ControllerConfigs.BrokerSessionTimeoutMs,
         .. InternalTopics.SelectMany(it => new[] { it.PartitionsSetting, it.FactorSetting, it.MinIsrSetting })
-            .OfType<string>(),
+            .OfType<IntSetting>(),
     ];
 
     /// <summary>The given settings that count only on the active controller, each as NAME=VALUE.</summary>
@@ -79,8 +79,8 @@ internal static class SettingsInForce
         var defaults = new ReplicationDefaults(controller, brokers);
         if (Array.Find(InternalTopics, it => it.FactorSetting == name) is { } replicated)
             return $"{defaults.FactorOf(replicated)}";
-        if (Array.Find(InternalTopics, it => it.MinIsrSetting == name) is { } guarded)
+        if (Array.Find(InternalTopics, it => it.MinIsrSetting?.Name == name) is { } guarded)
             return defaults.MinInSyncOf(guarded);
-        return name == Factor ? $"{defaults.Factor}" : controller.Find(name, out _);
+        return name == BrokerConfigs.DefaultReplicationFactor ? $"{defaults.Factor}" : controller.Find(name, out _);
     }
 }

@@ -181,7 +181,7 @@ internal sealed class TopicChanges(
         {
             Name = topic.Name,
             NumPartitions = topic.NumPartitions == -1
-                ? settings.Int(own?.PartitionsSetting ?? "num.partitions")
+                ? settings[own?.PartitionsSetting ?? BrokerConfigs.NumPartitions]
                 : topic.NumPartitions,
             ReplicationFactor = topic.ReplicationFactor == -1
                 ? (short)Math.Min(factor, short.MaxValue)
@@ -195,7 +195,8 @@ internal sealed class TopicChanges(
 
     private void AddPartitions(TopicImage topic, IEnumerable<List<int>> added, List<IMessage> records)
     {
-        var minimum = EffectiveConfigs.Text(ReplicationDefaults.MinInSync, settings, image.Configs, topic.Configs);
+        var minimum = new EffectiveValues(settings, image.Configs, topic.Configs)
+            .TextOf(TopicConfigs.MinInsyncReplicas);
         placement.BeginTopic(topic.Partitions);
         records.AddRange(added.Select((replicas, i) =>
             placement.NewPartition(replicas, int.Parse(minimum)).Record(topic.Id, topic.Partitions.Length + i)));
@@ -206,7 +207,7 @@ internal sealed class TopicChanges(
 
     private ErrorCode DeleteTopic(DeleteTopicsRequest.DeleteTopicState topic, TopicImage? found, bool repeated)
     {
-        if (!settings.Boolean("delete.topic.enable"))
+        if (!settings[BrokerConfigs.DeleteTopicEnable])
             return ErrorCode.TopicDeletionDisabled;
         if (topic.Name is null == topic.TopicId.IsZero || repeated)
             return ErrorCode.InvalidRequest;

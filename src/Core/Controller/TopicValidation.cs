@@ -82,8 +82,8 @@ internal sealed class TopicValidation(BrokerSettings settings)
     /// <summary>Checks that the minimum compaction lag does not exceed the maximum; null if so.</summary>
     public ApiError? LagProblem(ConfigsImage cluster, ImmutableSortedDictionary<string, string> own)
     {
-        var minLag = long.Parse(EffectiveConfigs.Text("min.compaction.lag.ms", settings, cluster, own));
-        var maxLag = long.Parse(EffectiveConfigs.Text("max.compaction.lag.ms", settings, cluster, own));
+        var minLag = new EffectiveValues(settings, cluster, own)[TopicConfigs.MinCompactionLagMs];
+        var maxLag = new EffectiveValues(settings, cluster, own)[TopicConfigs.MaxCompactionLagMs];
         return minLag > maxLag
             ? new ApiError(ErrorCode.InvalidConfig,
                 $"min.compaction.lag.ms ({minLag}) must not exceed max.compaction.lag.ms ({maxLag}).")

@@ -12,22 +12,22 @@ internal sealed record GroupSettings
     /// <summary>Reads the group settings from the broker's startup settings.</summary>
     public static GroupSettings Of(BrokerSettings settings)
     {
-        var policy = settings.Text("group.consumer.migration.policy");
+        var policy = settings[GroupConfigs.ConsumerMigrationPolicy];
         IPartitionAssignor[] assignors = [new UniformAssignor(), new RangeAssignor()];
         return new()
         {
-            MinSessionTimeoutMs = settings.Int("group.min.session.timeout.ms"),
-            MaxSessionTimeoutMs = settings.Int("group.max.session.timeout.ms"),
-            InitialRebalanceDelayMs = settings.Int("group.initial.rebalance.delay.ms"),
-            MaxSize = settings.Int("group.max.size"),
-            MaxGroups = settings.Int("group.coordinator.max.groups"),
-            MaxMemberBytes = settings.Long("group.coordinator.max.member.bytes"),
-            MaxOffsetMetadataBytes = settings.Int("offset.metadata.max.bytes"),
-            OffsetsRetentionMs = settings.Int("offsets.retention.minutes") * 60_000L,
-            OffsetsRetentionCheckIntervalMs = settings.Long("offsets.retention.check.interval.ms"),
-            ConsumerMaxSize = settings.Int("group.consumer.max.size"),
-            ShareMaxSize = settings.Int("group.share.max.size"),
-            ConsumerAssignors = [.. ConfigText.Items(settings.Text("group.consumer.assignors"))
+            MinSessionTimeoutMs = settings[BrokerConfigs.GroupMinSessionTimeoutMs],
+            MaxSessionTimeoutMs = settings[BrokerConfigs.GroupMaxSessionTimeoutMs],
+            InitialRebalanceDelayMs = settings[BrokerConfigs.GroupInitialRebalanceDelayMs],
+            MaxSize = settings[BrokerConfigs.GroupMaxSize],
+            MaxGroups = settings[BrokerConfigs.GroupCoordinatorMaxGroups],
+            MaxMemberBytes = settings[BrokerConfigs.GroupCoordinatorMaxMemberBytes],
+            MaxOffsetMetadataBytes = settings[BrokerConfigs.OffsetMetadataMaxBytes],
+            OffsetsRetentionMs = settings[BrokerConfigs.OffsetsRetentionMinutes] * 60_000L,
+            OffsetsRetentionCheckIntervalMs = settings[BrokerConfigs.OffsetsRetentionCheckIntervalMs],
+            ConsumerMaxSize = settings[GroupConfigs.ConsumerMaxSize],
+            ShareMaxSize = settings[GroupConfigs.ShareMaxSize],
+            ConsumerAssignors = [.. settings[GroupConfigs.ConsumerAssignors]
                 .Select(name => assignors.First(assignor => assignor.Name == name))],
             MayUpgrade = policy is "bidirectional" or "upgrade",
             MayDowngrade = policy is "bidirectional" or "downgrade",
@@ -110,10 +110,10 @@ internal sealed record GroupSettings
         ConsumerAssignors.FirstOrDefault(assignor => assignor.Name == name);
 
     /// <summary>A group's effective value of an integer config in <see cref="GroupConfigs"/>.</summary>
-    public int OfGroup(string name, string groupId, ClusterImage image) =>
-        EffectiveGroupConfigs.Int(name, groupId, Broker, image.Configs);
+    public int OfGroup(IntSetting config, string groupId, ClusterImage image) =>
+        EffectiveGroupConfigs.Int(config, groupId, Broker, image.Configs);
 
-    /// <summary>A group's effective value of a string config in <see cref="GroupConfigs"/>.</summary>
-    public string TextOfGroup(string name, string groupId, ClusterImage image) =>
-        EffectiveGroupConfigs.Text(name, groupId, Broker, image.Configs);
+    /// <summary>A group's effective value as text, of a config in <see cref="GroupConfigs"/>.</summary>
+    public string TextOfGroup(ConfigDefinition config, string groupId, ClusterImage image) =>
+        EffectiveGroupConfigs.Text(config, groupId, Broker, image.Configs);
 }

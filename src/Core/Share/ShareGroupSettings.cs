@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Millrace.Core.Configs;
 using Millrace.Core.Controller;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Core.Share;
 
@@ -29,21 +30,19 @@ internal sealed class ShareGroupSettings(BrokerSettings broker, Func<ConfigsImag
 
     private ShareSettings Read(string groupId, ConfigsImage cluster)
     {
-        ShareOffsetReset.TryParse(Text("share.auto.offset.reset"), out var reset);
+        var group = new EffectiveValues(broker, cluster, cluster.Of(ConfigResource.Group, groupId));
+        ShareOffsetReset.TryParse(group[GroupConfigs.ShareAutoOffsetReset], out var reset);
         return new ShareSettings
         {
-            LockDurationMs = Int("share.record.lock.duration.ms"),
-            DeliveryCountLimit = Int("share.delivery.count.limit"),
-            MaxRecordLocks = Int("share.partition.max.record.locks"),
-            AllowsRenewal = bool.Parse(Text("share.renew.acknowledge.enable")),
-            IsReadCommitted = Text("share.isolation.level") == "read_committed",
+            LockDurationMs = Int(GroupConfigs.ShareRecordLockDurationMs),
+            DeliveryCountLimit = Int(GroupConfigs.ShareDeliveryCountLimit),
+            MaxRecordLocks = Int(GroupConfigs.SharePartitionMaxRecordLocks),
+            AllowsRenewal = group[GroupConfigs.ShareRenewAcknowledgeEnable],
+            IsReadCommitted = group[GroupConfigs.ShareIsolationLevel] == "read_committed",
             OffsetReset = reset,
         };
 
-        int Int(string name) => EffectiveGroupConfigs.Int(name, groupId, broker, cluster);
-
-        string Text(string name) => EffectiveConfigs.Of(
-            GroupConfigs.Find(name)!, broker, cluster, cluster.Of(ConfigResource.Group, groupId)).Value!;
+        int Int(IntSetting config) => EffectiveGroupConfigs.Int(config, groupId, broker, cluster);
     }
 
     /// <summary>The cached settings by group; "" stands for all groups without overrides.</summary>

@@ -20,7 +20,7 @@ internal static class CertificateSettings
             users[listener.Name] = listener.Protocol;
         if (cluster is { ControllerProtocol.UsesTls: true })
             users[cluster.ControllerListenerName] = cluster.ControllerProtocol;
-        if (broker.Text("http.listeners").StartsWith($"{Https}://", StringComparison.OrdinalIgnoreCase))
+        if (broker[BrokerConfigs.HttpListeners].StartsWith($"{Https}://", StringComparison.OrdinalIgnoreCase))
             users[Https] = SecurityProtocol.Ssl;
         if (SqlConfigs.HasOwnTls(broker))
             users.TryAdd(SqlConfigs.TlsListener, SecurityProtocol.Ssl);
@@ -62,7 +62,8 @@ internal static class CertificateSettings
         }
         catch (InvalidConfigException wrong)
         {
-            var origin = (given.GetValueOrDefault(wrong.Key) ?? given.GetValueOrDefault("listeners"))?.Origin;
+            var origin =
+                (given.GetValueOrDefault(wrong.Key) ?? given.GetValueOrDefault(BrokerConfigs.Listeners))?.Origin;
             report.Problems.Add(origin is null ? wrong.Message : $"{origin}: {wrong.Message}");
         }
     }

@@ -3,6 +3,7 @@ using Millrace.Broker;
 using Millrace.Broker.Cluster;
 using Millrace.Broker.Io.Tls;
 using Millrace.Core.Configs;
+using Millrace.Protocol.Config;
 using Millrace.Web.Access;
 
 namespace Millrace.Configuration;
@@ -11,13 +12,10 @@ namespace Millrace.Configuration;
 internal sealed class HttpPortSettings(
     BrokerSettings broker, IReadOnlyDictionary<string, GivenValue> given, SettingsReport report)
 {
-    private const string Issuer = "http.oidc.issuer.url";
-    private const string PublicUrl = "http.public.url";
-
     public HttpSettings Read(IPEndPoint address, IReadOnlyList<BrokerListener> listeners, ClusterSettings? cluster)
     {
         var (oidc, url, usesTls) = (Oidc(), Url(), HttpConfigs.UsesTls(broker));
-        var requiresLogin = broker.Text(Issuer).Length > 0 || AuthorizationConfigs.HasAuthorizer(broker)
+        var requiresLogin = broker[HttpConfigs.OidcIssuerUrl].Length > 0 || AuthorizationConfigs.HasAuthorizer(broker)
             || listeners.Any(it => NeedsLogin(it.Name, it.Protocol))
             // A controller has no listener for clients, but its console and connectors act on the whole cluster.
             || (cluster is { IsBroker: false }
@@ -32,24 +30,24 @@ internal sealed class HttpPortSettings(
             WithoutEffect("http.listeners does not start with https://", "listener.name.https.");
         if (requiresLogin && !usesTls && !IPAddress.IsLoopback(address.Address) && url?.Scheme != Uri.UriSchemeHttps)
             report.Warnings.Add("Passwords and sessions cross the network unencrypted on the HTTP port. Set "
-                + $"http.listeners=https://{address}, or {PublicUrl} if a proxy terminates TLS.");
+                + $"http.listeners=https://{address}, or {HttpConfigs.PublicUrl} if a proxy terminates TLS.");
         return new HttpSettings(address)
         {
             TlsListener = usesTls ? HttpConfigs.TlsListener : null,
             RequiresLogin = requiresLogin,
             HostNames =
-                [.. broker.Text("http.host.names").Split(',', StringSplitOptions.TrimEntries), url?.IdnHost ?? ""],
+                [.. broker[BrokerConfigs.HttpHostNames].Split(',', StringSplitOptions.TrimEntries), url?.IdnHost ?? ""],
             AllowedOrigins = Origins(),
             PublicUrl = url,
-            SessionIdleTimeout = Time("http.session.idle.timeout.ms"),
-            SessionMaxLifetime = Time("http.session.max.lifetime.ms"),
-            MaxLoginFailures = broker.Int("http.login.max.failures"),
-            LoginFailureWindow = Time("http.login.failure.window.ms"),
+            SessionIdleTimeout = Time(HttpConfigs.SessionIdleTimeoutMs),
+            SessionMaxLifetime = Time(HttpConfigs.SessionMaxLifetimeMs),
+            MaxLoginFailures = broker[HttpConfigs.LoginMaxFailures],
+            LoginFailureWindow = Time(HttpConfigs.LoginFailureWindowMs),
             Oidc = oidc,
         };
     }
 
-    private TimeSpan Time(string key) => TimeSpan.FromMilliseconds(broker.Int(key));
+    private TimeSpan Time(IntSetting key) => TimeSpan.FromMilliseconds(broker[key]);
 
     private bool NeedsLogin(string listener, SecurityProtocol protocol) =>
         protocol.UsesSasl || (protocol.UsesTls && NeedsCertificate(listener));
@@ -71,49 +69,50 @@ internal sealed class HttpPortSettings(
 
     private string[] Origins()
     {
-        const string Key = "http.allowed.origins";
-        var origins = broker.Text(Key)
+        var origins = broker.TextOf(HttpConfigs.AllowedOrigins)
             .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(text => Uri.TryCreate(text, UriKind.Absolute, out var url)
                 && url is { Scheme: "http" or "https", PathAndQuery: "/" } ? url.GetLeftPart(UriPartial.Authority) : "")
             .ToArray();
         if (origins.Contains(""))
-            report.Refuse(given[Key], "must list URLs without a path or wildcard, such as https://wall.example.com");
+            report.Refuse(given[HttpConfigs.AllowedOrigins],
+                "must list URLs without a path or wildcard, such as https://wall.example.com");
         return origins;
     }
 
     private Uri? Url()
     {
-        if (broker.Text(PublicUrl) is not { Length: > 0 } text)
+        if (broker[HttpConfigs.PublicUrl] is not { Length: > 0 } text)
             return null;
         if (Uri.TryCreate(text, UriKind.Absolute, out var url)
             && url is { Scheme: "http" or "https", PathAndQuery: "/" })
             return url;
-        report.Refuse(given[PublicUrl], "must be a URL without a path, such as https://kafka.example.com");
+        report.Refuse(given[HttpConfigs.PublicUrl], "must be a URL without a path, such as https://kafka.example.com");
         return null;
     }
 
     private OidcSettings? Oidc()
     {
-        var settings = new OidcSettings(broker.Text(Issuer), broker.Text("http.oidc.client.id"),
-            broker.Text("http.oidc.client.secret"), broker.Text("http.oidc.scope"),
-            broker.Text("http.oidc.principal.claim"))
+        var settings = new OidcSettings(broker[HttpConfigs.OidcIssuerUrl], broker[HttpConfigs.OidcClientId],
+            broker[HttpConfigs.OidcClientSecret], broker[HttpConfigs.OidcScope],
+            broker[HttpConfigs.OidcPrincipalClaim])
         {
-            RequiresVerifiedEmail = broker.Boolean("http.oidc.email.verification.required"),
+            RequiresVerifiedEmail = broker[HttpConfigs.OidcEmailVerificationRequired],
         };
         if (settings.Issuer.Length == 0)
         {
             // The operator expects a login, so the port must not stay open.
             if (settings.ClientId.Length > 0)
-                report.Refuse(given["http.oidc.client.id"], $"needs {Issuer} too");
-            WithoutEffect($"{Issuer} is not set", "http.oidc.");
+                report.Refuse(given["http.oidc.client.id"], $"needs {HttpConfigs.OidcIssuerUrl} too");
+            WithoutEffect($"{HttpConfigs.OidcIssuerUrl} is not set", "http.oidc.");
             return null;
         }
 
         if (!OidcSettings.IsSafe(settings.Issuer))
-            report.Refuse(given[Issuer], "must be an https URL; http is accepted only for this machine");
+            report.Refuse(given[HttpConfigs.OidcIssuerUrl],
+                "must be an https URL; http is accepted only for this machine");
         if (settings.ClientId.Length == 0)
-            report.Refuse(given[Issuer], "needs http.oidc.client.id too");
+            report.Refuse(given[HttpConfigs.OidcIssuerUrl], "needs http.oidc.client.id too");
         if (!settings.Scope.Split(' ').Contains("openid"))
             report.Refuse(given["http.oidc.scope"], "must include openid, as in 'openid email'");
         return settings;

@@ -29,7 +29,8 @@ internal static class KafkaSpellings
         // Other programs set CLUSTER_ID too, so a value of another form must not stop the server.
         "cluster.id" when text.Length > 0 && !DataDirectory.IsClusterId(text) =>
             "a cluster id has 22 letters, digits, - or _, as 'kafka-storage random-uuid' prints it",
-        ReplicationConfigs.Selector when isCluster && text is not ("" or ReplicationConfigs.RackAwareSelector) =>
+        _ when key == ReplicationConfigs.Selector && isCluster
+            && text is not ("" or ReplicationConfigs.RackAwareSelector) =>
             $"Java plugins are not supported; only {ReplicationConfigs.RackAwareSelector} is built in",
         _ when isCluster => null,
         "transaction.state.log.min.isr" or "share.coordinator.state.topic.min.isr"

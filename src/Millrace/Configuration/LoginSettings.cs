@@ -65,14 +65,14 @@ internal static partial class LoginSettings
         }
     }
 
-    private static bool IsAboutLogins(string key) => Array.Exists(SaslConfigs.OfBroker, config =>
+    private static bool IsAboutLogins(string key) => SaslConfigs.OfBroker.Any(config =>
         key.EndsWith(config.Name, StringComparison.Ordinal)
         && !key.StartsWith("delegation.", StringComparison.Ordinal));
 
     private static void ReportUnused(List<string> keys, Dictionary<string, string?> uses, SettingsReport report)
     {
         foreach (var same in keys.Order(StringComparer.Ordinal).GroupBy(key => uses.Count == 0 ? "no listener uses SASL"
-            : key is SaslConfigs.InterBrokerMechanism or SaslConfigs.ControllerMechanism
+            : key == SaslConfigs.InterBrokerMechanism || key == SaslConfigs.ControllerMechanism
                 ? "this node logs in at no such listener of another node"
             : key == SaslConfigs.JaasFile ? "no mechanism takes its entry from a section KafkaServer of this file"
             : "no SASL listener and mechanism in use take their value from here"))

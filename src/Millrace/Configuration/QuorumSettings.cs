@@ -8,8 +8,6 @@ namespace Millrace.Configuration;
 /// <summary>Decides from Kafka's settings whether a node runs alone or in a cluster, and checks a member's.</summary>
 internal sealed class QuorumSettings(IReadOnlyDictionary<string, GivenValue> given, SettingsReport report)
 {
-    private const string Session = "broker.session.timeout.ms";
-
     private readonly string[] _entries = Items(given, QuorumConfigs.Voters);
     private readonly string[] _bootstrap = Items(given, QuorumConfigs.BootstrapServers);
     private readonly string[] _roles = Items(given, QuorumConfigs.Roles);
@@ -46,8 +44,9 @@ internal sealed class QuorumSettings(IReadOnlyDictionary<string, GivenValue> giv
                 report.Warn(value, "such topics are offline whenever one node is; remove it for three replicas");
         }
 
-        var heartbeatMs = broker.Int(QuorumConfigs.Heartbeat);
-        if (given.TryGetValue(Session, out var session) && broker.Int(Session) <= heartbeatMs)
+        var heartbeatMs = broker[QuorumConfigs.Heartbeat];
+        if (given.TryGetValue(ControllerConfigs.BrokerSessionTimeoutMs, out var session)
+            && broker[ControllerConfigs.BrokerSessionTimeoutMs] <= heartbeatMs)
             report.Refuse(session, $"must exceed {QuorumConfigs.Heartbeat}={heartbeatMs}; raise it");
         return new ClusterSettings(broker.NodeId, voters)
         {
@@ -56,10 +55,11 @@ internal sealed class QuorumSettings(IReadOnlyDictionary<string, GivenValue> giv
             BootstrapServers = bootstrap,
             EtcdEndpoints = _etcd,
             Rack = broker.Find(QuorumConfigs.Rack, out _) is { Length: > 0 } rack ? rack : null,
-            FetchTimeoutMs = Math.Clamp(broker.Int(QuorumConfigs.FetchTimeout), 500, 600_000),
+            FetchTimeoutMs = Math.Clamp(broker[QuorumConfigs.FetchTimeout], 500, 600_000),
             HeartbeatIntervalMs = heartbeatMs,
-            SessionTimeoutMs = Math.Max(broker.Int(Session), session is null ? heartbeatMs * 9L / 2 : 0),
-            IsShutdownControlled = broker.Boolean(QuorumConfigs.ControlledShutdown),
+            SessionTimeoutMs =
+                Math.Max(broker[ControllerConfigs.BrokerSessionTimeoutMs], session is null ? heartbeatMs * 9L / 2 : 0),
+            IsShutdownControlled = broker[QuorumConfigs.ControlledShutdown],
         };
     }
 

@@ -11,38 +11,36 @@ namespace Millrace.Configuration;
 internal sealed class RegistryPortSettings(
     BrokerSettings broker, IReadOnlyDictionary<string, GivenValue> given, SettingsReport report)
 {
-    private const string Servers = Store + "bootstrap.servers";
-
     public RegistrySettings Read()
     {
         var client = new Dictionary<string, string>();
         foreach (var name in StoreClient)
         {
-            if (given.TryGetValue(Store + name, out var value) && broker.Text(Servers).Length == 0)
-                report.Warn(value, $"no effect, {Servers} is not set");
+            if (given.TryGetValue(Store + name, out var value) && broker[BootstrapServers].Length == 0)
+                report.Warn(value, $"no effect, {BootstrapServers} is not set");
             else if (value is not null)
-                client[name] = broker.Text(Store + name);
+                client[name] = broker.Find(Store + name, out _)!;
         }
 
         return new RegistrySettings
         {
-            Address = broker.Text(Listeners).Length == 0 ? null : Address(),
-            BootstrapServers = broker.Text(Servers).Length == 0 ? null : OtherCluster(client),
+            Address = broker[Listeners].Length == 0 ? null : Address(),
+            BootstrapServers = broker[BootstrapServers].Length == 0 ? null : OtherCluster(client),
             ClientProperties = client,
-            Topic = broker.Text(Store + "topic"),
-            ReplicationFactor = broker.Int(Store + "topic.replication.factor"),
-            TimeoutMs = broker.Int(Store + "timeout.ms"),
-            Level = broker.Text(Prefix + "schema.compatibility.level").ToUpperInvariant(),
-            ValidatesNewSchemas = broker.Boolean(Prefix + "schema.validate.new.schemas"),
-            IsModeMutable = broker.Boolean(Prefix + "mode.mutability"),
-            ClusterName = broker.Text(Prefix + "group.id"),
+            Topic = broker[Topic],
+            ReplicationFactor = broker[TopicReplicationFactor],
+            TimeoutMs = broker[TimeoutMs],
+            Level = broker[CompatibilityLevel].ToUpperInvariant(),
+            ValidatesNewSchemas = broker[ValidateNewSchemas],
+            IsModeMutable = broker[ModeMutability],
+            ClusterName = broker[GroupId],
         };
     }
 
     private IPEndPoint? Address()
     {
         var scheme = HttpConfigs.UsesTls(broker) ? "https" : "http";
-        var parts = broker.Text(Listeners).TrimEnd('/').Split("://", 2);
+        var parts = broker[Listeners].TrimEnd('/').Split("://", 2);
         var address = ListenAddress.Parse(parts[^1], out var problem);
         if (parts[^1].Contains(','))
             report.Refuse(given[Listeners], "give one address");
@@ -56,7 +54,7 @@ internal sealed class RegistryPortSettings(
     /// <summary>Confluent's addresses may start with their protocol, as in SSL://kafka:9093.</summary>
     private string OtherCluster(Dictionary<string, string> client)
     {
-        var addresses = broker.Text(Servers).Split(',', StringSplitOptions.TrimEntries)
+        var addresses = broker[BootstrapServers].Split(',', StringSplitOptions.TrimEntries)
             .Select(address => address.Split("://", 2)).ToList();
         if (addresses[0] is [var protocol, _])
             client.TryAdd("security.protocol", protocol.ToUpperInvariant());
@@ -67,7 +65,7 @@ internal sealed class RegistryPortSettings(
         }
         catch (ConfigException wrong)
         {
-            report.Problems.Add($"{given[Servers].Origin}: {Store}{wrong.Message}");
+            report.Problems.Add($"{given[BootstrapServers].Origin}: {Store}{wrong.Message}");
         }
 
         return servers;

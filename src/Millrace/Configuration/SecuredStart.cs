@@ -36,7 +36,7 @@ internal static class SecuredStart
             || settings.Broker.Given.ContainsKey(SaslConfigs.InitialCredentials) ? [] : WithoutUsers(settings));
 
     private static string[] SecuredDirectories(ServerSettings settings) => settings.HttpPort.RequiresLogin
-        ? DataDirectories.AllPaths(settings.Broker.Text("log.dirs"), settings.Broker)
+        ? DataDirectories.AllPaths(settings.Broker[LogDirConfigs.Directories], settings.Broker)
         : [];
 
     private static IEnumerable<string> OpenFiles(ServerSettings settings)

@@ -28,7 +28,7 @@ internal static class SecurityProfile
 
     /// <summary>The warnings about open ports, unless they are acknowledged.</summary>
     public static IEnumerable<string> Warnings(ServerSettings settings) =>
-        settings.Broker.Boolean(SecurityConfigs.Acknowledged) ? []
+        settings.Broker[SecurityConfigs.Acknowledged] ? []
         : Ports(settings).Where(port => port.Risk is not null).Select(port => $"{port.Risk} {ListeningPort.Remedy}");
 
     /// <summary>What the strict profile misses, each with its remedy.</summary>
@@ -59,7 +59,7 @@ internal static class SecurityProfile
             yield return "etcd is reached without TLS: give metadata.etcd.endpoints as https:// URLs";
         if (!AuthorizationConfigs.HasAuthorizer(broker))
             yield return $"ACLs are off: set {AuthorizationConfigs.Class}={AuthorizationConfigs.StandardAuthorizer}";
-        if (broker.Boolean("allow.everyone.if.no.acl.found"))
+        if (broker[AuthorizationConfigs.AllowEveryoneIfNoAclFound])
             yield return "resources without ACLs are open: set allow.everyone.if.no.acl.found=false";
         if (!AuthorizationConfigs.IsAudited(broker))
             yield return $"the audit log is off: set {AuthorizationConfigs.Audit}=true";

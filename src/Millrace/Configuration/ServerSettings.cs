@@ -127,7 +127,7 @@ internal sealed class ServerSettings
     private void CheckProfile()
     {
         Broker.Ports = () => string.Join(',', SecurityProfile.Ports(this));
-        if (_report.Problems.Count > 0 || Broker.Text(SecurityConfigs.Profile) != "strict")
+        if (_report.Problems.Count > 0 || Broker[SecurityConfigs.Profile] != "strict")
             return;
         foreach (var problem in SecurityProfile.StrictProblems(this))
             Add(_given[SecurityConfigs.Profile], problem);
@@ -136,7 +136,7 @@ internal sealed class ServerSettings
     /// <summary>Rejects a data directory path that names a file.</summary>
     private void CheckDataDirectory()
     {
-        foreach (var data in DataDirectories.Paths(Broker.Text("log.dirs")).Where(File.Exists))
+        foreach (var data in DataDirectories.Paths(Broker[LogDirConfigs.Directories]).Where(File.Exists))
             _report.Problems.Add($"{_given.GetValueOrDefault("log.dirs")?.Origin ?? "log.dirs"} {data} is a file: "
                 + "give the name of a directory.");
     }

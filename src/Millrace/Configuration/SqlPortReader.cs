@@ -13,24 +13,24 @@ internal static class SqlPortReader
         BrokerSettings broker, IReadOnlyList<BrokerListener> listeners, HttpSettings http,
         IReadOnlyDictionary<string, GivenValue> given, SettingsReport report)
     {
-        if (broker.Text(SqlConfigs.Listeners).Length == 0)
+        if (broker[SqlConfigs.Listeners].Length == 0)
         {
-            foreach (var key in new[] { SqlConfigs.Tls, SqlConfigs.MaxConnections }.Where(given.ContainsKey))
+            foreach (var key in new string[] { SqlConfigs.Tls, SqlConfigs.MaxConnections }.Where(given.ContainsKey))
                 report.Warn(given[key], $"no effect, {SqlConfigs.Listeners} is not set");
             return null;
         }
 
-        if (ListenAddress.Parse(broker.Text(SqlConfigs.Listeners), out var problem) is not { } address)
+        if (ListenAddress.Parse(broker[SqlConfigs.Listeners], out var problem) is not { } address)
         {
             report.Refuse(given[SqlConfigs.Listeners], problem);
             return null;
         }
 
         var tls = SqlConfigs.HasOwnTls(broker) ? SqlConfigs.TlsListener
-            : !broker.Boolean(SqlConfigs.Tls) ? null
+            : !broker[SqlConfigs.Tls] ? null
             : http.TlsListener ?? listeners.FirstOrDefault(it => it.Protocol.UsesTls && !it.IsProtected)?.Name;
-        if (tls is null && broker.Boolean(SqlConfigs.Tls) && given.TryGetValue(SqlConfigs.Tls, out var wanted))
+        if (tls is null && broker[SqlConfigs.Tls] && given.TryGetValue(SqlConfigs.Tls, out var wanted))
             report.Refuse(wanted, $"needs a certificate: set {TlsConfigs.KeystoreLocation}");
-        return new SqlPortSettings(address, tls, broker.Int(SqlConfigs.MaxConnections));
+        return new SqlPortSettings(address, tls, broker[SqlConfigs.MaxConnections]);
     }
 }

@@ -39,7 +39,7 @@ public sealed class QuorumSettingsTests : IDisposable
         Assert.True(cluster is { IsVoter: true, IsBroker: true, Rack: "b", SessionTimeoutMs: 9000 });
         Assert.Equal("0.0.0.0:29093", $"{cluster.ControllerListener}");
         Assert.Equal(("kafka2", 19092), settings.Listeners.Single(it => it.IsProtected).Advertised);
-        Assert.Equal(2, settings.Broker.Int("transaction.state.log.min.isr"));
+        Assert.Equal(2, settings.Broker[BrokerConfigs.TransactionStateLogMinIsr]);
         Assert.Empty(settings.Notices);
     }
 

@@ -26,10 +26,10 @@ internal sealed class AuditLog : IAuditLog, IDisposable
     /// <exception cref="IOException">The log cannot be read or written.</exception>
     public AuditLog(string directory, BrokerSettings settings, Action<Notice> log)
     {
-        (Directory, _log, RecordsReads) = (directory, log, settings.Boolean("audit.log.reads"));
+        (Directory, _log, RecordsReads) = (directory, log, settings[AuthorizationConfigs.AuditLogReads]);
         var limits = new AuditLimits(
-            settings.Long("audit.log.segment.bytes"), settings.Long("audit.log.retention.ms"),
-            settings.Long("audit.log.retention.bytes"));
+            settings[AuthorizationConfigs.AuditLogSegmentBytes], settings[AuthorizationConfigs.AuditLogRetentionMs],
+            settings[AuthorizationConfigs.AuditLogRetentionBytes]);
         try
         {
             _writer = new AuditWriter(directory, limits, DateTimeOffset.UtcNow, log);

@@ -64,7 +64,7 @@ internal sealed class DataDirectories : IDisposable
     /// <summary>The directory with the metadata, which also has the node's keys, audit log, etcd and SQL state.
     /// </summary>
     public static string MetadataPath(BrokerSettings settings) =>
-        AllPaths(settings.Text(LogDirConfigs.Directories), settings)[0];
+        AllPaths(settings[LogDirConfigs.Directories], settings)[0];
 
     /// <summary>Without metadata.log.dir it is the directory that has the metadata log, or else the first.</summary>
     public static string MetadataPath(string logDirs, string? given) =>

@@ -18,8 +18,8 @@ internal static class MasterKeySource
     /// <exception cref="DataDirectoryException">The keys are configured and cannot be read.</exception>
     public static MasterKeys? Read(BrokerSettings settings)
     {
-        var keys = Read(settings.Text(EncryptionConfigs.MasterKeyFile), settings.Text(EncryptionConfigs.MasterKey));
-        return keys is null && EncryptionConfigs.IsOn(settings.Text(EncryptionConfigs.EnableAll))
+        var keys = Read(settings[EncryptionConfigs.MasterKeyFile], settings[EncryptionConfigs.MasterKey]);
+        return keys is null && EncryptionConfigs.IsOn(settings.Find(EncryptionConfigs.EnableAll, out _))
             ? throw new DataDirectoryException(
                 $"{EncryptionConfigs.EnableAll}=true needs {EncryptionConfigs.MasterKeyFile}. {Remedy}")
             : keys;

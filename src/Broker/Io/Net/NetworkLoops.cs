@@ -12,7 +12,7 @@ internal sealed class NetworkLoops : IDisposable
     private const int MinSendFileBytes = 32 * 1024;
 
     public NetworkLoops(BrokerSettings settings, Action<Notice> log)
-        : this(settings, log, settings.Int("num.network.threads"), "loop")
+        : this(settings, log, settings[BrokerConfigs.NumNetworkThreads], "loop")
     {
     }
 
@@ -22,8 +22,8 @@ internal sealed class NetworkLoops : IDisposable
         Resources = [.. Loops.Select(loop => new LoopResources(
             loop, ReceiveBytes, MappedMemory.Allocate, new FileLoans(OpenFiles.ToLendPerLoop, MinSendFileBytes))
         {
-            Requests = MemoryBudget.Of(settings.Long("queued.max.request.bytes"), count),
-            Responses = MemoryBudget.Of(settings.Long("queued.max.response.bytes"), count),
+            Requests = MemoryBudget.Of(settings[BrokerConfigs.QueuedMaxRequestBytes], count),
+            Responses = MemoryBudget.Of(settings[BrokerConfigs.QueuedMaxResponseBytes], count),
         })];
     }
 

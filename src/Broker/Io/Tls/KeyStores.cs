@@ -45,7 +45,7 @@ internal sealed class KeyStores(ListenerConfig config)
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var setting in OfBroker)
             hash.AppendData(Encoding.UTF8.GetBytes($"{config.Find(setting.Name)}\n"));
-        foreach (var file in new[] { KeystoreLocation, KeyLocation, TruststoreLocation }.Where(Has))
+        foreach (var file in new string[] { KeystoreLocation, KeyLocation, TruststoreLocation }.Where(Has))
         {
             try
             {
@@ -61,7 +61,8 @@ internal sealed class KeyStores(ListenerConfig config)
     }
 
     public InvalidConfigException Wrong(string key, string problem) => new(config.KeyOf(key),
-        key is KeystoreKey or KeystoreChain or TruststoreCertificates ? Hidden : config.Find(key), problem);
+        key == KeystoreKey || key == KeystoreChain || key == TruststoreCertificates ? Hidden : config.Find(key),
+        problem);
 
     private static X509Certificate2Collection Loaded(Func<X509Certificate2Collection> load)
     {

@@ -21,11 +21,11 @@ internal sealed class CleanerTask(
     private const long RetryMs = 300_000;
 
     private readonly OffsetMap _map = new(
-        settings.Long("log.cleaner.dedupe.buffer.size"), settings.Double("log.cleaner.io.buffer.load.factor"));
+        settings[BrokerConfigs.LogCleanerDedupeBufferSize], settings[BrokerConfigs.LogCleanerIoBufferLoadFactor]);
     private readonly Dictionary<TopicPartition, Uuid> _known = [];
     private readonly Dictionary<TopicPartition, Instant> _failed = [];
-    private readonly long _backoffMs = settings.Long("log.cleaner.backoff.ms");
-    private readonly double _bytesPerMs = settings.Double("log.cleaner.io.max.bytes.per.second") / 1000;
+    private readonly long _backoffMs = settings[BrokerConfigs.LogCleanerBackoffMs];
+    private readonly double _bytesPerMs = settings[BrokerConfigs.LogCleanerIoMaxBytesPerSecond] / 1000;
     private Partition? _partition;
     private Cleaning? _cleaning;
     private Instant _begun;
@@ -36,7 +36,7 @@ internal sealed class CleanerTask(
 
     public void Start()
     {
-        if (settings.Boolean("log.cleaner.enable"))
+        if (settings[BrokerConfigs.LogCleanerEnable])
             loop.Schedule(loop.Steady + _backoffMs, Run);
     }
 

@@ -105,7 +105,7 @@ internal sealed class LogDirTasks : IDisposable
     /// <summary>Every directory has the reserve, since any of them may share its volume with the metadata.</summary>
     private void Reserve(long defaultBytes)
     {
-        var given = _settings.Long(LogDirConfigs.Reserved);
+        var given = _settings[LogDirConfigs.Reserved];
         foreach (var dir in _checkpoints.Keys)
             dir.Space.Reserve(given < 0 ? defaultBytes : given, shrinksOnSmallVolumes: given < 0);
     }

@@ -14,7 +14,7 @@ internal sealed class RetentionTask(LocalReplicas topics, ILoop loop, BrokerSett
 {
     private const int TopicsNamed = 10;
 
-    private readonly long _intervalMs = settings.Long("log.retention.check.interval.ms");
+    private readonly long _intervalMs = settings[BrokerConfigs.LogRetentionCheckIntervalMs];
 
     /// <summary>The topics as they were at the start; null after the first check.</summary>
     private Dictionary<Uuid, HostedTopic>? _announced = topics.Topics.ToDictionary(topic => topic.Id);

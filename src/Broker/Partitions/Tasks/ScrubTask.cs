@@ -28,8 +28,8 @@ internal sealed class ScrubTask(
     /// <summary>What a step costs at least, for its seeks and its request.</summary>
     private const int MinStepBytes = 32 << 10;
 
-    private readonly long _intervalMs = Math.Min(settings.Long(ScrubConfigs.IntervalMs), long.MaxValue / 4);
-    private readonly long _bytesPerSecond = settings.Long(ScrubConfigs.BytesPerSecond);
+    private readonly long _intervalMs = Math.Min(settings[ScrubConfigs.IntervalMs], long.MaxValue / 4);
+    private readonly long _bytesPerSecond = settings[ScrubConfigs.BytesPerSecond];
     private readonly RepeatedWork _work = new(log);
     private readonly HashSet<TopicPartition> _differing = []; // in this pass
     private ScrubCheckpoint? _saved;

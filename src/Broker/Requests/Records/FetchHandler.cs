@@ -35,7 +35,7 @@ internal sealed class FetchHandler(
     private const short FirstVersionWithIds = 13;
 
     private readonly FetchSetup _setup = new(
-        topics, sessions, node, settings.Int("fetch.max.bytes"),
+        topics, sessions, node, settings[BrokerConfigs.FetchMaxBytes],
         settings.Find(ReplicationConfigs.Selector, out _) == ReplicationConfigs.RackAwareSelector);
 
     protected override void Handle(PendingRequest pending, FetchRequest request)

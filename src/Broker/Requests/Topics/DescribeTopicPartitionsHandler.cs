@@ -15,7 +15,7 @@ namespace Millrace.Broker.Requests.Topics;
 internal sealed class DescribeTopicPartitionsHandler(
     LocalReplicas topics, NodeIdentity node, BrokerSettings settings) : RequestHandler<DescribeTopicPartitionsRequest>
 {
-    private readonly int _maxPartitions = settings.Int("max.request.partition.size.limit");
+    private readonly int _maxPartitions = settings[BrokerConfigs.MaxRequestPartitionSizeLimit];
 
     protected override void Handle(PendingRequest pending, DescribeTopicPartitionsRequest request)
     {

@@ -119,7 +119,7 @@ internal sealed class MetadataHandler(
         if (TopicName.WhatIsWrong(name) is not null)
             return new() { Name = name, ErrorCode = ErrorCode.InvalidTopic };
         var isCreating = (pending.Version < 4 || request.AllowAutoTopicCreation)
-            && settings.Boolean("auto.create.topics.enable");
+            && settings[BrokerConfigs.AutoCreateTopicsEnable];
         if (isCreating && !pending.Access.AllowsOnTopicOrCluster(AclOperation.Create, name))
             return new() { Name = name, IsInternal = TopicName.IsInternal(name), ErrorCode = Denied };
 

@@ -3,6 +3,7 @@ using System.Text;
 using Millrace.Core.Configs;
 using Millrace.Core.Model;
 using Millrace.Protocol;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 
@@ -67,7 +68,7 @@ internal sealed class DelegationTokens(BrokerSettings settings)
             Renewers = [.. request.Renewers.Select(it => $"{it.PrincipalType}:{it.PrincipalName}")],
             IssueTimestamp = now.Milliseconds,
             MaxTimestamp = end.Milliseconds,
-            ExpirationTimestamp = Instant.Min(end, now + settings.Long(SaslConfigs.TokenExpiryMs)).Milliseconds,
+            ExpirationTimestamp = Instant.Min(end, now + settings[SaslConfigs.TokenExpiryMs]).Milliseconds,
             TokenId = $"{id}",
         };
         records.Add(token);
@@ -155,6 +156,6 @@ internal sealed class DelegationTokens(BrokerSettings settings)
     }
 
     /// <summary>The requested time, at most the setting's; that of the setting if none is requested.</summary>
-    private long Limited(long requestedMs, string setting) =>
-        requestedMs > 0 ? Math.Min(requestedMs, settings.Long(setting)) : settings.Long(setting);
+    private long Limited(long requestedMs, LongSetting setting) =>
+        requestedMs > 0 ? Math.Min(requestedMs, settings[setting]) : settings[setting];
 }

@@ -44,8 +44,8 @@ internal sealed class Decision(ClusterImage image, BrokerSettings settings, List
             return last.Rules;
         var rules = new PartitionRules(
             Image.Brokers,
-            int.Parse(EffectiveConfigs.Text(ReplicationDefaults.MinInSync, settings, Image.Configs, topic.Configs)),
-            bool.Parse(EffectiveConfigs.Text(ReplicationDefaults.Unclean, settings, Image.Configs, topic.Configs)))
+            new EffectiveValues(settings, Image.Configs, topic.Configs)[TopicConfigs.MinInsyncReplicas],
+            new EffectiveValues(settings, Image.Configs, topic.Configs)[TopicConfigs.UncleanLeaderElectionEnable])
         {
             Directories = _directories,
         };

@@ -1,3 +1,4 @@
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Classic;
@@ -96,7 +97,7 @@ internal sealed partial class ConsumerGroups
 
         response.MemberId = memberId;
         response.MemberEpoch = next.Epoch;
-        response.HeartbeatIntervalMs = Setting("consumer.heartbeat.interval.ms", request.GroupId);
+        response.HeartbeatIntervalMs = Setting(GroupConfigs.ConsumerHeartbeatIntervalMs, request.GroupId);
         if (request.MemberEpoch == JoinEpoch || IsFull(request)
             || !next.Assigned.Keys.SequenceEqual(former.Assigned.Keys))
             response.Assignment = new() { TopicPartitions = ByTopic(next.Assigned.Keys) };

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Modern;
 using Millrace.Core.Model;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 
@@ -131,12 +133,12 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
     private static ConsumerMember MemberOf(ConsumerGroup group, string memberId) =>
         group.Find(memberId) ?? new ConsumerMember(memberId);
 
-    private int Setting(string name, string groupId) => settings.OfGroup(name, groupId, table.Image);
+    private int Setting(IntSetting config, string groupId) => settings.OfGroup(config, groupId, table.Image);
 
     private void RenewSession(ConsumerGroup group, ConsumerMember member, Instant now)
     {
         var end = now + (member.Classic?.SessionTimeoutMs
-            ?? Setting("consumer.session.timeout.ms", group.GroupId));
+            ?? Setting(GroupConfigs.ConsumerSessionTimeoutMs, group.GroupId));
         group.RenewSession(member.MemberId, end);
         table.Arm(group, end);
     }
@@ -170,7 +172,7 @@ internal sealed partial class ConsumerGroups(GroupTable table, GroupSettings set
     /// <summary>Computes the target assignment for the group epoch, at most once per assignment interval.</summary>
     private void UpdateTarget(ConsumerGroupChange change, Instant now)
     {
-        var interval = Setting("consumer.assignment.interval.ms", change.Group.GroupId);
+        var interval = Setting(GroupConfigs.ConsumerAssignmentIntervalMs, change.Group.GroupId);
         if (change.Epoch <= change.TargetEpoch || change.TargetSince + interval > now)
             return;
         var partitions = new Dictionary<Uuid, int>();

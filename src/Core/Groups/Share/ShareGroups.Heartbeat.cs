@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Modern;
@@ -87,7 +88,7 @@ internal sealed partial class ShareGroups
 
         response.MemberId = next.MemberId;
         response.MemberEpoch = next.Epoch;
-        response.HeartbeatIntervalMs = Setting("share.heartbeat.interval.ms", request.GroupId);
+        response.HeartbeatIntervalMs = Setting(GroupConfigs.ShareHeartbeatIntervalMs, request.GroupId);
         if (isJoining || !next.Assigned.SetEquals(present?.Assigned ?? []))
             response.Assignment = new()
             {
@@ -156,7 +157,7 @@ internal sealed partial class ShareGroups
     /// <summary>Computes the target assignment for the group epoch, at most once per assignment interval.</summary>
     private void UpdateTarget(ShareGroupChange change, Instant now)
     {
-        var interval = Setting("share.assignment.interval.ms", change.Group.GroupId);
+        var interval = Setting(GroupConfigs.ShareAssignmentIntervalMs, change.Group.GroupId);
         if (change.Epoch <= change.TargetEpoch || change.TargetSince + interval > now)
             return;
         foreach (var (memberId, target) in SimpleAssignor.Assign([.. change.Members], [.. Assignable(change)])

@@ -1,8 +1,10 @@
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Modern;
 using Millrace.Core.Model;
 using Millrace.Protocol;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Protocol.Wire;
 
@@ -103,11 +105,11 @@ internal sealed partial class ShareGroups(GroupTable table, GroupSettings settin
     private static ShareMember MemberOf(ShareGroup group, string memberId) =>
         group.Find(memberId) ?? new ShareMember(memberId);
 
-    private int Setting(string name, string groupId) => settings.OfGroup(name, groupId, table.Image);
+    private int Setting(IntSetting config, string groupId) => settings.OfGroup(config, groupId, table.Image);
 
     private void RenewSession(ShareGroup group, string memberId, Instant now)
     {
-        var end = now + Setting("share.session.timeout.ms", group.GroupId);
+        var end = now + Setting(GroupConfigs.ShareSessionTimeoutMs, group.GroupId);
         group.RenewSession(memberId, end);
         table.Arm(group, end);
     }

@@ -1,3 +1,4 @@
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Classic;
@@ -117,7 +118,7 @@ internal sealed partial class StreamsGroups
     /// <summary>Starts the initial rebalance delay when the first member joins.</summary>
     private void BeginInitialDelay(StreamsGroup group, Instant now)
     {
-        var delay = Setting("streams.initial.rebalance.delay.ms", group.GroupId);
+        var delay = Setting(GroupConfigs.StreamsInitialRebalanceDelayMs, group.GroupId);
         if (delay == 0 || group.InitialDelayEnd != Instant.Never)
             return;
         group.InitialDelayEnd = now + delay;
@@ -154,7 +155,7 @@ internal sealed partial class StreamsGroups
         replacedId = null;
         member = holder ?? present ?? new StreamsMember(request.MemberId);
         if (isJoining && holder is null && present is null
-            && change.Group.Count >= settings.Broker.Int("group.streams.max.size"))
+            && change.Group.Count >= settings.Broker[GroupConfigs.StreamsMaxSize])
             return ErrorCode.GroupMaxSizeReached;
         if (isJoining && holder is not null)
             return Replace(change, holder, request.MemberId, out member, out replacedId);

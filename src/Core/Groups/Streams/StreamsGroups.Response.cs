@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Millrace.Core.Configs;
 using Millrace.Protocol.Config;
 using Millrace.Protocol.Messages;
 using TaskIds = Millrace.Protocol.Messages.StreamsGroupHeartbeatResponse.TaskIds;
@@ -24,7 +25,7 @@ internal sealed partial class StreamsGroups
         var group = change.Group;
         response.MemberId = next.MemberId;
         response.MemberEpoch = next.Epoch;
-        response.HeartbeatIntervalMs = Setting("streams.heartbeat.interval.ms", group.GroupId);
+        response.HeartbeatIntervalMs = Setting(GroupConfigs.StreamsHeartbeatIntervalMs, group.GroupId);
         response.TaskOffsetIntervalMs = TaskOffsetIntervalMs;
         response.AcceptableRecoveryLag = AcceptableRecoveryLag;
         var hasNewTasks = next.Assigned != former.Assigned;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Millrace.Core.Configs;
 using Millrace.Core.Controller;
 using Millrace.Core.Coordinators;
 using Millrace.Core.Groups.Modern;
@@ -124,14 +125,14 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
     private static StreamsMember MemberOf(StreamsGroup group, string memberId) =>
         group.Find(memberId) ?? new StreamsMember(memberId);
 
-    private int Setting(string name, string groupId) => settings.OfGroup(name, groupId, table.Image);
+    private int Setting(IntSetting config, string groupId) => settings.OfGroup(config, groupId, table.Image);
 
     /// <summary>The settings of a group that its assignment depends on, as they are recorded.</summary>
     private ImmutableSortedDictionary<string, string> AssignmentConfigs(string groupId)
     {
         var configs = StreamsMember.NoTags.SetItem(StandbyReplicas,
-            Setting("streams.num.standby.replicas", groupId).ToString(CultureInfo.InvariantCulture));
-        var tags = settings.TextOfGroup("streams.rack.aware.assignment.tags", groupId, table.Image);
+            Setting(GroupConfigs.StreamsNumStandbyReplicas, groupId).ToString(CultureInfo.InvariantCulture));
+        var tags = settings.TextOfGroup(GroupConfigs.StreamsRackAwareAssignmentTags, groupId, table.Image);
         return ConfigText.IsBlank(tags)
             ? configs
             : configs.SetItem(RackAwareTags, string.Join(",", ConfigText.Items(tags)));
@@ -139,7 +140,7 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
 
     private void RenewSession(StreamsGroup group, StreamsMember member, Instant now)
     {
-        var end = now + Setting("streams.session.timeout.ms", group.GroupId);
+        var end = now + Setting(GroupConfigs.StreamsSessionTimeoutMs, group.GroupId);
         group.RenewSession(member.MemberId, end);
         table.Arm(group, end);
     }
@@ -178,7 +179,7 @@ internal sealed partial class StreamsGroups(GroupTable table, GroupSettings sett
         if (change.Epoch <= change.TargetEpoch)
             return true;
         if (!change.Group.IsAssignmentDue(
-            change.Epoch, Setting("streams.assignment.interval.ms", change.Group.GroupId), now))
+            change.Epoch, Setting(GroupConfigs.StreamsAssignmentIntervalMs, change.Group.GroupId), now))
             return false;
         ComputeTarget(change, configured, configs, now);
         return true;

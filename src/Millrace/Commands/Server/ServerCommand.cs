@@ -45,8 +45,8 @@ internal static class ServerCommand
             try
             {
                 var settings = options.Read(result);
-                Log.IsJson = settings.Broker.Text("logging.format") == "json";
-                Log.Level = Enum.Parse<NoticeLevel>(settings.Broker.Text("logging.level"), ignoreCase: true);
+                Log.IsJson = settings.Broker[BrokerConfigs.LoggingFormat] == "json";
+                Log.Level = Enum.Parse<NoticeLevel>(settings.Broker[BrokerConfigs.LoggingLevel], ignoreCase: true);
                 foreach (var notice in settings.Notices)
                     Log.Line(notice);
                 return Rejoining.Run(() => Serve(settings));
@@ -64,7 +64,7 @@ internal static class ServerCommand
     [SuppressMessage("Reliability", "CA2025", Justification = "GetResult waits for the task.")]
     private static int Serve(ServerSettings settings)
     {
-        var (listeners, data) = (settings.Listeners, settings.Broker.Text("log.dirs"));
+        var (listeners, data) = (settings.Listeners, settings.Broker[LogDirConfigs.Directories]);
         using var stop = new StopSignal();
         SecuredStart.CreateDataDirectories(settings);
         var validation = new SchemaValidation();
@@ -81,7 +81,7 @@ internal static class ServerCommand
                 settings.Cluster is { } cluster
                     ? (tls, log) => StartMember(cluster, settings.Broker, tls, logins, log)
                     : null,
-                Log.Line, settings.Broker.Boolean("trace.requests") ? Log.Write : null, logins,
+                Log.Line, settings.Broker[BrokerConfigs.TraceRequests] ? Log.Write : null, logins,
                 new(validation.NewValidator));
             if (!node.Ready.IsCompleted)
                 Task.WaitAny(node.Ready, node.Left, stop.Requested);
@@ -149,7 +149,7 @@ internal static class ServerCommand
     private static async Task<int> ServeAsync(
         Node node, ServerSettings settings, SchemaValidation validation, StopSignal stop)
     {
-        var data = settings.Broker.Text("log.dirs");
+        var data = settings.Broker[LogDirConfigs.Directories];
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
         validation.Use(registry);
         var (plugins, login) = (Plugins.Of(node, ContextOf(settings.Broker, registry)), node.ClientPropertiesOf(null));
@@ -208,15 +208,15 @@ internal static class ServerCommand
     /// Kafka refuses a data directory with a folder that is no partition, so the state is inside one.
     /// </summary>
     private static SqlSettings SqlOf(ServerSettings settings) => new(
-        settings.Broker.Text("sql.state.dir") is { Length: > 0 } given ? given
+        settings.Broker[SqlConfigs.StateDir] is { Length: > 0 } given ? given
             : Path.Combine(DataDirectories.MetadataPath(settings.Broker), "__cluster_metadata-0", "sql"),
-        settings.Broker.Long("sql.query.memory.bytes"), settings.Broker.Long("sql.query.state.max.bytes"),
-        settings.Broker.Int("sql.max.statements"), settings.Broker.Int("sql.max.statements.per.user"),
+        settings.Broker[SqlConfigs.QueryMemoryBytes], settings.Broker[SqlConfigs.QueryStateMaxBytes],
+        settings.Broker[SqlConfigs.MaxStatements], settings.Broker[SqlConfigs.MaxStatementsPerUser],
         settings.Cluster?.NodeId,
         new Dictionary<string, string>
         {
-            ["schema.registry.url"] = settings.Broker.Text("schema.registry.url"),
-            ["basic.auth.user.info"] = settings.Broker.Text("schema.registry.basic.auth.user.info"),
+            ["schema.registry.url"] = settings.Broker[BrokerConfigs.SchemaRegistryUrl],
+            ["basic.auth.user.info"] = settings.Broker[BrokerConfigs.SchemaRegistryUserInfo],
         }.Where(setting => setting.Value.Length > 0).ToDictionary());
 
     /// <exception cref="UsageException">A port cannot be bound.</exception>
