@@ -66,6 +66,30 @@ public sealed partial class IcebergTests
         Assert.Equal(Enumerable.Range(commits - 100, 100), results[0].AsArray().Select(n => (int)n!));
     }
 
+    /// <summary>pyiceberg compacts by overwriting a table with its rows, here while the task has pending ones.
+    /// </summary>
+    [Fact(Explicit = true)]
+    public async Task UpsertsFindTheRowsThatAnotherEngineHasRewritten()
+    {
+        await using var server = await PrivateSeaweed.StartAsync();
+        var sink = Sink(server, "iceberg.tables=db.t", Upserts, AtOnce);
+        await using var task = (await sink.OpenAsync()).Task;
+        await CommitEachAsync(sink, task, 0, [Upsert(1, 1), Upsert(2, 2), Upsert(3, 3), Upsert(1, 4)]);
+        await sink.WriteAsync(task, 4, Upsert(2, 5));
+
+        await server.PythonAsync("""
+            table = catalog.load_table('db.t')
+            table.overwrite(table.scan().to_arrow())
+            """);
+        await CommitEachAsync(sink, task, 5,
+            [Keyed("""{"id":3}""", ""), .. Enumerable.Range(6, 8).Select(n => Upsert(4, n))]);
+
+        var rows = await server.PythonAsync("show(catalog.load_table('db.t').scan().to_arrow().to_pylist())");
+        Assert.Equal(["""{"id":1,"n":4}""", """{"id":2,"n":5}""", """{"id":4,"n":13}"""],
+            rows.Select(row => row.ToJsonString()).Order(StringComparer.Ordinal));
+        Assert.Empty(sink.Notices);
+    }
+
     /// <summary>A new table gets a retention. One without any, as those of release 0.2.0, gets a hint.</summary>
     private static async Task NameRetentionAsync(PrivateSeaweed server)
     {

@@ -6,7 +6,8 @@ namespace Millrace.Integration.Sinks.Objects;
 
 /// <summary>
 /// Steps about which rows a record reaches, and situations from bug reports about Iceberg's own connector. Each returns
-/// the rows of its table.
+/// the rows of its table. A number is that of a report in databricks/iceberg-kafka-connect, or in apache/iceberg if it
+/// has five digits.
 /// </summary>
 public sealed partial class IcebergTests
 {
@@ -20,6 +21,7 @@ public sealed partial class IcebergTests
         ["routed"] = await SkipRecordsWithoutATableAsync(server),
         ["parts"] = await ChangeRowsOfAnyPartitionAsync(server),
         ["deep"] = await AddNestedColumnsAsync(server),
+        ["once"] = await KeepOneRowOfAKeyAsync(server),
         ["uuids"] = await FillAUuidColumnAsync(server),
     };
 
@@ -88,8 +90,7 @@ public sealed partial class IcebergTests
         return """[{"id":3,"to":"db.routed"}]""";
     }
 
-    /// <summary>An update moves its row to another partition, and neither kind of delete names the row's partition.
-    /// </summary>
+    /// <summary>#181: an update moves its row to another partition. #318: a delete does not name its row's.</summary>
     private static async Task<string> ChangeRowsOfAnyPartitionAsync(PrivateSeaweed server)
     {
         var sink = Sink(server, "iceberg.tables=db.parts", Upserts, "iceberg.tables.default-partition-by=n");
@@ -99,7 +100,8 @@ public sealed partial class IcebergTests
         return """[{"id":1,"n":3}]""";
     }
 
-    /// <summary>The record that has the new fields has two items in its list, and null for its struct and its map.
+    /// <summary>
+    /// #15395, #16212: the record that has the new fields has null for its struct and its map. Its list has two items.
     /// </summary>
     private static async Task<string> AddNestedColumnsAsync(PrivateSeaweed server)
     {
@@ -123,6 +125,24 @@ public sealed partial class IcebergTests
             """;
     }
 
+    /// <summary>
+    /// #291, #17455: a key changes twice in one commit, and a crash repeats the records. #133: an upsert of rows with
+    /// structs, whose key is not their first column. #348: a key column in mixed case.
+    /// </summary>
+    private static async Task<string> KeepOneRowOfAKeyAsync(PrivateSeaweed server)
+    {
+        var sink = Sink(server, "iceberg.tables=db.once", Upserts, "iceberg.tables.default-id-columns=planId");
+        string[] records = [Row(1), Row(2), Row(3), Row(4)];
+        await sink.RunAsync(0, records[..2]);
+        await using (var crashed = (await sink.OpenAsync()).Task)
+            await sink.WriteAsync(crashed, 2, records[2]);
+        await sink.RunAsync(0, records);
+        return $"[{records[^1]}]";
+
+        static string Row(int n) => $$"""{"s":{"n":{{n}}},"id":{{n}},"planId":7}""";
+    }
+
+    /// <summary>#314, #17076: text for a uuid column.</summary>
     private static async Task<string> FillAUuidColumnAsync(PrivateSeaweed server)
     {
         const string Row = """{"id":1,"u":"00112233-4455-6677-8899-aabbccddeeff"}""";

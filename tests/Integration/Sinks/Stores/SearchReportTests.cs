@@ -5,7 +5,10 @@ using static Millrace.Integration.Sinks.Stores.StoreRig;
 
 namespace Millrace.Integration.Sinks.Stores;
 
-/// <summary>Situations that users of the original sinks have reported, and those of hosted clusters.</summary>
+/// <summary>
+/// Situations that users of the original sinks have reported, and those of hosted clusters. A number is that of a
+/// report in confluentinc/kafka-connect-elasticsearch. #324 and #500, versions that hide records, are in the contract.
+/// </summary>
 public sealed class SearchReportTests(SearchReportTests.Server server) : IClassFixture<SearchReportTests.Server>
 {
     private const string Typed = "value.converter.schemas.enable=true";
@@ -84,6 +87,7 @@ public sealed class SearchReportTests(SearchReportTests.Server server) : IClassF
         Assert.Equal(["1"], await IdsAsync(rig.Topic, "old:1700000000000001 AND new:2023-11-14 AND at:2024-01-01"));
     }
 
+    /// <summary>#145: the record after a delete by hand is lost. #101: a repeat is a conflict.</summary>
     [Fact(Explicit = true)]
     public async Task TheRecordAfterADeleteByHandAndARepeatedRecordAreWritten()
     {
@@ -100,6 +104,7 @@ public sealed class SearchReportTests(SearchReportTests.Server server) : IClassF
         Assert.Equal(["1"], await IdsAsync(rig.Topic, "n:2"));
     }
 
+    /// <summary>#193: a struct as the key.</summary>
     [Fact(Explicit = true)]
     public async Task AStructIsAKeyForUpsertsAndDeletes()
     {
@@ -113,6 +118,7 @@ public sealed class SearchReportTests(SearchReportTests.Server server) : IClassF
         Assert.Equal(["b"], await IdsAsync(rig.Topic));
     }
 
+    /// <summary>#110: whether a tombstone deletes.</summary>
     [Fact(Explicit = true)]
     public async Task AivensClassKeepsADocumentAtItsTombstoneAndSaysSo()
     {
@@ -124,6 +130,7 @@ public sealed class SearchReportTests(SearchReportTests.Server server) : IClassF
         Assert.Equal(["tombstones_ignored"], await rig.FindingsAsync());
     }
 
+    /// <summary>#195: a value that is no object.</summary>
     [Theory(Explicit = true)]
     [InlineData(null, "{}", "no key")]
     [InlineData("1", "\"a line of a log\"", "not a struct")]
@@ -141,6 +148,7 @@ public sealed class SearchReportTests(SearchReportTests.Server server) : IClassF
         Assert.Equal(["3"], await IdsAsync(rig.Topic));
     }
 
+    /// <summary>#99: an index that a transform names.</summary>
     [Fact(Explicit = true)]
     public async Task WithoutKeysARoutedRecordIsOneDocumentHoweverOftenItComes()
     {

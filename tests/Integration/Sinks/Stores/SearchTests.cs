@@ -31,6 +31,7 @@ public sealed class SearchTests
         Assert.Throws<SinkRecordException>(() => settings.IdOf(rig.Record(null, "{}")));
     }
 
+    /// <summary>Confluent's #422: a delete out of order. #719: a tombstone stops the task.</summary>
     [Fact(Explicit = true)]
     public async Task ADeletedDocumentNeverComesBack()
     {
@@ -62,6 +63,7 @@ public sealed class SearchTests
         Assert.DoesNotContain("private", refusal.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>Confluent's #248: partial updates.</summary>
     [Fact(Explicit = true)]
     public async Task TheSchemaGivesTheMappingAndAnUpsertMergesObjects()
     {
