@@ -30,6 +30,9 @@ internal sealed class MemorySink : ISink
 
     public bool IsVersioned { get; init; }
 
+    /// <summary>What the sink declares to the runtime.</summary>
+    public bool AppliesTruncates { get; init; } = true;
+
     /// <summary>False leaves the offsets to the consumer groups, of which each connector has its own.</summary>
     public bool KeepsOffsets { get; init; } = true;
 
@@ -115,7 +118,7 @@ internal sealed class MemorySink : ISink
                 target.Locked(() => target._offsets.ToDictionary()));
 
         public SinkTargetName TargetOf(string topic, Struct? source) =>
-            new(topic.ToLowerInvariant(), topic) { Address = "memory" };
+            new(topic.ToLowerInvariant(), topic) { Address = "memory", AppliesTruncates = target.AppliesTruncates };
 
         public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
         {

@@ -63,6 +63,15 @@ public sealed class RowGuardTests
     }
 
     [Fact]
+    public async Task ATruncateThatTheTargetSkipsIsAFinding()
+    {
+        await using var rig = await StartAsync(target: new MemorySink { AppliesTruncates = false });
+        await rig.ProduceAsync([("1", Event("c", "orders", "{}")), (null, Event("t", "orders"))]);
+        await rig.PutAsync();
+        await rig.UntilAsync(() => rig.Report.Findings.Any(finding => finding.Name == "truncate_skipped"));
+    }
+
+    [Fact]
     public async Task FieldsThatChangeWhileTheSinkIsStoppedAreFindings()
     {
         await using var rig = await StartAsync();

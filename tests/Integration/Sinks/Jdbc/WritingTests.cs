@@ -253,6 +253,9 @@ public sealed partial class WritingTests(Databases databases) : IClassFixture<Da
 
         await using var own = new JdbcRig(target, "collection.name.format=millrace_sink_offsets");
         await own.RefusedAsync(own.Record(1, """{"next_offset":0}"""));
+        await using var tooLong = new JdbcRig(target, $"collection.name.format={new string('n', 64)}");
+        Assert.Contains("63 bytes", (await tooLong.RefusedAsync(tooLong.Record(1, """{"n":0}"""))).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]

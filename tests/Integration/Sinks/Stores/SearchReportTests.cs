@@ -162,6 +162,22 @@ public sealed class SearchReportTests(SearchReportTests.Server server) : IClassF
         Assert.Equal([$"{rig.Topic}+0+0", $"{rig.Topic}+0+1"], await IdsAsync($"{rig.Topic}-19700101"));
     }
 
+    [Fact(Explicit = true)]
+    public async Task AnAliasThatHasRolledOverIsReported()
+    {
+        await using var rig = new StoreRig(new SearchSink(), (await server.StartAsync()).Properties);
+        await SendAsync(HttpMethod.Put, $"{rig.Topic}-000001",
+            $$"""{"aliases":{"{{rig.Topic}}":{"is_write_index":true} } }""");
+        await WriteAsync(await rig.OpenAsync(), rig.Record("1", """{"n":1}"""));
+        Assert.DoesNotContain("index_alias", rig.Found);
+
+        await SendAsync(HttpMethod.Post, $"{rig.Topic}/_rollover");
+        await WriteAsync(await rig.OpenAsync(), rig.Record("1", """{"n":2}"""));
+
+        Assert.Contains("index_alias", rig.Found);
+        Assert.Contains("index_alias", await rig.FindingsAsync());
+    }
+
     [Fact]
     public void AGatewayTimeoutIsRetried() => Assert.IsType<SinkUnavailableException>(
         SearchClient.Failure(504, System.Text.Json.JsonElement.Parse("""{"error":"Gateway Time-out"}""")));
