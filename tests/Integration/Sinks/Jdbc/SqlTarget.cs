@@ -112,6 +112,9 @@ internal class PostgresTarget(PrivatePostgres server, Delivery delivery, string 
     public override async Task<bool> CreateFoldingAsync(string topic)
     {
         await QueryAsync($"CREATE EXTENSION citext; CREATE TABLE {TableOf(topic)} (id citext PRIMARY KEY)");
+        await using var connection = new NpgsqlConnection(server.ConnectionString(database));
+        await connection.OpenAsync();
+        await connection.ReloadTypesAsync();
         return true;
     }
 
