@@ -5,7 +5,7 @@ using Millrace.Integration.Connect;
 using Millrace.Shared;
 using static Millrace.Integration.Http.SecuredServer.Running;
 
-namespace Millrace.Integration.Http;
+namespace Millrace.Integration.Cluster;
 
 public sealed class SecuredClusterTests(Servers servers)
 {
