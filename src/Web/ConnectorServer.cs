@@ -1,7 +1,8 @@
-using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Millrace.Connect.Runtime;
+using Millrace.Web.Access;
 using Millrace.Web.Metrics;
 using Millrace.Web.Rest;
 using Millrace.Web.Ui;
@@ -21,20 +22,18 @@ public sealed class ConnectorServer : IAsyncDisposable
     /// <summary>The listen address. If port 0 was requested, it has the assigned port.</summary>
     public string Address => new Uri(_application.Urls.First()).Authority;
 
-    /// <param name="address">Where to listen.</param>
-    /// <param name="hostNames">The host names under which a browser may open the server.</param>
-    /// <param name="name">The connector's name.</param>
+    /// <param name="port">Where to listen, and who may log in.</param>
+    /// <param name="connector">The connector's name.</param>
     /// <param name="status">Returns the connector's current status.</param>
     /// <exception cref="IOException">The address is in use.</exception>
     public static async Task<ConnectorServer> StartAsync(
-        IPEndPoint address, IReadOnlyCollection<string> hostNames, string name, Func<ConnectorStatus> status)
+        StandalonePort port, string connector, Func<ConnectorStatus> status)
     {
-        var application = Build(
-            address, hostNames, () => WhyNotReady(status()), () => [ConnectorReports.Of(name, status())]);
-        application.MapGet("/connectors", () => new[] { name });
-        application.MapGet("/connectors/{wanted}/status", (string wanted) => wanted != name
-            ? ConnectRest.NoStatus(wanted)
-            : RestBodies.Json(new ConnectorViews(ConnectorReports.Of(name, status()), null).Status()));
+        var application = Build(port, () => WhyNotReady(status()), () => [ConnectorReports.Of(connector, status())]);
+        application.MapGet("/connectors", () => new[] { connector });
+        application.MapGet("/connectors/{name}/status", (string name) => name != connector
+            ? ConnectRest.NoStatus(name)
+            : RestBodies.Json(new ConnectorViews(ConnectorReports.Of(connector, status()), null).Status()));
         await application.StartAsync();
         return new ConnectorServer(application);
     }
@@ -46,16 +45,18 @@ public sealed class ConnectorServer : IAsyncDisposable
     }
 
     /// <summary>Builds an application with the health probes and the connectors' metrics.</summary>
-    internal static WebApplication Build(IPEndPoint address, IReadOnlyCollection<string> hostNames,
-        Func<string?> whyNotReady, Func<IReadOnlyList<ConnectorReport>> states)
+    internal static WebApplication Build(
+        StandalonePort port, Func<string?> whyNotReady, Func<IReadOnlyList<ConnectorReport>> states)
     {
-        var application = WebServer.Build(address);
+        var application = WebServer.Build(port.Settings.Address, port.Tls);
         application.Use(next => context =>
         {
             RequestGuard.Protect(context.Response);
-            return RequestGuard.Refusal(context.Request, hostNames) is not { } refusal ? next(context)
+            return RequestGuard.Refusal(context.Request, port.Settings.HostNames) is not { } refusal ? next(context)
                 : Results.Text(refusal, statusCode: StatusCodes.Status403Forbidden).ExecuteAsync(context);
         });
+        if (port.Settings.RequiresLogin)
+            RequireLogins(application, port);
         application.Map("/livez", () => Health.Respond(null));
         application.Map("/readyz", () => Health.Respond(whyNotReady()));
         application.Map("/healthz", () => Health.Respond(whyNotReady()));
@@ -66,6 +67,15 @@ public sealed class ConnectorServer : IAsyncDisposable
                 [.. ConnectorMetrics.Read(states()), .. ProcessMetrics.Read()]);
         });
         return application;
+    }
+
+    private static void RequireLogins(WebApplication application, StandalonePort port)
+    {
+        var gate = new Gate(new HttpSecurity(node: null, port.Settings, port.Logins));
+        application.Lifetime.ApplicationStopped.Register(gate.Dispose);
+        application.UseRouting();
+        application.Use(next => context =>
+            gate.AdmitAsync(context, (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText, next));
     }
 
     private static string? WhyNotReady(ConnectorStatus status) => status.State switch

@@ -15,12 +15,10 @@ public sealed class WorkerServer : IAsyncDisposable
     /// <summary>The listen address. If port 0 was requested, it has the assigned port.</summary>
     public IPEndPoint Address => IPEndPoint.Parse(new Uri(_application.Urls.First()).Authority);
 
-    /// <param name="hostNames">The host names under which a browser may open the server.</param>
     /// <exception cref="IOException">The address is in use.</exception>
-    public static async Task<WorkerServer> StartAsync(
-        IPEndPoint address, IReadOnlyCollection<string> hostNames, IConnectors connectors, WorkerInfo worker)
+    public static async Task<WorkerServer> StartAsync(StandalonePort port, IConnectors connectors, WorkerInfo worker)
     {
-        var application = ConnectorServer.Build(address, hostNames, worker.WhyNotReady,
+        var application = ConnectorServer.Build(port, worker.WhyNotReady,
             () => [.. connectors.States.Where(state => !state.IsRemote)]);
         ConnectRest.Map(application, connectors, worker);
         await application.StartAsync();

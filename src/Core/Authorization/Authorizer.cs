@@ -40,6 +40,9 @@ public sealed class Authorizer
         _withoutAcl = settings[AuthorizationConfigs.AllowEveryoneIfNoAclFound] ? Operations.Every : Operations.None;
     }
 
+    /// <summary>Allows everything, for a process without ACLs.</summary>
+    public static Authorizer Disabled => field ??= new();
+
     public bool IsEnabled { get; }
 
     /// <summary>The committed ACLs; null until they are loaded. Every change replaces the object.</summary>

@@ -85,6 +85,7 @@ internal static class WorkerCommand
         var providers = new ConfigProviders(settings.Given.Select(value => (value.Key, value.Text)), plugins.Validate);
         var host = new ConnectorHost(plugins, servers, Log.ConnectorLine);
         await using var connectors = new ClusterConnectors(IdOf(settings.Http), files, host, providers, store, topic);
+        using var port = settings.Port;
         await using var web = await ServeAsync(settings, connectors, clusterId);
         connectors.Start(AddressOf(settings, web.Address));
         await Task.WhenAny(connectors.Joined, stop.Requested);
@@ -120,17 +121,18 @@ internal static class WorkerCommand
     private static async Task<WorkerServer> ServeAsync(
         WorkerSettings settings, ClusterConnectors connectors, string clusterId)
     {
-        if (!IPAddress.IsLoopback(settings.Http.Address))
+        if (!IPAddress.IsLoopback(settings.Http.Address) && !settings.Port.RequiresLogin)
             Log.Line($"Anyone who reaches {settings.Http.As("http")} can create connectors: a worker's port has "
-                + $"no logins.");
+                + $"no logins unless they are configured.");
+        foreach (var warning in settings.Port.Warnings)
+            Log.Line(warning);
         var names = $"{settings["http.host.names"]},{settings["rest.advertised.host.name"]},{Dns.GetHostName()}";
         var info = new WorkerInfo(
             () => clusterId, () => connectors.Joined.IsCompleted ? null : "The worker is starting.");
         try
         {
-            return await WorkerServer.StartAsync(settings.Http,
-                names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries), connectors,
-                info with { Loggers = Log.Controls });
+            return await WorkerServer.StartAsync(
+                settings.Port.Open(names), connectors, info with { Loggers = Log.Controls });
         }
         catch (Exception taken) when (taken is IOException or SocketException)
         {

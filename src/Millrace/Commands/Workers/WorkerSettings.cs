@@ -50,18 +50,20 @@ internal sealed class WorkerSettings
         foreach (var key in new[] { "rest.extension.classes", "admin.listeners" }.Where(
             key => properties.GetValueOrDefault(key, "").Length > 0))
             report.Add(key, null,
-                "is not supported: a worker's port has no logins. Run the connectors in millrace server, "
-                + "or put a proxy before the worker");
-        IPEndPoint? http = null;
+                "is not supported. For logins, set listener.name.https.sasl.enabled.mechanisms: see "
+                + "docs/security/http.md");
+        StandalonePortSettings? port = null;
         WorkerDefaults? defaults = null;
-        report.Check(() => http = Listener(_values["listeners"]));
+        report.Check(() => port = Listener(_values["listeners"], properties));
         report.Check(() => defaults = new WorkerDefaults(properties));
         report.Check(() => _ = new AllowedHosts(this[AllowedHosts.Setting]));
         report.ThrowIfWrong();
-        (Http, Defaults) = (http!, defaults!);
+        (Port, Defaults) = (port!, defaults!);
     }
 
-    public IPEndPoint Http { get; }
+    public StandalonePortSettings Port { get; }
+
+    public IPEndPoint Http => Port.Address;
 
     public WorkerDefaults Defaults { get; }
 
@@ -82,7 +84,7 @@ internal sealed class WorkerSettings
         if (values.Exists(value => value.Key == "connector.class"))
             throw new UsageException($"{path} has a connector's properties: give the worker's file first.");
         foreach (var value in values.Where(value => !WorkerDefaults.Uses(value.Key) && !ConfigProviders.Uses(value.Key)
-            && !Array.Exists(Own, own => own.Name == value.Key)))
+            && !StandalonePortSettings.Uses(value.Key) && !Array.Exists(Own, own => own.Name == value.Key)))
             report.Warn(value,
                 Array.Find(Ignored, it => value.Key.StartsWith(it.Prefix, StringComparison.Ordinal)).Reason
                 is { } reason ? $"has no effect: {reason}"
@@ -94,15 +96,15 @@ internal sealed class WorkerSettings
         return settings;
     }
 
-    private static IPEndPoint Listener(string text)
+    private static StandalonePortSettings Listener(string text, IReadOnlyDictionary<string, string> properties)
     {
-        const string Scheme = "http://";
-        if (!text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) || text.Contains(','))
+        if (text.ToLowerInvariant().Split("://") is not [("http" or "https") and var scheme, var rest]
+            || text.Contains(','))
             throw new ConfigException(
-                "listeners", text, "must be one address such as http://localhost:8083. For HTTPS, "
-                + "run the connectors in millrace server, or put a proxy before the worker");
-        var address = text[Scheme.Length..].TrimEnd('/');
-        return ListenAddress.Parse(address.StartsWith(':') ? $"0.0.0.0{address}" : address, out var problem)
+                "listeners", text, "must be one address such as http://localhost:8083 or https://0.0.0.0:8443");
+        var authority = rest.TrimEnd('/');
+        var address = ListenAddress.Parse(authority is [':', ..] ? $"0.0.0.0{authority}" : authority, out var problem)
             ?? throw new ConfigException("listeners", text, problem);
+        return new StandalonePortSettings("listeners", address, usesTls: scheme == "https", properties);
     }
 }
