@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
+using Millrace.Protocol.Io.Certificates;
 
 namespace Millrace.Connect.Jdbc.Config;
 
@@ -33,6 +34,8 @@ internal sealed partial class DriverSettings
 
     public string ConnectionString => _settings.ConnectionString;
 
+    public DriverStores Stores { get; private set; } = new();
+
     /// <summary>The schema of tables whose name has none; null for the session's own.</summary>
     public string? DefaultSchema { get; private set; }
 
@@ -50,11 +53,9 @@ internal sealed partial class DriverSettings
             "ssl", ("true", isRedshift ? "VerifyCA" : "VerifyFull"), ("false", isRedshift ? "Disable" : ""));
         var mode = Choice("sslmode", ("disable", "Disable"), ("allow", "Allow"), ("prefer", "Prefer"),
             ("require", "Require"), ("verify-ca", "VerifyCA"), ("verify-full", "VerifyFull"));
-        Set("SSL Mode", mode ?? ssl ?? (isRedshift ? "VerifyCA" : "Prefer"));
-        Set("Root Certificate", _url.Take("sslrootcert"));
-        Set("SSL Certificate", _url.Take("sslcert"));
-        Set("SSL Key", _url.Take("sslkey"));
-        Set("SSL Password", _url.Take("sslpassword"));
+        mode ??= ssl ?? (isRedshift ? "VerifyCA" : "Prefer");
+        Set("SSL Mode", mode);
+        PostgresStores(mode);
         Set("Channel Binding",
             Choice("channelBinding", ("disable", "Disable"), ("prefer", "Prefer"), ("require", "Require")));
         Set("GSS Encryption Mode", "Disable");
@@ -69,6 +70,54 @@ internal sealed partial class DriverSettings
             ? schema is ['"', .. var exact, '"'] ? exact : schema.ToLowerInvariant() : null;
     }
 
+    /// <summary>As in the JDBC driver, sslkey may be a store with the certificate as well as its key.</summary>
+    private void PostgresStores(string mode)
+    {
+        var (roots, password) = (Parameter("sslrootcert"), Parameter("sslpassword"));
+        var (certificate, key) = (Parameter("sslcert"), Parameter("sslkey"));
+        var keystore = !certificate.IsSet || Keystore.IsWholeStore(key) ? new Keystore(key, password)
+            : new Keystore(certificate, password) { KeyLocation = key };
+        Stores = new DriverStores
+        {
+            Truststore = roots.IsSet && Verifies(mode) ? new Truststore(roots, password) : null,
+            Keystore = mode == "Disable" ? null : keystore,
+        };
+    }
+
+    private void MySqlStores(string mode, TlsSetting authority)
+    {
+        var truststore = new Truststore(authority, Parameter("trustCertificateKeyStorePassword", "trustStorePassword"));
+        var keystore = new Keystore(File("clientCertificateKeyStoreUrl", "keyStore"),
+            Parameter("clientCertificateKeyStorePassword", "keyStorePassword"));
+
+        // A store's content decides its format.
+        Parameter("trustCertificateKeyStoreType", "trustStoreType", "clientCertificateKeyStoreType", "keyStoreType");
+        Stores = new DriverStores
+        {
+            Truststore = authority.IsSet && Verifies(mode) ? truststore : null,
+            Keystore = mode == "None" ? null : keystore,
+            ChecksHost = mode == "VerifyFull",
+            TrustsSystem = authority.Name == "serverSslCert",
+        };
+    }
+
+    private static bool Verifies(string mode) => mode is "VerifyCA" or "VerifyFull";
+
+    /// <summary>Takes a parameter under all its names, and returns the first that is set.</summary>
+    private TlsSetting Parameter(params string[] names)
+    {
+        var given = Array.ConvertAll(names, name => new TlsSetting(name, _url.Take(name)));
+        return given.FirstOrDefault(setting => setting.IsSet, given[0]);
+    }
+
+    /// <summary>A parameter that is a path or a file: URL.</summary>
+    private TlsSetting File(params string[] names)
+    {
+        var setting = Parameter(names);
+        return setting.Value?.Split("file:", 2) is ["", var path]
+            ? setting with { Value = path is ['/', '/', .. var absolute] ? absolute : path } : setting;
+    }
+
     private void MySql()
     {
         if (_url.Servers.DistinctBy(server => server.Port).Count() > 1)
@@ -77,13 +126,16 @@ internal sealed partial class DriverSettings
         Set("Port", $"{_url.Servers[0].Port}");
         var (uses, requires, verifies, trusts) =
             (Flag("useSSL"), Flag("requireSSL"), Flag("verifyServerCertificate"), Flag("trustServerCertificate"));
-        var authority = _url.Take("serverSslCert");
-        Set("SSL Mode", Choice("sslMode", ("disabled", "None"), ("disable", "None"), ("preferred", "Preferred"),
+        var authority = File("serverSslCert", "trustCertificateKeyStoreUrl", "trustStore");
+        var mode = Choice("sslMode", ("disabled", "None"), ("disable", "None"), ("preferred", "Preferred"),
                 ("required", "Required"), ("trust", "Required"), ("verify_ca", "VerifyCA"), ("verify-ca", "VerifyCA"),
                 ("verify_identity", "VerifyFull"), ("verify-full", "VerifyFull"))
-            ?? (uses == "false" ? "None" : verifies == "true" || trusts == "false" || authority is not null ? "VerifyCA"
-                : uses == "true" || requires == "true" ? "Required" : "Preferred"));
-        Set("SSL CA", authority);
+            ?? (uses == "false" ? "None" : verifies == "true" || trusts == "false" || authority.IsSet ? "VerifyCA"
+                : uses == "true" || requires == "true" ? "Required" : "Preferred");
+        MySqlStores(mode, authority);
+
+        // The driver leaves the verification to a callback only in a mode that has none of its own.
+        Set("SSL Mode", Stores.Truststore is null ? mode : "Required");
         Set("Allow Public Key Retrieval", Flag("allowPublicKeyRetrieval"));
         Set("Connection Timeout", Seconds("connectTimeout", perSecond: 1000));
         Set("Default Command Timeout", Seconds("socketTimeout", perSecond: 1000) ?? "0");

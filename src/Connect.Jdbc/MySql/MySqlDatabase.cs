@@ -111,6 +111,7 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
     protected override async Task ConnectAsync(CancellationToken cancellation)
     {
         _connection.ConnectionString = Settings.Driver.ConnectionString;
+        _connection.Use(Settings.Driver.Stores);
         await _connection.OpenAsync(cancellation);
         _dialect = new MySqlDialect(_connection.ServerVersion.Contains("MariaDB", StringComparison.Ordinal));
         if (Settings.Driver.SessionVariables is { } variables)

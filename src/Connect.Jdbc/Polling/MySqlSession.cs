@@ -55,6 +55,7 @@ internal sealed class MySqlSession(PollingSettings settings) : SourceSession(set
             TreatTinyAsBoolean = false,
             GuidFormat = MySqlGuidFormat.None,
         }.ConnectionString;
+        _connection.Use(Settings.Driver.Stores);
         await _connection.OpenAsync(cancellation);
 
         // A result waits while Kafka is slow, and a server's sql_select_limit must not cut it.

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Protocol.Io.Certificates;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Postgres;
@@ -16,9 +17,17 @@ internal abstract partial class NpgsqlDatabase(JdbcSettings settings) : Database
     protected NpgsqlConnection Connection => _connection!;
 
     /// <summary>All values travel as text, so the driver need not read the catalog of types.</summary>
-    public static NpgsqlDataSource SourceOf(DriverSettings driver) =>
-        new NpgsqlSlimDataSourceBuilder(driver.ConnectionString).EnableTransportSecurity().EnableArrays()
-            .ConfigureTypeLoading(types => types.EnableTypeLoading(false)).Build();
+    /// <exception cref="ConnectorException">A keystore or truststore cannot be used.</exception>
+    public static NpgsqlDataSource SourceOf(DriverSettings driver)
+    {
+        var builder = new NpgsqlSlimDataSourceBuilder(driver.ConnectionString).EnableTransportSecurity().EnableArrays()
+            .ConfigureTypeLoading(types => types.EnableTypeLoading(false));
+        if (driver.Stores.Trusted() is { Count: > 0 } roots)
+            builder.UseRootCertificates(roots);
+        if (Keystore.ContextOf(driver.Stores.Own()) is { } own)
+            builder.UseSslClientAuthenticationOptionsCallback(tls => tls.ClientCertificateContext = own);
+        return builder.Build();
+    }
 
     public override async ValueTask DisposeAsync()
     {

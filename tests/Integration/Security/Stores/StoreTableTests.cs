@@ -1,3 +1,5 @@
+using System.Data.Common;
+using System.Security.Authentication;
 using Millrace.Shared;
 
 namespace Millrace.Integration.Security.Stores;
@@ -24,7 +26,7 @@ public sealed class StoreTableTests
         {
             using var deadline = ChildProcess.Deadline();
             using var witness = new TlsWitness();
-            var accepting = witness.AcceptAsync(server, deadline.Token);
+            var accepting = witness.AcceptAsync(server, name, deadline.Token);
             var connecting = connect(new StoreUsers(files, witness.Port, deadline.Token));
             await Task.WhenAny(accepting, connecting);
             if (connecting.IsFaulted && !witness.HasClient)
@@ -33,11 +35,35 @@ public sealed class StoreTableTests
             await deadline.CancelAsync();
             _ = await Record.ExceptionAsync(() => connecting); // The witness does not respond.
 
-            // MongoDB's driver takes a certificate without its chain.
-            expected.Add($"{name}: CN=own, {name != "the MongoDB source"}");
+            // The drivers of MongoDB and MySQL take a certificate without its chain.
+            var hasChain = name is not ("the MongoDB source" or StoreUsers.JdbcMySql);
+            expected.Add(name == StoreUsers.WithoutKeystore ? $"{name}: none, False" : $"{name}: CN=own, {hasChain}");
             found.Add($"{name}: {presented?.Subject}, {presented?.Intermediates.Contains("CN=issuer")}");
         }
 
         Assert.Equal(expected, found);
+    }
+
+    [Theory]
+    [InlineData(StoreUsers.JdbcPostgres, "localhost", false)]
+    [InlineData(StoreUsers.JdbcPostgres, "other.invalid", true)]
+    [InlineData(StoreUsers.JdbcMySql, "localhost", false)]
+    [InlineData(StoreUsers.JdbcMySql, "other.invalid", true)]
+    public async Task ADriverRefusesAnotherAuthorityOrHost(string name, string host, bool isOfTrustedAuthority)
+    {
+        using var certificates = new TestCertificates();
+        using var other = new TestCertificates();
+        using var server = (isOfTrustedAuthority ? certificates : other).Server("CN=server", host);
+        using var own = certificates.Client("CN=own");
+        var files = await StoreFiles.WriteAsync("PKCS12", certificates, own, certificates.Authority);
+        using var deadline = ChildProcess.Deadline();
+        using var witness = new TlsWitness();
+
+        var accepting = Record.ExceptionAsync(() => witness.AcceptAsync(server, name, deadline.Token));
+        var failure = await Assert.ThrowsAnyAsync<DbException>(
+            () => StoreUsers.All[name](new StoreUsers(files, witness.Port, deadline.Token)));
+        await deadline.CancelAsync();
+        _ = await accepting;
+        Assert.IsType<AuthenticationException>(failure.InnerException);
     }
 }

@@ -6,6 +6,10 @@ using Millrace.Broker.Io.Tls;
 using Millrace.Connect.Config;
 using Millrace.Connect.Http.Requests;
 using Millrace.Connect.Http.Search;
+using Millrace.Connect.Jdbc;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.MySql;
+using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Mongo.Source;
 using Millrace.Connect.MySql.Sessions;
 using Millrace.Connect.MySql.Sessions.Io;
@@ -15,6 +19,7 @@ using Millrace.Connect.Redis;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Core.Configs;
+using Millrace.Protocol.Io.Http;
 using Millrace.Schemas.Lookup;
 using MongoDB.Driver;
 using KafkaSettings = Millrace.Client.ClientSettings;
@@ -24,6 +29,9 @@ namespace Millrace.Integration.Security.Stores;
 /// <summary>Makes each component that takes a keystore and a truststore connect to a port of localhost.</summary>
 internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken cancellation)
 {
+    public const string JdbcPostgres = "the JDBC connectors with PostgreSQL";
+    public const string JdbcMySql = "the JDBC connectors with MySQL";
+    public const string WithoutKeystore = "the client of an identity provider";
     private const string Host = "localhost";
 
     public static IReadOnlyDictionary<string, Func<StoreUsers, Task>> All { get; } =
@@ -39,6 +47,9 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
             ["the Redis sink"] = users => users.RedisAsync(),
             ["the search sink"] = users => users.SearchAsync(),
             ["the HTTP sink"] = users => users.HttpAsync(),
+            [JdbcPostgres] = users => users.JdbcPostgresAsync(),
+            [JdbcMySql] = users => users.JdbcMySqlAsync(),
+            [WithoutKeystore] = users => users.TokenAsync(),
         };
 
     private string Url => $"https://{Host}:{port}";
@@ -136,6 +147,34 @@ internal sealed class StoreUsers(StoreFiles files, int port, CancellationToken c
         using var api = new HttpApi(config);
         await api.SendAsync(() => new HttpRequestMessage(HttpMethod.Get, Url), cancellation);
     }
+
+    private async Task JdbcPostgresAsync()
+    {
+        await using var source = NpgsqlDatabase.SourceOf(Driver("postgresql", "sslmode=verify-full"
+            + $"&sslrootcert={files.Truststore}&sslcert={files.Keystore}&sslpassword={StoreFiles.Password}"));
+        await using var connection = await source.OpenConnectionAsync(cancellation);
+    }
+
+    private async Task JdbcMySqlAsync()
+    {
+        var driver = Driver("mysql", "sslMode=VERIFY_IDENTITY"
+            + $"&trustCertificateKeyStoreUrl=file:{files.Truststore}&trustStorePassword={StoreFiles.Password}"
+            + $"&clientCertificateKeyStoreUrl=file://{files.Keystore}&keyStorePassword={StoreFiles.Password}");
+        await using var connection = new MySqlConnector.MySqlConnection(driver.ConnectionString);
+        connection.Use(driver.Stores);
+        await connection.OpenAsync(cancellation);
+    }
+
+    private DriverSettings Driver(string product, string parameters) => new JdbcSettings(
+        Validated(new SinkPlugin(new JdbcSink(JdbcFlavor.Debezium)), new()
+        {
+            ["topics"] = "stores",
+            ["connection.url"] = $"jdbc:{product}://{Host}:{port}/stores?{parameters}",
+            ["connection.username"] = "user",
+        }), JdbcFlavor.Debezium).Driver;
+
+    private Task<string> TokenAsync() => new IdentityProvider(new Uri(Url), files.Truststore, StoreFiles.Password)
+        .TokensOf(new OAuthClient("id", "secret")).GetAsync(cancellation);
 
     private Task SendAsync(SslClientAuthenticationOptions options) =>
         SendAsync(tls => tls.AuthenticateAsClientAsync(options, cancellation));

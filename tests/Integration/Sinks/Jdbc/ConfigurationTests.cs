@@ -19,12 +19,12 @@ public sealed class ConfigurationTests
     [InlineData("postgresql://a,[::1]:5433/my%20db?ssl=true&password=p%3B%27w",
         "Host=a:5432,[::1]:5433|Database=my db|SSL Mode=VerifyFull|Password=p;'w|Username=u")]
     [InlineData("postgresql://a/b?sslmode=verify-ca&sslrootcert=/ca.pem&channelBinding=require&socketTimeout=9",
-        "SSL Mode=VerifyCA|Root Certificate=/ca.pem|Channel Binding=Require|Command Timeout=9")]
+        "SSL Mode=VerifyCA|Channel Binding=Require|Command Timeout=9")]
     [InlineData("redshift://a/dev;UID=other", "Host=a:5439|SSL Mode=VerifyCA|Username=other")]
     [InlineData("mysql://a/b?sslMode=VERIFY_IDENTITY&connectTimeout=1500&allowPublicKeyRetrieval=true",
         "Server=a|Port=3306|SSL Mode=VerifyFull|Connection Timeout=2|Allow Public Key Retrieval=True")]
     [InlineData("mysql://a/b?useSSL=true&verifyServerCertificate=false&requireSSL=true", "SSL Mode=Required")]
-    [InlineData("mariadb://a:1/b?serverSslCert=/ca.pem", "Port=1|SSL Mode=VerifyCA|SSL CA=/ca.pem")]
+    [InlineData("mariadb://a:1/b?serverSslCert=/ca.pem", "Port=1|SSL Mode=Required")]
     [InlineData("sqlserver://a:1500;databaseName=b;password={p;}}w};encrypt=strict;hostNameInCertificate=c;",
         "Data Source=tcp:a,1500|Initial Catalog=b|Password=p;}w|Encrypt=Strict|Host Name In Certificate=c")]
     [InlineData(@"sqlserver://a\inst;trustServerCertificate=true;multiSubnetFailover=false;serverCertificate=/c",
@@ -47,7 +47,7 @@ public sealed class ConfigurationTests
     [InlineData("connection.url=jdbc:oracle:thin:scott/hunter2@db", "must begin with")]
     [InlineData("connection.url=jdbc:postgresql://me:hunter2@db/shop", "host or host:port")]
     [InlineData("connection.url=jdbc:mysql://db?password=hunter2", "must name a database")]
-    [InlineData("connection.url=jdbc:mysql://db/a?trustCertificateKeyStorePassword=hunter2", "not supported")]
+    [InlineData("connection.url=jdbc:mysql://db/a?keyManagerFactoryProvider=hunter2", "not supported")]
     [InlineData("connection.url=jdbc:sqlserver://db;authentication=ActiveDirectoryMSI", "SqlPassword")]
     [InlineData("connection.url=jdbc:postgresql://db/a?sslmode=hunter2", "verify-full")]
     [InlineData("insert.mode=upsert", "primary.key.mode=record_key")]
