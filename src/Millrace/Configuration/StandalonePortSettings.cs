@@ -92,8 +92,8 @@ internal sealed class StandalonePortSettings : IDisposable
         {
             RequiresLogin = RequiresLogin,
             HostNames = hostNames.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
-            MaxLoginFailures = _settings.Int("http.login.max.failures"),
-            LoginFailureWindow = TimeSpan.FromMilliseconds(_settings.Int("http.login.failure.window.ms")),
+            MaxLoginFailures = _settings[HttpConfigs.LoginMaxFailures],
+            LoginFailureWindow = TimeSpan.FromMilliseconds(_settings[HttpConfigs.LoginFailureWindowMs]),
         };
         if (RequiresLogin)
             _logins = new ConfiguredLogins(_settings, _sasl, bearer => new JwtValidator(bearer, Log.Line));
