@@ -9,7 +9,6 @@ namespace Millrace.Connect.Mongo;
 /// <summary>Decides which document of which collection a record changes.</summary>
 internal sealed class MongoSettings
 {
-    private const string Topic = "${topic}";
     private readonly MongoFlavor _flavor;
     private readonly string _strategy;
     private readonly bool _appliesTombstones;
@@ -39,7 +38,7 @@ internal sealed class MongoSettings
             throw new ConfigException("database", config.String("database"), "must not have / \\ . \" $ or a space");
         foreach (var (key, name) in config.All.Where(property => property.Key.Split('.')[^1] == "collection"))
         {
-            if ((name.Length > 0 || key != "collection") && !IsName(name.Replace(Topic, "t", StringComparison.Ordinal)))
+            if ((name.Length > 0 || key != "collection") && !IsName(NameTemplate.WithTopic(name, "t")))
                 throw new ConfigException(key, name, "is not a collection's name; its only variable is ${topic}");
         }
     }
@@ -56,10 +55,10 @@ internal sealed class MongoSettings
     public bool KeysByOffset => _strategy == "KafkaMetaDataStrategy";
 
     /// <summary>The name of a topic's collection before its dots are replaced.</summary>
-    public string GivenCollectionOf(string topic) => FormatOf(topic).Replace(Topic, topic, StringComparison.Ordinal);
+    public string GivenCollectionOf(string topic) => NameTemplate.WithTopic(FormatOf(topic), topic);
 
-    public string CollectionOf(string topic) => FormatOf(topic).Replace(
-        Topic, _flavor == MongoFlavor.Debezium ? topic.Replace('.', '_') : topic, StringComparison.Ordinal)
+    public string CollectionOf(string topic) => NameTemplate.WithTopic(
+        FormatOf(topic), _flavor == MongoFlavor.Debezium ? topic.Replace('.', '_') : topic)
         is var name && IsName(name) && name != Config.String("offsets.collection")
             ? name : throw new SinkRecordException("the topic's name is not valid for a collection");
 
@@ -67,8 +66,8 @@ internal sealed class MongoSettings
     public bool OwnsCollection(string topic) => Config.List("topics") is [_, ..] topics
         ? topics.Count(other => CollectionOf(other) == CollectionOf(topic)) <= 1
             && (topics.Count == 1 || topics.Contains(topic)
-                || FormatOf(topic).Contains(Topic, StringComparison.Ordinal))
-        : FormatOf(topic).Contains(Topic, StringComparison.Ordinal);
+                || NameTemplate.HasTopic(FormatOf(topic)))
+        : NameTemplate.HasTopic(FormatOf(topic));
 
     /// <summary>Whether a record changes nothing.</summary>
     public bool Skips(SinkRecord record) => record.IsTombstone
@@ -113,5 +112,5 @@ internal sealed class MongoSettings
 
     private string FormatOf(string topic) =>
         Config.All.GetValueOrDefault($"{MongoProperties.Override}{topic}.collection")
-        ?? (Config.String("collection") is { Length: > 0 } format ? format : Topic);
+        ?? (Config.String("collection") is { Length: > 0 } format ? format : NameTemplate.OfTopic);
 }

@@ -11,9 +11,9 @@ namespace Millrace.Connect.Redis;
 /// <summary>Makes Redis keys from records. Only topic and key can be used, because a delete has nothing else.</summary>
 internal sealed partial class KeyTemplate
 {
-    private const string Topic = "${topic}";
-    private const string Key = "${key";
-    private readonly string[] _parts;
+    private const string Key = "key";
+    private const string KeyField = "key.";
+    private readonly TemplatePart[] _parts;
     private readonly string _separator;
     private readonly bool _hasOneTopic;
 
@@ -22,10 +22,10 @@ internal sealed partial class KeyTemplate
     public KeyTemplate(string keyspace, string separator, bool hasOneTopic, bool appendsKey = true)
     {
         (_separator, _hasOneTopic) = (separator, hasOneTopic);
-        var template = !appendsKey || keyspace.Contains(Key, StringComparison.Ordinal) ? keyspace
+        var template = !appendsKey || keyspace.Contains("${" + Key, StringComparison.Ordinal) ? keyspace
             : keyspace + (keyspace.Length > 0 ? separator : "") + "${key}";
-        _parts = [.. Variable().Split(template).Where(part => part.Length > 0)];
-        if (Variable().Replace(template, "").Contains("${", StringComparison.Ordinal))
+        _parts = [.. new NameTemplate(template).Parts];
+        if (!_parts.All(IsValid))
             throw new ConfigException("redis.keyspace", keyspace, "may have only ${topic}, ${key} and ${key.FIELD}");
         if (_parts.Length == 0)
             throw new ConfigException("redis.keyspace", null, "must name the stream, for example as ${topic}");
@@ -40,9 +40,9 @@ internal sealed partial class KeyTemplate
         foreach (var part in _parts)
         {
             if (!IsKey(part))
-                key.AddRange(Encoding.UTF8.GetBytes(part == Topic ? record.Topic : part));
-            else if (part.Length > Key.Length + 1)
-                key.AddRange(Field(record, part[(Key.Length + 1)..^1]).Span);
+                key.AddRange(Encoding.UTF8.GetBytes(TextOf(part, record.Topic)));
+            else if (part.Text != Key)
+                key.AddRange(Field(record, part.Text[KeyField.Length..]).Span);
             else if (record.Key.Struct?.Schema.Fields is not { } fields)
                 key.AddRange(Bytes(record, null, record.KeySchema, record.Key).Span);
             else if (fields is [var only])
@@ -54,20 +54,28 @@ internal sealed partial class KeyTemplate
     }
 
     /// <summary>The template with a topic's name in it.</summary>
-    public string SpaceOf(string topic) => string.Concat(_parts.Select(part => part == Topic ? topic : part));
+    public string SpaceOf(string topic) => string.Concat(_parts.Select(part => TextOf(part, topic)));
 
     /// <summary>The SCAN pattern of a topic's keys; null if it could match those of other topics or programs.</summary>
     public string? PatternOf(string topic)
     {
         var prefix = _parts.TakeWhile(part => !IsKey(part)).ToList();
-        var namesTopic = prefix.IndexOf(Topic) is var at and >= 0 && prefix.Skip(at + 1)
-            .Any(part => part != Topic && part.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '_' or '-')));
+        var namesTopic = prefix.FindIndex(part => part.IsTopic) is var at and >= 0 && prefix.Skip(at + 1).Any(EndsTopic);
         return namesTopic || (_hasOneTopic && prefix.Count > 0)
-            ? string.Concat(_parts.Select(p => IsKey(p) ? "*" : Glob().Replace(p == Topic ? topic : p, @"\$0")))
+            ? string.Concat(_parts.Select(p => IsKey(p) ? "*" : Glob().Replace(TextOf(p, topic), @"\$0")))
             : null;
     }
 
-    private static bool IsKey(string part) => part.StartsWith(Key, StringComparison.Ordinal);
+    private static bool IsKey(TemplatePart part) => part is { IsVariable: true, IsTopic: false };
+
+    private static bool IsValid(TemplatePart part) => !IsKey(part) ? !part.Text.Contains("${", StringComparison.Ordinal)
+        : part.Text == Key || (part.Text != KeyField && part.Text.StartsWith(KeyField, StringComparison.Ordinal));
+
+    /// <summary>Whether a part has a character that no topic's name has.</summary>
+    private static bool EndsTopic(TemplatePart part) =>
+        !part.IsTopic && part.Text.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '_' or '-'));
+
+    private static string TextOf(TemplatePart part, string topic) => part.IsTopic ? topic : part.ToString();
 
     private static ReadOnlyMemory<byte> Field(SinkRecord record, string name) =>
         record.Key.Struct is { } key && key.Schema.IndexOf(name) is var at and >= 0
@@ -94,9 +102,6 @@ internal sealed partial class KeyTemplate
         return text is null ? @"\N"
             : _separator.Length == 0 ? text : text.Replace(_separator, @"\" + _separator, StringComparison.Ordinal);
     }
-
-    [GeneratedRegex(@"(\$\{(?:topic|key|key\.[^}]+)\})")]
-    private static partial Regex Variable();
 
     [GeneratedRegex(@"[\\*?\[\]]")]
     private static partial Regex Glob();

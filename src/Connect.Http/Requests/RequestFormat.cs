@@ -24,11 +24,11 @@ internal sealed partial class RequestFormat
     private static readonly string[] OwnHeaders =
         ["Idempotency-Key", "Kafka-Topic", "Kafka-Partition", "Kafka-Offsets", "Content-Length", "Transfer-Encoding"];
 
-    private readonly string _url;
-    private readonly string _group;
+    private readonly NameTemplate _url;
+    private readonly NameTemplate _group;
     private readonly HttpMethod _method;
     private readonly string[] _headerNames;
-    private readonly string _headerValues;
+    private readonly NameTemplate _headerValues;
     private readonly bool _isJson;
     private readonly (byte[] Prefix, byte[] Separator, byte[] Suffix) _frame;
     private readonly (Regex Pattern, string Replacement)[] _replacements;
@@ -37,12 +37,13 @@ internal sealed partial class RequestFormat
     public RequestFormat(ConnectorConfig config)
     {
         OriginOf(config);
-        (_url, _group) = (config.String(Url), config.String("batch.key.pattern"));
+        _url = new(config.String(Url));
+        _group = new(config.String("batch.key.pattern"));
         _method = HttpMethod.Parse(config.String("request.method"));
         var headers = config.String("headers").Split(config.String("header.separator"),
             StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Header).ToList();
         _headerNames = [.. headers.Select(header => header.Name)];
-        _headerValues = string.Join('\n', headers.Select(header => header.Value));
+        _headerValues = new(string.Join('\n', headers.Select(header => header.Value)));
         _isJson = config.String("request.body.format") == "json";
         var (open, close) = _isJson && config.Bool("batch.json.as.array") ? ("[", "]") : ("", "");
 
@@ -56,7 +57,7 @@ internal sealed partial class RequestFormat
     }
 
     /// <summary>Whether the URL names something of a record, so that a 404 is that record's failure.</summary>
-    public bool IsPerRecord => Variable().Matches(_url).Any(variable => variable.Value != "${topic}");
+    public bool IsPerRecord => _url.RecordVariables.Any();
 
     /// <exception cref="ConfigException">The URL is invalid, or a record could choose its host.</exception>
     public static Uri OriginOf(ConnectorConfig config)
@@ -64,14 +65,14 @@ internal sealed partial class RequestFormat
         var text = config.String(Url);
         return Origin().Match(text) is { Success: true } origin
             && Uri.TryCreate(origin.Value, UriKind.Absolute, out var url) && !text.Contains('#')
-            && Uri.TryCreate(Variable().Replace(text, "x"), UriKind.Absolute, out _) ? url
+            && Uri.TryCreate(new NameTemplate(text).Fill("x", (_, value) => value), UriKind.Absolute, out _) ? url
             : throw new ConfigException(Url, text, "must be an http or https URL without a user or a fragment, such as "
                 + "https://api.example.com/orders/${key}. Variables may stand only in its path and query");
     }
 
     /// <exception cref="SinkRecordException">The record has no usable value for a variable.</exception>
     public Route RouteOf(SinkRecord record) => new(record.IsTombstone ? HttpMethod.Delete : _method,
-        Fill(_url, record), Fill(_headerValues, record), Fill(_group, record));
+        _url.Fill(record, ValueOf), _headerValues.Fill(record, ValueOf), _group.Fill(record, ValueOf));
 
     /// <exception cref="FormatException">The value does not fit its schema.</exception>
     public ReadOnlyMemory<byte> BodyOf(SinkRecord record)
@@ -139,12 +140,11 @@ internal sealed partial class RequestFormat
         return string.Join(',', ranges);
     }
 
-    private static string Fill(string template, SinkRecord record) => Variable().Replace(template, variable =>
+    private static string ValueOf(string name, SinkRecord record)
     {
-        var name = variable.Groups[1].Value;
         var text = name switch
         {
-            "topic" => record.Topic,
+            NameTemplate.Topic => record.Topic,
             "key" when record.Key.Struct is { Schema.Fields: [var only] } key =>
                 Logical.Text(only.Schema, key.Values[0]),
             "key" when record.Key.Kind == DataKind.Bytes && !DataType.Of(record.KeySchema).IsNumeric
@@ -156,10 +156,10 @@ internal sealed partial class RequestFormat
 
         // No encoding keeps an empty text or dots from naming another resource.
         return text is null or "" or "." or ".." or { Length: > MaxValueLength }
-            ? throw new SinkRecordException($"{variable.Value} is missing, null, empty, '.', '..' or longer than "
+            ? throw new SinkRecordException($"${{{name}}} is missing, null, empty, '.', '..' or longer than "
                 + $"{MaxValueLength} characters", name, record)
             : Uri.EscapeDataString(text);
-    });
+    }
 
     private static string? FieldOf(Struct? row, string name) =>
         row?.Schema.IndexOf(name) is int at and >= 0 && !row.Values[at].IsUnchanged
@@ -194,9 +194,6 @@ internal sealed partial class RequestFormat
             JavaRegex.Pattern(pattern, isAscii: true), RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5));
         return (regex, JavaRegex.Replacement(replacement, regex.GetGroupNumbers().Length - 1));
     }
-
-    [GeneratedRegex(@"\$\{([^}\n]+)\}")]
-    private static partial Regex Variable();
 
     [GeneratedRegex(@"\Ahttps?://[^/?#@$\\]+(?=[/?]|\z)", RegexOptions.IgnoreCase)]
     private static partial Regex Origin();

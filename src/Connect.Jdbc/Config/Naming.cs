@@ -22,7 +22,7 @@ internal sealed partial class Naming
     private readonly bool _isDebezium;
     private readonly bool _keepsDots;
     private readonly string _format;
-    private readonly string[] _parts;
+    private readonly NameTemplate[] _parts;
 
     /// <exception cref="ConfigException">The format has an unknown placeholder or an empty part.</exception>
     public Naming(ConnectorConfig config, bool isDebezium)
@@ -31,11 +31,11 @@ internal sealed partial class Naming
         _keepsDots = !isDebezium || config.String("collection.naming.strategy") == JdbcProperties.Passthrough;
         var property = isDebezium ? "collection.name.format" : "table.name.format";
         _format = config.String(property);
-        _parts = DotOutsidePlaceholder().Split(_format);
-        var names = Placeholder().Matches(_format).Select(match => match.Groups[1].Value).ToList();
-        UsesSource = names.Exists(name => name != "topic");
-        if (_parts.Contains("")
-            || names.Exists(name => name != "topic" && !name.StartsWith(Source, StringComparison.Ordinal)))
+        _parts = PartsOf(_format);
+        var names = new NameTemplate(_format).RecordVariables.ToList();
+        UsesSource = names.Count > 0;
+        if (_parts.Any(part => part.Parts.Count == 0)
+            || names.Exists(name => !name.StartsWith(Source, StringComparison.Ordinal)))
             throw new ConfigException(property, _format,
                 "must be table or schema.table, with no other placeholders than ${topic} and ${source.FIELD}");
     }
@@ -44,7 +44,7 @@ internal sealed partial class Naming
     public bool UsesSource { get; }
 
     /// <summary>Whether each topic has a table of its own.</summary>
-    public bool IsPerTopic => !UsesSource && _format.Contains("${topic}", StringComparison.Ordinal);
+    public bool IsPerTopic => !UsesSource && NameTemplate.HasTopic(_format);
 
     /// <exception cref="SinkRecordException">The event's source lacks a field of the format.</exception>
     public TableName Table(string topic, Struct? source)
@@ -58,16 +58,20 @@ internal sealed partial class Naming
     public TableName Given(string topic, Struct? source)
     {
         // Confluent's connector reads the dots of a topic as separators too. Those of other values are always data.
-        var parts = !_keepsDots ? _parts
-            : DotOutsidePlaceholder().Split(_format.Replace("${topic}", topic, StringComparison.Ordinal));
-        return TableName.Of([.. parts.Select(part => Placeholder().Replace(part, match =>
-            match.Groups[1].Value is var field && field == "topic" ? topic
-            : source?[field[Source.Length..]].Text ?? throw new SinkRecordException(
-                "the table's name needs this field of a change event, which the record does not have", field)))]);
+        var parts = _keepsDots && topic.Contains('.') ? PartsOf(NameTemplate.WithTopic(_format, topic)) : _parts;
+        return TableName.Of([.. parts.Select(part => part.Fill((topic, source), ValueOf))]);
     }
 
     public string Column(string field, Schema schema) => Styled("column", !_isDebezium ? field
         : schema.Parameters?.FirstOrDefault(p => p.Key == "__debezium.source.column.name").Value ?? field);
+
+    private static NameTemplate[] PartsOf(string format) =>
+        [.. DotOutsidePlaceholder().Split(format).Select(part => new NameTemplate(part))];
+
+    private static string ValueOf(string variable, (string Topic, Struct? Source) record) =>
+        variable == NameTemplate.Topic ? record.Topic
+        : record.Source?[variable[Source.Length..]].Text ?? throw new SinkRecordException(
+            "the table's name needs this field of a change event, which the record does not have", variable);
 
     private string Styled(string kind, string name) => !_isDebezium ? name
         : _config.String(kind + ".naming.prefix") + _config.String(kind + ".naming.style") switch
@@ -80,9 +84,6 @@ internal sealed partial class Naming
             "lower_case" => name.ToLowerInvariant(),
             _ => name,
         } + _config.String(kind + ".naming.suffix");
-
-    [GeneratedRegex(@"\$\{([^}]*)\}")]
-    private static partial Regex Placeholder();
 
     [GeneratedRegex(@"\.(?![^{]*\})")]
     private static partial Regex DotOutsidePlaceholder();

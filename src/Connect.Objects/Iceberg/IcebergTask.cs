@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Millrace.Client;
+using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol;
 using Millrace.Schemas.Converters;
@@ -35,7 +36,6 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     /// <summary>Of several tables, one that does not depend on the topic is the one that topics share.</summary>
     public SinkTargetName TargetOf(string topic, Struct? source)
     {
-        const string Topic = "${topic}";
         var formats = context.Config.List(TableSettings.Tables);
         var address = string.Join(' ', AddressProperties.Select(context.Config.All.GetValueOrDefault));
         if (_settings.IsRouted || formats.Count == 0)
@@ -43,9 +43,9 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
             var routed = $"the tables that field {_settings.RouteField} chooses";
             return new(routed, routed) { Address = $"{address} {string.Join(',', formats)}", IsRouted = true };
         }
-        var names = formats.FirstOrDefault(format => !format.Contains(Topic, StringComparison.Ordinal)) is { } shared
+        var names = formats.FirstOrDefault(format => !NameTemplate.HasTopic(format)) is { } shared
             ? new SinkTargetName(shared, shared)
-            : new(_settings.OfTopic(topic)[0], formats[0].Replace(Topic, topic, StringComparison.Ordinal));
+            : new(_settings.OfTopic(topic)[0], NameTemplate.WithTopic(formats[0], topic));
         return names with { Address = address, AppliesTruncates = _settings.Upserts };
     }
 

@@ -11,7 +11,6 @@ namespace Millrace.Connect.Objects.Iceberg;
 internal sealed class TableSettings(ConnectorConfig config)
 {
     public const string Tables = "iceberg.tables";
-    private const string Topic = "${topic}";
 
     /// <summary>As many as the metadata files that Iceberg keeps by write.metadata.previous-versions-max.</summary>
     private const int KeptOfUpserts = 100;
@@ -43,7 +42,7 @@ internal sealed class TableSettings(ConnectorConfig config)
     public bool IsRouted => RouteField.Length > 0;
 
     /// <summary>The tables whose names do not depend on a record.</summary>
-    public IEnumerable<string> Fixed => _tables.Where(name => !name.Contains(Topic, StringComparison.Ordinal))
+    public IEnumerable<string> Fixed => _tables.Where(name => !NameTemplate.HasTopic(name))
         .Union(config.List("topics").SelectMany(OfTopic));
 
     public static bool IsName(string name) => name.Length <= 255 && name.Split('.') is { Length: > 1 } parts
@@ -65,17 +64,17 @@ internal sealed class TableSettings(ConnectorConfig config)
 
     public string[] OfTopic(string topic) => _ofTopic.TryGetValue(topic, out var names) ? names : _ofTopic[topic] =
     [
-        .. _tables.Select(name => name.Replace(Topic,
-            string.Concat(topic.Select(c => char.IsLetterOrDigit(c) ? c : '_')), StringComparison.Ordinal)).Distinct(),
+        .. _tables.Select(name => NameTemplate.WithTopic(name,
+            string.Concat(topic.Select(c => char.IsLetterOrDigit(c) ? c : '_')))).Distinct(),
     ];
 
     /// <summary>Whether the tables follow from the properties and the topics that are read.</summary>
     public bool NamesAllTables => _tables.Count > 0 && (config.List("transforms").Count == 0
-        || !_tables.Any(name => name.Contains(Topic, StringComparison.Ordinal)));
+        || !_tables.Any(name => NameTemplate.HasTopic(name)));
 
     /// <summary>Whether one topic alone fills its tables.</summary>
     public bool HasTablesOfItsOwn => !IsRouted
-        && (config.List("topics").Count == 1 || _tables.All(name => name.Contains(Topic, StringComparison.Ordinal)));
+        && (config.List("topics").Count == 1 || _tables.All(name => NameTemplate.HasTopic(name)));
 
     public string Branch(string table) => Of(table, "commit-branch") is { Length: > 0 } branch ? branch : "main";
 

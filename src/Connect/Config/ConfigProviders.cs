@@ -1,12 +1,10 @@
-using System.Text.RegularExpressions;
-
 namespace Millrace.Connect.Config;
 
 /// <summary>
 /// Resolves references in the properties of connectors that come over HTTP. Only the
 /// variables and files that the operator lists are read, and by default none. The settings have Kafka's names.
 /// </summary>
-public sealed partial class ConfigProviders
+public sealed class ConfigProviders
 {
     public const string Setting = ConfigReferences.Setting;
     private const int MaxLinks = 40;
@@ -32,12 +30,12 @@ public sealed partial class ConfigProviders
 
     /// <summary>Whether a setting of the server has an effect here.</summary>
     public static bool Uses(string key) => key.Split('.') is ["config", "providers"]
-        or ["config", "providers", _, "class"] or ["config", "providers", _, "param", "allowlist", "pattern"]
-        or ["config", "providers", _, "param", "allowed", "paths"];
+        or ["config", "providers", _, .., "class"] or ["config", "providers", _, .., "param", "allowlist", "pattern"]
+        or ["config", "providers", _, .., "param", "allowed", "paths"];
 
     /// <summary>Returns the provider and the variable or path of each reference in a value.</summary>
     public static IEnumerable<(string Provider, string Name)> ReferencesIn(string value) =>
-        Reference().Matches(value).Select(found => (found.Groups["provider"].Value, found.Groups["name"].Value));
+        ConfigReferences.In(value).Select(reference => (reference.Provider, reference.Name));
 
     /// <summary>Resolves and checks properties. Errors quote the references, not their values.</summary>
     /// <param name="properties">The properties as they are stored.</param>
@@ -55,7 +53,8 @@ public sealed partial class ConfigProviders
         {
             try
             {
-                resolved[key] = Reference().Replace(text, found => Remembered(key, found, references));
+                resolved[key] = _declared.Replace(key, text, shown: null, (reference, kind) =>
+                    Remembered(key, reference, AllowedValue(key, text, reference, kind), references));
             }
             catch (ConfigException refused) when (isFromOlderVersion)
             {
@@ -89,47 +88,37 @@ public sealed partial class ConfigProviders
             isResolved ? ResolvedConfig.Redact(problem.Remedy, references) : problem.Remedy);
     }
 
-    private string Remembered(string key, Match reference, Dictionary<string, string> references)
+    private static string Remembered(
+        string key, ConfigReference reference, string value, Dictionary<string, string> references)
     {
-        var value = ValueOf(key, reference);
         // No message prints a secret property. Replacing its value would reveal that it equals another text.
-        if (!Secrets.IsSecret(key) && value != reference.Value && value.Trim().Length > 0)
-            references[value.Trim()] = reference.Value;
+        if (!Secrets.IsSecret(key) && value != reference.Text && value.Trim().Length > 0)
+            references[value.Trim()] = reference.Text;
         return value;
     }
 
-    private string ValueOf(string key, Match reference)
+    private string AllowedValue(string key, string text, ConfigReference reference, ProviderKind kind)
     {
-        var (provider, name) = (reference.Groups["provider"].Value, reference.Groups["name"].Value);
-        var kind = _declared.KindOf(provider);
-        if (kind == ProviderKind.Undeclared)
-            return reference.Value;
-        if (kind == ProviderKind.Unsupported)
-            throw new ConfigException(key, null, ConfigReferences.WhyUnsupported(provider));
-        var (isVariable, isInDirectory) = (kind == ProviderKind.Variable, kind == ProviderKind.Directory);
-        var line = reference.Groups["key"] is { Success: true } given ? given.Value : null;
+        var (provider, isVariable) = (reference.Provider, kind == ProviderKind.Variable);
         var allowList = $"{Setting}.{provider}.param.{(isVariable ? "allowlist.pattern" : "allowed.paths")}";
-        var path = isVariable ? null : RealPath(isInDirectory ? Path.Join(name, line) : name);
-        var isAllowed = isVariable ? _variables.GetValueOrDefault(allowList)?.IsMatch(name) == true
+        var path = isVariable ? null : RealPath(reference.PathFor(kind));
+        var isAllowed = isVariable ? _variables.GetValueOrDefault(allowList)?.IsMatch(reference.Name) == true
             : path is not null && _declared.List(allowList).Select(RealPath).Any(allowed => allowed is not null
                 && (path == allowed || path.StartsWith(allowed.TrimEnd('/') + '/', StringComparison.Ordinal)));
         // Inside a password, text that only looks like a reference is part of the secret.
-        var shown = Secrets.IsSecret(key) && reference.Length != reference.Result("$_").Length ? "its reference"
-            : reference.Value;
+        var shown = Secrets.IsSecret(key) && reference.Text != text ? "its reference" : reference.Text;
         if (!isAllowed || !_isListed(provider))
             throw new ConfigException(key, null, $"{shown} is not allowed over HTTP. To allow it, set "
                 + $"{Setting}={provider} and {allowList} in the server's settings");
-        return (isVariable ? Environment.GetEnvironmentVariable(name) : Read(path!, isInDirectory ? null : line))
-            ?? throw new ConfigException(key, null, $"{shown} names "
-                + (isVariable ? "a variable that the server does not have" : "a file or key that cannot be read"));
+        return Read(reference, kind, path ?? "") ?? throw new ConfigException(key, null, $"{shown} names "
+            + (isVariable ? "a variable that the server does not have" : "a file or key that cannot be read"));
     }
 
-    private static string? Read(string path, string? key)
+    private static string? Read(ConfigReference reference, ProviderKind kind, string path)
     {
         try
         {
-            var text = PropertiesFile.Read(path);
-            return key is not null ? PropertiesFile.Parse(text).GetValueOrDefault(key) : text.TrimEnd('\r', '\n');
+            return ConfigReferences.Read(reference, kind, path);
         }
         catch (ConfigException)
         {
@@ -159,7 +148,4 @@ public sealed partial class ConfigProviders
         }
         return real;
     }
-
-    [GeneratedRegex(@"\$\{(?<provider>[\w-]{1,64}):(?<name>[^}:\0]{1,1024})(:(?<key>[^}]{1,256}))?\}")]
-    private static partial Regex Reference();
 }

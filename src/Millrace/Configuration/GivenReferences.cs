@@ -19,7 +19,7 @@ internal static class GivenReferences
         try
         {
             var text = value.References.Resolve(value.Key, value.Text);
-            ReportReferencedLines(value.Text, report);
+            ReportReferencedLines(value, report);
             return text;
         }
         catch (ConfigException wrong)
@@ -32,12 +32,10 @@ internal static class GivenReferences
 
     /// <summary>Adds the warnings about each line that a <c>${file:PATH:KEY}</c> names, such as a repeated key.
     /// </summary>
-    private static void ReportReferencedLines(string text, SettingsReport report)
+    private static void ReportReferencedLines(GivenValue value, SettingsReport report)
     {
-        foreach (var reference in text.Split("${file:").Skip(1).Where(rest => rest.Contains('}')))
+        foreach (var (_, _, path, key) in ConfigReferences.In(value.Text).Where(value.References.NamesLine))
         {
-            if (reference.Split('}')[0].Split(':', 2) is not [var path, var key])
-                continue;
             var file = new SettingsReport();
             SettingsFile.OfProperties(path, PropertiesFile.Read(path), file);
             report.Warnings.AddRange(

@@ -16,6 +16,8 @@ public sealed class SharedMechanisms
     [InlineData("src/Protocol/Io/Http/HttpFactory.cs", NewHttpClient)]
     [InlineData("src/Protocol/Io/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
     [InlineData("src/Connect.Gcp/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
+    [InlineData("src/Connect/Config/NameTemplate.cs", @"(Replace\(|Contains\(|const string \w+ = )""\$\{topic\}""")]
+    [InlineData("src/Connect/Config/ConfigReferences.cs", @"\(\?<provider>|""\$\{(file|env):""")]
     public void OnlyItsOwnerDoesIt(string owner, string pattern)
     {
         var users = SourceFile.Code

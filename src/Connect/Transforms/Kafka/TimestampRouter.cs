@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using Millrace.Schemas.Converters;
 
 namespace Millrace.Connect.Transforms.Kafka;
@@ -14,7 +15,7 @@ internal sealed class TimestampRouter(TransformOptions options) : ITransform
     public ConnectRecord Apply(ConnectRecord record)
     {
         var timestamp = record.Timestamp ?? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        var topic = _topic.Replace("${topic}", record.Topic, StringComparison.Ordinal)
+        var topic = NameTemplate.WithTopic(_topic, record.Topic)
             .Replace("${timestamp}", _format.Format(timestamp), StringComparison.Ordinal);
         return record with { Topic = TopicNames.Valid(topic), Timestamp = timestamp };
     }
