@@ -29,8 +29,9 @@ public sealed class StandalonePortTests : IDisposable
         using var known = Client(server.Address, certificate);
         using var unknown = Client(server.Address, user: null);
 
-        Assert.Equal(HttpStatusCode.OK, (await known.Send("GET /connectors/shop/status")).Status);
-        await Assert.ThrowsAsync<HttpRequestException>(() => unknown.Send("GET /connectors/shop/status"));
+        var (status, cancellation) = ("/connectors/shop/status", TestContext.Current.CancellationToken);
+        Assert.Contains("\"shop\"", await known.GetStringAsync(status, cancellation), StringComparison.Ordinal);
+        await Assert.ThrowsAsync<HttpRequestException>(() => unknown.GetStringAsync(status, cancellation));
     }
 
     [Theory]
@@ -49,7 +50,7 @@ public sealed class StandalonePortTests : IDisposable
 
     private HttpClient Client(string address, X509Certificate2? user)
     {
-        var handler = new SocketsHttpHandler();
+        var handler = new SocketsHttpHandler { UseProxy = false };
         handler.SslOptions.ClientCertificates = user is null ? [] : [user];
         handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy
         {
@@ -57,6 +58,6 @@ public sealed class StandalonePortTests : IDisposable
             RevocationMode = X509RevocationMode.NoCheck,
             CustomTrustStore = { _certificates.Authority },
         };
-        return SecuredHttp.Client($"https://localhost:{address.Split(':')[^1]}", handler);
+        return new HttpClient(handler) { BaseAddress = new Uri($"https://localhost:{address.Split(':')[^1]}") };
     }
 }

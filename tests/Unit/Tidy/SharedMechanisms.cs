@@ -13,7 +13,7 @@ public sealed class SharedMechanisms
     [InlineData("src/Protocol/Io/Certificates/",
         @"X509CertificateLoader|X509Certificate2\.CreateFrom|ImportFromPemFile|JksStore")]
     [InlineData("src/Protocol/ExponentialBackoff.cs", @"(?i)<< (doublings|Math\.Min)|(backoff|delay)\w* \* 2\b")]
-    [InlineData("src/Protocol/Io/Http/HttpFactory.cs", NewHttpClient)]
+    [InlineData("src/Protocol/Io/Http/", NewHttpClient)]
     [InlineData("src/Protocol/Io/Http/TokenSource.cs", @"using Duende|""(client_credentials|authorization_code)""")]
     [InlineData("src/Connect.Gcp/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
     [InlineData("src/Connect/Config/NameTemplate.cs", @"(Replace\(|Contains\(|const string \w+ = )""\$\{topic\}""")]
