@@ -60,7 +60,8 @@ internal sealed partial class KeyTemplate
     public string? PatternOf(string topic)
     {
         var prefix = _parts.TakeWhile(part => !IsKey(part)).ToList();
-        var namesTopic = prefix.FindIndex(part => part.IsTopic) is var at and >= 0 && prefix.Skip(at + 1).Any(EndsTopic);
+        var namesTopic = prefix.FindIndex(part => part.IsTopic) is var at and >= 0
+            && prefix.Skip(at + 1).Any(EndsTopic);
         return namesTopic || (_hasOneTopic && prefix.Count > 0)
             ? string.Concat(_parts.Select(p => IsKey(p) ? "*" : Glob().Replace(TextOf(p, topic), @"\$0")))
             : null;
