@@ -57,6 +57,8 @@ public sealed class KafkaCluster : IDisposable
     /// <summary>The address to describe the bootstrap broker by, if that is an in-process listener.</summary>
     public (string Host, int Port)? DescribedAddress { get; init; }
 
+    internal RequestRouter Router => _router;
+
     public TopicAdmin Topics { get; }
 
     public GroupAdmin Groups { get; }

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using Millrace.Admin.Records;
 using Millrace.Admin.Settings;
 using Millrace.Admin.Topics;
 using Millrace.Client;
+using Millrace.Client.Tables;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
 
@@ -36,7 +36,7 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
         var values = new Dictionary<string, byte[]>(StringComparer.Ordinal);
         var targets = new Dictionary<string, TargetState>(StringComparer.Ordinal);
         var outdated = new HashSet<string>(StringComparer.Ordinal);
-        await foreach (var record in cluster.Records.ReadAsync(new RecordQuery(Topic), cancellation))
+        var exists = await new TableScan(cluster.Router, Topic).ReadAsync(record =>
         {
             var key = System.Text.Encoding.UTF8.GetString(record.Key ?? []);
             if (Name(key, Connector) is { } connector && connector == (Only ?? connector))
@@ -52,7 +52,9 @@ public sealed class ConnectorConfigs(KafkaCluster cluster, StoredSecrets? secret
                 using var value = record.Value is null ? null : JsonDocument.Parse(record.Value);
                 targets[target] = value is null ? default : State(value.RootElement);
             }
-        }
+        }, cancellation);
+        if (!exists)
+            throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, Topic);
 
         var (plain, unreadable) = Decrypt(values);
         outdated.ExceptWith(unreadable.Keys);

@@ -7,8 +7,6 @@ using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
-using Millrace.Protocol.Messages;
-using Millrace.Protocol.Records;
 using Millrace.Protocol.Wire;
 
 namespace Millrace.Admin.Records;
@@ -16,13 +14,14 @@ namespace Millrace.Admin.Records;
 /// <summary>The records of a cluster's topics.</summary>
 public sealed class RecordAdmin
 {
-    private const int TimeoutMs = 30_000;
     private readonly RequestRouter _router;
     private readonly TopicAdmin _topics;
     private readonly RecordSchemas _schemas;
 
     internal RecordAdmin(RequestRouter router, TopicAdmin topics, RecordSchemas schemas) =>
         (_router, _topics, _schemas) = (router, topics, schemas);
+
+    private PlainProducer Producer => new(_router, TimeProvider.System);
 
     /// <summary>
     /// Reads partitions concurrently, each in offset order. It skips transaction markers, and under read_committed also
@@ -109,38 +108,14 @@ public sealed class RecordAdmin
         var count = partition is null ? (await _topics.DescribeAsync(topic, cancellation)).Partitions.Count : 0;
         var chosen = new TopicPartition(topic,
             partition ?? (key is null ? RandomNumberGenerator.GetInt32(count) : Murmur2.PartitionOf(key, count)));
-        using var batch = new RecordBatchBuilder();
-        batch.AppendNullable(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), key, value, headers);
-        return new ProducedAt(chosen.Partition, await AppendAsync(chosen, batch.BuildMemory(), cancellation));
+        var record = new PlainRecord(key, value) { Headers = headers };
+        return new ProducedAt(chosen.Partition, await Producer.AppendAsync(chosen, [record], cancellation));
     }
 
     /// <summary>Appends a record batch with acks=all, and returns its first offset. It is never sent twice.</summary>
-    public async Task<long> AppendAsync(
-        TopicPartition chosen, Memory<byte> bytes, CancellationToken cancellation = default)
-    {
-        var appended = await _router.LeadersAsync<long>([chosen], async (leader, _) =>
-        {
-            var response = await leader.CallAsync(new Request<ProduceResponse>(ApiKey.Produce, new ProduceRequest
-            {
-                Acks = -1,
-                TimeoutMs = TimeoutMs,
-                TopicData =
-                [
-                    new()
-                    {
-                        Name = chosen.Topic,
-                        PartitionData = [new() { Index = chosen.Partition, Records = new RecordData(bytes) }],
-                    },
-                ],
-            }, 12, _ => ErrorCode.None), cancellation);
-            var result = response.Responses[0].PartitionResponses[0];
-            return result.ErrorMessage is { Length: > 0 } message
-                ? throw ClusterException.Of(result.ErrorCode, $"{chosen}", message)
-                : [(chosen, result.ErrorCode, result.BaseOffset)];
-        }, cancellation, isIdempotent: false);
-        return appended.TryGetValue(chosen, out var offset) ? offset
-            : throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, $"{chosen}");
-    }
+    public Task<long> AppendAsync(
+        TopicPartition chosen, Memory<byte> bytes, CancellationToken cancellation = default) =>
+        Producer.AppendAsync(chosen, bytes, cancellation);
 
     /// <summary>Resolves the offset range to read in each partition.</summary>
     internal async Task<Dictionary<int, OffsetRange>> RangesAsync(RecordQuery query, CancellationToken cancellation)

@@ -4,6 +4,7 @@ using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
+using Millrace.Client.Tables;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Protocol.Records;
@@ -99,19 +100,15 @@ internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
         IsolationLevel isolation, CancellationToken cancellation)
     {
         var end = (await target.AllOffsetsAsync([_log], until, cancellation))[_log];
-        using var fetches = new PartitionFetches(target, isolation);
-        fetches.Add(_log.Topic, new() { [0] = new OffsetRange(from, end) });
-        while (await fetches.NextAsync(cancellation) is { } fetched)
+        var scan = new TableScan(target, _log.Topic) { Isolation = isolation };
+        await scan.ReadAsync(new() { [0] = new OffsetRange(from, end) }, record =>
         {
-            foreach (var record in fetched.SelectMany(data => data.Records))
-            {
-                var key = Encoding.UTF8.GetString(record.Key ?? []);
-                if (record.Value is null)
-                    entries.Remove(key);
-                else if (key.StartsWith(kind, StringComparison.Ordinal))
-                    entries[key] = Parse<T>(record);
-            }
-        }
+            var key = Encoding.UTF8.GetString(record.Key ?? []);
+            if (record.Value is null)
+                entries.Remove(key);
+            else if (key.StartsWith(kind, StringComparison.Ordinal))
+                entries[key] = Parse<T>(record);
+        }, cancellation);
         return Math.Max(from, end);
     }
 

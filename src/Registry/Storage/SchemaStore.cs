@@ -1,5 +1,6 @@
 using Millrace.Client;
 using Millrace.Client.Routing;
+using Millrace.Client.Tables;
 using Millrace.Registry.Model;
 using Millrace.Schemas.Lookup;
 
@@ -15,15 +16,19 @@ public sealed class SchemaStore : IDisposable
 
     private readonly CancellationTokenSource _closed = new();
     private readonly RequestRouter _router;
-    private readonly TopicReader _reader;
+    private readonly StoredState _state;
+    private readonly TopicLog _log;
+    private readonly CompactedTable _table;
     private long _refreshAt;
 
     public SchemaStore(ClientSettings client, RegistryOptions options)
     {
         Options = options;
         _router = new RequestRouter(client with { ClientId = "millrace-registry" });
-        _reader = new TopicReader(_router, options);
-        Writer = new TopicWriter(_router, _reader, options);
+        _state = new StoredState(options);
+        _log = new TopicLog(_router, options.Topic, TimeProvider.System, options.Log);
+        _table = new CompactedTable(_log, _state, TimeProvider.System) { ReloadAfter = options.ReloadAfter };
+        Writer = new TopicWriter(_table, _state, new TopicSetup(_router, options), options);
     }
 
     internal RegistryOptions Options { get; }
@@ -36,7 +41,7 @@ public sealed class SchemaStore : IDisposable
         get
         {
             Refresh();
-            return _reader.Changes;
+            return _table.Version;
         }
     }
 
@@ -44,7 +49,7 @@ public sealed class SchemaStore : IDisposable
     {
         _closed.Cancel();
         Writer.Dispose();
-        _reader.Dispose();
+        _log.Dispose();
         _router.Dispose();
     }
 
@@ -55,8 +60,8 @@ public sealed class SchemaStore : IDisposable
             {
                 try
                 {
-                    await _reader.CatchUpAsync(deadline);
-                    return _reader.Read(query);
+                    await _table.CatchUpAsync(deadline);
+                    return _state.Read(query);
                 }
                 catch (ClusterException failure) when (failure.IsRetriable && backoff.Elapsed < Options.Timeout / 2)
                 {
@@ -72,10 +77,10 @@ public sealed class SchemaStore : IDisposable
     internal T? Peek<T>(Func<RegistryState, T?> query)
         where T : class
     {
-        if (!_reader.IsLoaded)
+        if (!_table.IsLoaded)
             return null;
         Refresh();
-        return _reader.Read(query);
+        return _state.Read(query);
     }
 
     /// <inheritdoc cref="TopicWriter.WriteAsync"/>

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
+using Millrace.Client.Tables;
 using Millrace.Protocol;
 using Millrace.Schemas.Lookup;
 using Millrace.Streams.Inputs;
@@ -12,12 +12,9 @@ using Millrace.Streams.Inputs;
 namespace Millrace.Streams.Catalogs;
 
 /// <summary>
-/// The catalog in its compacted topic. All nodes write with one transactional id, which serves as a lock: a change
-/// opens the producer, reads to the end and commits, and fails if another node has opened it meanwhile. Thread-safe.
+/// The catalog in its compacted topic, which any node changes by compare-and-swap. Thread-safe.
 /// </summary>
-public sealed class CatalogTopic(RequestRouter router, RegistrySource registry,
-    Func<string, Planning.TopicSource?> sourceOf, Action<Notice> log)
-    : IDisposable
+public sealed class CatalogTopic : IAsyncDisposable
 {
     public const string Name = "millrace-sql-catalog";
 
@@ -26,34 +23,35 @@ public sealed class CatalogTopic(RequestRouter router, RegistrySource registry,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     };
 
-    private readonly SemaphoreSlim _reading = new(1), _writing = new(1);
-    private long? _next;
+    private readonly State _state;
+    private readonly TopicLog _log;
+    private readonly CompactedTable _table;
+    private readonly TableChanges _changes;
+
+    public CatalogTopic(RequestRouter router, RegistrySource registry,
+        Func<string, Planning.TopicSource?> sourceOf, TimeProvider time, Action<Notice> log)
+    {
+        _state = new State(new Catalog(Catalog.Empty.Entries) { Registry = registry, SourceOf = sourceOf });
+        _log = new TopicLog(router, Name, time, log);
+        _table = new CompactedTable(_log, _state, time);
+        _changes = new TableChanges(_table, new ProducerOptions(Name, TimeSpan.FromSeconds(30)))
+        {
+            Prepare = cancellation =>
+                _table.HasTopic ? Task.CompletedTask : router.CreateTopicAsync(Name, isCompacted: true, cancellation),
+            Timeout = router.Settings.ApiTimeout,
+            HasEffects = true,
+        };
+    }
 
     /// <summary>The catalog as it was last read.</summary>
-    public Catalog Current { get; private set; } =
-        new(Catalog.Empty.Entries) { Registry = registry, SourceOf = sourceOf };
+    public Catalog Current => _state.Current;
 
-    public bool IsLoaded => _next is not null;
+    public bool IsLoaded => _table.IsLoaded;
 
     public async Task<Catalog> RefreshAsync(CancellationToken cancellation)
     {
-        await _reading.WaitAsync(cancellation);
-        try
-        {
-            var (catalog, start) = (Current, _next ?? 0);
-            var end = (await router.OffsetsAsync(Name, OffsetSpec.LastStable, cancellation)).GetValueOrDefault(0);
-            await router.ReadAsync(Name, start, end, (in record) =>
-            {
-                var entry = record.HasValue ? JsonSerializer.Deserialize<CatalogEntry>(record.Value, Json) : null;
-                catalog = catalog.With(Encoding.UTF8.GetString(record.Key), entry);
-            }, cancellation);
-            (Current, _next) = (catalog, Math.Max(start, end));
-            return catalog;
-        }
-        finally
-        {
-            _reading.Release();
-        }
+        await _table.CatchUpAsync(cancellation);
+        return Current;
     }
 
     /// <summary>
@@ -61,60 +59,52 @@ public sealed class CatalogTopic(RequestRouter router, RegistrySource registry,
     /// </summary>
     public async Task<Catalog> ChangeAsync(Func<Catalog, Task<Catalog>> change, CancellationToken cancellation)
     {
-        await _writing.WaitAsync(cancellation);
-        try
+        await _changes.ChangeAsync(async () =>
         {
-            if (!(_next > 0))
-                await router.CreateTopicAsync(Name, isCompacted: true, cancellation);
-            for (var backoff = new Backoff(router.Settings, router.Settings.ApiTimeout); ;)
-            {
-                try
-                {
-                    return await TryChangeAsync(change, cancellation);
-                }
-                catch (ClusterException e) when (!backoff.IsExpired
-                    && e.Code is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch)
-                {
-                    await backoff.WaitAsync(cancellation);
-                }
-            }
-        }
-        finally
+            var before = Current;
+            return [.. Differences(before, await change(before))];
+        }, cancellation);
+        return Current;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _changes.DisposeAsync();
+        _log.Dispose();
+    }
+
+    private static IEnumerable<PlainRecord> Differences(Catalog before, Catalog after)
+    {
+        foreach (var name in before.Entries.Keys.Union(after.Entries.Keys))
         {
-            _writing.Release();
+            var entry = after.Entries.GetValueOrDefault(name);
+            if (entry != before.Entries.GetValueOrDefault(name))
+                yield return new PlainRecord(Encoding.UTF8.GetBytes(name),
+                    entry is null ? null : JsonSerializer.SerializeToUtf8Bytes(entry, Json));
         }
     }
 
-    public void Dispose()
+    /// <summary>Shows only whole transactions.</summary>
+    private sealed class State : ITableState
     {
-        _reading.Dispose();
-        _writing.Dispose();
-    }
+        private readonly Catalog _empty;
+        private Catalog _read;
 
-    private async Task<Catalog> TryChangeAsync(Func<Catalog, Task<Catalog>> change, CancellationToken cancellation)
-    {
-        using var producer = new TransactionalProducer(
-            router, new ProducerOptions(Name, TimeSpan.FromSeconds(30)), log);
-        await Topics.Blocking(() => producer.Open(cancellation));
-        await router.AwaitTopicAsync(Name, cancellation);
-        await router.AwaitEndAsync(Name, cancellation);
-        var before = await RefreshAsync(cancellation);
-        var after = await change(before);
+        public State(Catalog empty) => Current = _read = _empty = empty;
 
-        // A commit that is cancelled half way would leave the caller unsure of its outcome.
-        await Topics.Blocking(() =>
+        public Catalog Current { get; private set; }
+
+        public void Apply(IReadOnlyList<ReadRecord> records)
         {
-            foreach (var name in before.Entries.Keys.Union(after.Entries.Keys))
+            foreach (var record in records)
             {
-                var entry = after.Entries.GetValueOrDefault(name);
-                if (entry == before.Entries.GetValueOrDefault(name))
-                    continue;
-                var value = entry is null ? [] : JsonSerializer.SerializeToUtf8Bytes(entry, Json);
-                producer.Write(Name, Encoding.UTF8.GetBytes(name), value, CancellationToken.None);
+                var entry = record.Value is null ? null : JsonSerializer.Deserialize<CatalogEntry>(record.Value, Json);
+                _read = _read.With(Encoding.UTF8.GetString(record.Key ?? []), entry);
             }
-            producer.Commit(CancellationToken.None);
-        });
-        await router.AwaitMarkersAsync(Name, CancellationToken.None);
-        return await RefreshAsync(CancellationToken.None);
+        }
+
+        public void Clear() => Current = _read = _empty;
+
+        public void Complete() => Current = _read;
     }
 }

@@ -13,7 +13,7 @@ public sealed class SqlEngine : IAsyncDisposable
     public SqlEngine(SqlHost host)
     {
         (Host, Server, Statements) = (host, new RequestRouter(host.ClientOf(null)), new StatementSlots(host));
-        Catalog = new CatalogTopic(Server, host.Registry, host.SourceOf, host.Log);
+        Catalog = new CatalogTopic(Server, host.Registry, host.SourceOf, host.Time, host.Log);
         (Supervisor, Replicas) = (new Supervisor(host, Server, Catalog), new Replicas(host, Server));
         InsertIds = new TransactionalIds($"millrace-sql-insert-{host.NodeId ?? 0}");
         Supervisor.Start();
@@ -53,7 +53,7 @@ public sealed class SqlEngine : IAsyncDisposable
         await Supervisor.DisposeAsync();
         Host.Models?.Dispose();
         Replicas.Dispose();
-        Catalog.Dispose();
+        await Catalog.DisposeAsync();
         Server.Dispose();
     }
 

@@ -1,14 +1,12 @@
 using System.Globalization;
 using System.Text;
 using Millrace.Client;
-using Millrace.Client.Consuming;
+using Millrace.Client.Producing;
 using Millrace.Client.Routing;
+using Millrace.Client.Tables;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources.Io;
 using Millrace.Protocol;
-using Millrace.Protocol.Messages;
-using Millrace.Protocol.Records;
-using Millrace.Protocol.Wire;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -31,7 +29,6 @@ internal sealed class TopicHistory(
     RequestRouter router, ConnectorConfig config, Action<Notice> log, string? group = null)
 {
     public const string Topic = "millrace-sink-topics";
-    private const int TimeoutMs = 30_000;
     private const int RecordsAtOnce = 500;
     private static readonly TopicPartition Partition = new(Topic, 0);
     private readonly string _group = group ?? config.GroupId;
@@ -51,16 +48,12 @@ internal sealed class TopicHistory(
         var found = new Dictionary<string, TopicIdentity?>();
         await TryAsync(async () =>
         {
-            if (await router.RangesAsync(Topic, cancellation) is not { } ranges)
-                return;
-            _exists = true;
-            await foreach (var (_, record) in router.ScanAsync(
-                [(Partition, ranges[0].Next, ranges[0].End!.Value)], cancellation))
+            _exists |= await new TableScan(router, Topic).ReadAsync(record =>
             {
                 if (Encoding.UTF8.GetString(record.Key ?? []).Split(' ', 2) is [var topic, var owner]
                     && owner == _group)
                     found[topic] = TopicIdentity.Parse(Encoding.UTF8.GetString(record.Value ?? []));
-            }
+            }, cancellation);
         });
         return found;
     }
@@ -78,33 +71,14 @@ internal sealed class TopicHistory(
                     .EnsureCompactedAsync(Topic, cancellation);
                 _exists = true;
             }
-            foreach (var some in identities.Chunk(RecordsAtOnce))
-                await AppendAsync(some, cancellation);
+            var producer = new PlainProducer(router, TimeProvider.System) { MayRepeat = true };
+            foreach (var some in identities.Select(RecordOf).Chunk(RecordsAtOnce))
+                await producer.AppendAsync(Partition, some, cancellation);
         });
 
-    private async Task AppendAsync(KeyValuePair<string, TopicIdentity?>[] identities, CancellationToken cancellation)
-    {
-        using var batch = new RecordBatchBuilder();
-        foreach (var (topic, identity) in identities)
-            batch.AppendNullable(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
-                Encoding.UTF8.GetBytes($"{topic} {_group}"),
-                identity is null ? null : Encoding.UTF8.GetBytes($"{identity}"), []);
-        var request = new ProduceRequest
-        {
-            Acks = -1,
-            TimeoutMs = TimeoutMs,
-            TopicData =
-                [new() { Name = Topic, PartitionData = [new() { Records = new RecordData(batch.BuildMemory()) }] }],
-        };
-        var appended = await router.LeadersAsync<long>([Partition], async (leader, _) =>
-        {
-            var response = await leader.CallAsync(
-                new Request<ProduceResponse>(ApiKey.Produce, request, 12, _ => ErrorCode.None), cancellation);
-            return [(Partition, response.Responses[0].PartitionResponses[0].ErrorCode, 0)];
-        }, cancellation);
-        if (appended.Count == 0)
-            throw ClusterException.Of(ErrorCode.LeaderNotAvailable, $"{Partition}");
-    }
+    private PlainRecord RecordOf(KeyValuePair<string, TopicIdentity?> identity) => new(
+        Encoding.UTF8.GetBytes($"{identity.Key} {_group}"),
+        identity.Value is null ? null : Encoding.UTF8.GetBytes($"{identity.Value}"));
 
     private async Task TryAsync(Func<Task> access)
     {

@@ -4,9 +4,9 @@ using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Client.Producing;
 using Millrace.Client.Routing;
+using Millrace.Client.Tables;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
-using Millrace.Protocol.Records;
 
 namespace Millrace.Connect.Sources.Io;
 
@@ -132,22 +132,11 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
             return;
         var timeout = TimeSpan.FromMilliseconds(
             Math.Min(config.Int("transaction.timeout.ms"), DeletionTimeout.TotalMilliseconds));
-        using var producer = new TransactionalProducer(router, new(config.TransactionalId(), timeout), log);
-        await Task.Run(() =>
-        {
-            producer.Open(cancellation);
-            var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-            foreach (var (key, value) in records)
-                producer.Produce(_topic, new Record
-                {
-                    Timestamp = now,
-                    HasKey = true,
-                    Key = key,
-                    HasValue = value is not null,
-                    Value = value,
-                }, null, cancellation);
-            producer.Commit(cancellation);
-        }, cancellation);
+        await using var writer =
+            new TableWriter(router, _topic, new(config.TransactionalId(), timeout), TimeProvider.System, log);
+        await writer.OpenAsync(cancellation);
+        await writer.AppendAsync([.. records.Select(it => new PlainRecord(it.Key, it.Value))], cancellation);
+        await writer.CommitAsync(cancellation);
     }
 
     /// <summary>Returns null if the topic does not exist.</summary>
@@ -187,21 +176,14 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     }
 
     /// <summary>Reads the committed records of the ranges; waits for open transactions.</summary>
-    private async Task ScanAsync(
+    private Task ScanAsync(
         Dictionary<int, OffsetRange> ranges, Action<ReadRecord> take, CancellationToken cancellation)
     {
-        using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted);
-        fetches.Add(_topic, ranges);
-        for (var isLogged = false; await fetches.NextAsync(cancellation) is { } fetched;)
+        var scan = new TableScan(router, _topic)
         {
-            if (fetched.Count == 0 && !fetches.IsFailing && !isLogged)
-            {
-                log.Info($"waiting for the end of another connector's transaction in {_topic.As("topic")}");
-                isLogged = true;
-            }
-            foreach (var record in fetched.SelectMany(data => data.Records))
-                take(record);
-        }
+            Waiting = () => log.Info($"waiting for the end of another connector's transaction in {_topic.As("topic")}"),
+        };
+        return scan.ReadAsync(ranges, take, cancellation);
     }
 }
 
