@@ -1,8 +1,8 @@
-using System.Runtime.CompilerServices;
-using System.Text;
-using Millrace.Admin.Records;
 using Millrace.Admin.Topics;
 using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Client.Producing;
+using Millrace.Client.Tables;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Runtime.Cluster;
 using Millrace.Protocol;
@@ -40,59 +40,7 @@ public sealed class WorkerTopic(
 
     public bool HasStoredConnectors => exists(IConnectors.Topic);
 
-    public async Task<long> AppendAsync(string key, byte[] value, CancellationToken cancellation)
-    {
-        try
-        {
-            if (!exists(Name))
-                await CreateAsync(cancellation);
-            if (Secrets is not null)
-                await Secrets.LoadAsync().WaitAsync(cancellation);
-            var records = _cluster.Value.Records;
-            var bytes = Encoding.UTF8.GetBytes(key);
-            if (Secrets is { EncryptsCommands: true } && IsCall(bytes))
-                value = Secrets.EncryptCommand(value);
-            return (await records.ProduceAsync(Name, 0, bytes, value, [], cancellation)).Offset;
-        }
-        catch (ClusterException refused)
-        {
-            throw new IOException(refused.Message, refused);
-        }
-    }
-
-    public async IAsyncEnumerable<(long Offset, byte[] Value)> FollowAsync(
-        long from, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        if (!exists(Name))
-            yield break;
-        if (Secrets is not null)
-            await Secrets.LoadAsync().WaitAsync(cancellation);
-        var query = new RecordQuery(Name)
-        {
-            Partitions = [0],
-            From = from == 0 ? Position.Earliest : Position.Offset(from),
-            Follow = true,
-        };
-        var all = _cluster.Value.Records.ReadAsync(query, cancellation);
-        await using var records = all.GetAsyncEnumerator(cancellation);
-        while (await NextAsync())
-        {
-            var record = records.Current;
-            yield return (record.Offset, await OpenAsync(record.Key, record.Value, cancellation));
-        }
-
-        async Task<bool> NextAsync()
-        {
-            try
-            {
-                return await records.MoveNextAsync();
-            }
-            catch (ClusterException refused)
-            {
-                throw new IOException(refused.Message, refused);
-            }
-        }
-    }
+    public ITableLog OpenLog() => new Partition(this, exists);
 
     public void Dispose()
     {
@@ -144,5 +92,52 @@ public sealed class WorkerTopic(
             // Kafka checks the right to create even if the topic exists.
             await _cluster.Value.Topics.DescribeAsync(Name, cancellation);
         }
+    }
+
+    /// <summary>Encrypts the commands that it appends, and decrypts those that it reads.</summary>
+    private sealed class Partition(WorkerTopic topic, Func<string, bool> exists) : ITableLog
+    {
+        private readonly Lazy<TopicLog> _log =
+            new(() => new TopicLog(topic._cluster.Value.Router, topic.Name, TimeProvider.System, _ => { }));
+
+        public string Topic => topic.Name;
+
+        public Task<TableEnd?> EndAsync(CancellationToken cancellation) => _log.Value.EndAsync(cancellation);
+
+        public async Task<TableChunk> FetchAsync(OffsetRange range, CancellationToken cancellation)
+        {
+            if (!exists(Topic))
+                throw ClusterException.Of(ErrorCode.UnknownTopicOrPartition, Topic);
+            await LoadKeysAsync(cancellation);
+            var chunk = await _log.Value.FetchAsync(range, cancellation);
+            var opened = new List<ReadRecord>(chunk.Records.Count);
+            foreach (var record in chunk.Records)
+                opened.Add(record with { Value = await topic.OpenAsync(record.Key, record.Value, cancellation) });
+            return chunk with { Records = opened };
+        }
+
+        public async Task<long> AppendAsync(IReadOnlyList<PlainRecord> records, CancellationToken cancellation)
+        {
+            if (!exists(Topic))
+                await topic.CreateAsync(cancellation);
+            await LoadKeysAsync(cancellation);
+            return await _log.Value.AppendAsync([.. records.Select(Sealed)], cancellation);
+        }
+
+        public Task<ITableWriter> OpenAsync(ProducerOptions options, CancellationToken cancellation) =>
+            throw new NotSupportedException("The workers' topic has no transactions.");
+
+        public void Dispose()
+        {
+            if (_log.IsValueCreated)
+                _log.Value.Dispose();
+        }
+
+        private Task LoadKeysAsync(CancellationToken cancellation) =>
+            topic.Secrets?.LoadAsync().WaitAsync(cancellation) ?? Task.CompletedTask;
+
+        private PlainRecord Sealed(PlainRecord record) =>
+            topic.Secrets is { EncryptsCommands: true } secrets && IsCall(record.Key)
+                ? record with { Value = secrets.EncryptCommand(record.Value!) } : record;
     }
 }

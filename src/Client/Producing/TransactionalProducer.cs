@@ -41,6 +41,9 @@ public sealed class TransactionalProducer : IDisposable
         };
     }
 
+    /// <summary>Whether it has records that no commit has covered.</summary>
+    public bool HasUncommitted => _session.IsOpen || _filled.Count > 0;
+
     /// <summary>Takes over the transactional ID: the previous producer is fenced and its transaction ended.</summary>
     public void Open(CancellationToken cancellation) => _session.Initialize(cancellation);
 

@@ -15,6 +15,9 @@ public sealed record ConnectorHost(ConnectorPlugins Plugins, string BootstrapSer
     /// <summary>Whether all workers run the connectors' tasks, so that this one only says which should run.</summary>
     internal bool SharesTasks { get; init; }
 
+    /// <summary>Runs the sources on any worker; null if they run on this one.</summary>
+    internal ISharedSources? SharedSources { get; init; }
+
     /// <summary>Returns the source connectors of all workers.</summary>
     internal Func<IReadOnlyList<NearbySource>> Sources { get; init; } = () => [];
 

@@ -48,6 +48,10 @@ public sealed record ConnectorReport(string Name, string State, string? Trace)
     /// <summary>The node of a cluster that runs the connector; null on a single node and while none runs it.</summary>
     public int? NodeId { get; init; }
 
+    /// <summary>For a source that any node may run, changes whenever it must start again. Otherwise empty.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Guid Run { get; init; }
+
     /// <summary>Whether this is another node's report, which that node exports as metrics.</summary>
     public bool IsRemote { get; init; }
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
 
@@ -65,20 +64,8 @@ public sealed class Connectors : IConnectors, IAsyncDisposable
         Task.FromResult(_all.GetValueOrDefault(connector)?.Config()
             ?? throw new ConnectorException($"there is no connector {connector}", "create it again"));
 
-    public async Task<ConnectorRefusal?> SendAsync(string connector, string signal)
-    {
-        if (_all.GetValueOrDefault(connector) is not { } found)
-            return NotFound(connector);
-        if (found.Report.Type == ConnectorType.Sink)
-            return new(RefusalKind.Invalid, $"Connector {connector} is a sink, and only sources take signals");
-        if (found.Status.State is ConnectorState.Failed or ConnectorState.Stopped)
-            return new(RefusalKind.Conflict, $"Connector {connector} is not running");
-        if (Signal.Parse(signal) is not { } parsed)
-            return new(RefusalKind.Invalid, "A signal looks like {\"type\":\"execute-snapshot\","
-                + "\"data\":{\"data-collections\":[\"public.orders\"]}}");
-        return await found.AskAsync(parsed) is not { } refusal ? null
-            : new(refusal.IsUnknownTable ? RefusalKind.NotFound : RefusalKind.Conflict, refusal.Reason);
-    }
+    public async Task<ConnectorRefusal?> SendAsync(string connector, string signal) =>
+        _all.GetValueOrDefault(connector) is { } found ? await found.SendAsync(signal) : NotFound(connector);
 
     /// <param name="hasStored">Whether the topic of stored connectors exists.</param>
     public void Start(bool hasStored)

@@ -11,6 +11,9 @@ namespace Millrace.Connect.Runtime;
 internal sealed class HostedConnector(
     string name, IReadOnlyDictionary<string, string> properties, ConnectorHost host)
 {
+    /// <summary>Rows on a node's disk are lost with each move, so such a source stays with its owner.</summary>
+    private const string RowState = "row.state.include.list";
+
     private IConnector? _connector;
     private CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
@@ -18,6 +21,7 @@ internal sealed class HostedConnector(
     private ResolvedConfig? _resolved;
     private ConnectorConfig? _config;
     private volatile Slot[] _tasks = [];
+    private volatile Slot? _shared; // The run of a source that any node may carry out.
 
     public string Name { get; } = name;
 
@@ -40,11 +44,20 @@ internal sealed class HostedConnector(
 
     public TargetState Target { get; set; }
 
+    /// <summary>Whether the last start could not resolve or validate the properties.</summary>
+    public bool HasConfigError => _configError is not null;
+
     /// <summary>The status for the REST API, with references in place of their values.</summary>
     public ConnectorReport Report
     {
         get
         {
+            if (_shared is { Run: var run })
+            {
+                var ordered = new ConnectorReport(Name, "UNASSIGNED", null) { IsStored = true, Run = run };
+                return run == Guid.Empty ? ordered : host.SharedSources!.Find(ordered);
+            }
+
             var state = ConnectorReports.Of(Name, Status, Target);
             return (state with
             {
@@ -77,9 +90,16 @@ internal sealed class HostedConnector(
     /// </summary>
     public void Start()
     {
+        Invariant.That(_shared is null);
         _configError = null;
         try
         {
+            if (IsShared())
+            {
+                _shared = new Slot(Guid.NewGuid(), null);
+                return;
+            }
+
             var connector = _connector = New();
             foreach (var reason in _resolved?.Unresolved ?? [])
                 host.Log($"connector {Name.As("connector")} uses a reference as plain text: {reason.As("reason")}");
@@ -103,6 +123,13 @@ internal sealed class HostedConnector(
     public async Task StopAsync()
     {
         _configError = null;
+        if (_shared is not null)
+        {
+            _shared = new Slot(Guid.Empty, null);
+            await host.SharedSources!.StoppedAsync(Name);
+            _shared = null;
+        }
+
         if (_connector is not { } connector)
             return;
         var tasks = _tasks;
@@ -139,8 +166,18 @@ internal sealed class HostedConnector(
     /// <summary>
     /// Sends a signal. Returns the reason if the connector rejects it; null if it is accepted or queued.
     /// </summary>
-    public async Task<SignalRefusal?> AskAsync(Signal signal) =>
-        _connector is { } connector ? await connector.AskAsync(signal) : null;
+    public async Task<ConnectorRefusal?> SendAsync(string signal)
+    {
+        if (Report.Type == ConnectorType.Sink)
+            return new(RefusalKind.Invalid, $"Connector {Name} is a sink, and only sources take signals");
+        if (Status.State is ConnectorState.Failed or ConnectorState.Stopped)
+            return new(RefusalKind.Conflict, $"Connector {Name} is not running");
+        if (Signal.Parse(signal) is not { } parsed)
+            return new(RefusalKind.Invalid, "A signal looks like {\"type\":\"execute-snapshot\","
+                + "\"data\":{\"data-collections\":[\"public.orders\"]}}");
+        return _connector is not { } connector || await connector.AskAsync(parsed) is not { } refusal ? null
+            : new(refusal.IsUnknownTable ? RefusalKind.NotFound : RefusalKind.Conflict, refusal.Reason);
+    }
 
     /// <summary>
     /// Discards a stopped connector's state, so that a new connector with the same name starts from scratch.
@@ -160,6 +197,10 @@ internal sealed class HostedConnector(
     /// <summary>The message with references in place of their values, and without the connector's keys.</summary>
     public string Redact(string message) =>
         Secrets.Redact(_resolved?.Redact(message) ?? message, _config?.Given ?? Properties);
+
+    private bool IsShared() => host.SharedSources is not null && Target == TargetState.Started
+        && Config().Given is var given && host.Plugins.TypeOf(given) == ConnectorType.Source
+        && string.IsNullOrWhiteSpace(given.GetValueOrDefault(RowState));
 
     private Slot StartTask(int id)
     {

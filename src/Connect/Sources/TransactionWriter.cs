@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Millrace.Connect.Sources.Io;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Sources;
 
@@ -27,6 +28,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
     /// <summary>Adds a record to the open transaction; waits while the queue is full.</summary>
     public ValueTask WriteAsync(in SourceRecord record, CancellationToken cancellation)
     {
+        Invariant.That(_part.End is null);
         _part.Add(record);
         NoteTopic(record.Topic, record.Key.Array is not null);
         return _part.IsFull ? EnqueueAsync(cancellation) : default;
@@ -115,6 +117,7 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
             await topics.EnsureAsync(_newTopics.Keys, cancellation, topic => _newTopics[topic]);
             _newTopics.Clear();
         }
+        Invariant.That(Volatile.Read(ref _queued) <= capacity);
         Interlocked.Add(ref _queued, _part.Size);
         Pending.Written(_part);
         _parts.Add(_part, cancellation);

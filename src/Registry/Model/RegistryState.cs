@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Millrace.Protocol;
 using Millrace.Schemas.Lookup;
 
 namespace Millrace.Registry.Model;
@@ -83,7 +84,9 @@ internal sealed class RegistryState
             version = version with { Content = twin.Content };
         Remove(version.Subject, version.Version);
         var versions = ListOf(_bySubject, version.Subject);
-        versions.Insert(~IndexOf(versions, version.Version), version);
+        var found = IndexOf(versions, version.Version);
+        Invariant.That(found < 0);
+        versions.Insert(~found, version);
         ListOf(_byId, (context, version.Id)).Add(version);
         ListOf(_byGuid, version.Content.Guid).Add(version);
         foreach (var reference in version.Content.References)

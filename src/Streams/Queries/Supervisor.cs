@@ -97,6 +97,7 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
             using var timeout = new CancellationTokenSource(Tick);
             await _nodes.BeatAsync(null, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+        _nodes?.Dispose();
         _stop.Dispose();
         _reconciling.Dispose();
     }

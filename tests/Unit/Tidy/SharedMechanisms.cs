@@ -28,4 +28,23 @@ public sealed class SharedMechanisms
         Assert.NotEmpty(users);
         Assert.All(users, path => Assert.StartsWith(owner, path, StringComparison.Ordinal));
     }
+
+    /// <summary>Produce requests, fetch loops, transactions and the choice of a node belong to Client.</summary>
+    [Theory]
+    [InlineData(@"new ProduceRequest\b", "src/Admin/", "src/Connect", "src/Registry/", "src/Streams/", "src/Web/")]
+    [InlineData(@"new PartitionFetches\(|new TransactionalProducer\(|[rR]ecords\.ReadAsync\(|router\.(Read|Scan)Async",
+        "src/Registry/", "src/Admin/Connectors/WorkerTopic.cs", "src/Admin/Connectors/ConnectorConfigs.cs",
+        "src/Connect/Runtime/", "src/Connect/Sources/Io/OffsetStore.cs", "src/Connect/Mirror/PositionLog.cs",
+        "src/Connect/Sinks/Tasks/TopicHistory.cs", "src/Streams/Catalogs/", "src/Streams/Queries/Nodes.cs")]
+    [InlineData(@"Murmur2|new Ownership\(", "src/Connect/Runtime/", "src/Streams/Queries/")]
+    public void OnlyTheClientDoesIt(string pattern, params string[] users)
+    {
+        var matching = SourceFile.Code.Where(file => Regex.IsMatch(file.Text, pattern)).Select(it => it.Path).ToList();
+
+        Assert.Contains(matching, path => IsIn(path, "src/Client/"));
+        Assert.All(users, user => Assert.Contains(SourceFile.Code, file => IsIn(file.Path, user)));
+        Assert.All(users, user => Assert.DoesNotContain(matching, path => IsIn(path, user)));
+
+        static bool IsIn(string path, string prefix) => path.StartsWith(prefix, StringComparison.Ordinal);
+    }
 }

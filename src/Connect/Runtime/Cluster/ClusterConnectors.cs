@@ -1,18 +1,20 @@
 using System.Collections.Concurrent;
+using Millrace.Client.Placing;
+using Millrace.Client.Tables;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime.Cluster;
 
 /// <summary>
-/// The connectors of a cluster, as one of its nodes sees them. The stored connectors have one owner, and all nodes
-/// share their sinks' tasks. A file's connector runs on one of the nodes that have the file. Any node shows connectors
-/// from their owner's reports, and passes changes to the owner. Nothing is written, and no topic is created, until the
-/// cluster has a connector.
+/// The connectors of a cluster, as one of its nodes sees them. The stored connectors have one owner, which changes
+/// them, and all nodes share their sources and their sinks' tasks. A file's connector runs on one of the nodes that
+/// have the file. Any node shows connectors from the reports, and passes changes to the owner. Nothing is written, and
+/// no topic is created, until the cluster has a connector.
 /// </summary>
 public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 {
-    private const string Stored = "";
+    private const string Stored = WorkerChannel.Stored;
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(45);
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
@@ -25,7 +27,10 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     private readonly ConfigProviders _providers;
     private readonly IConnectorStore _store;
     private readonly IWorkerTopic _topic;
+    private readonly ITableLog _log;
     private readonly WorkerChannel _channel;
+    private readonly Announcer _announcer;
+    private readonly SharedSources _sources;
     private readonly SharedTasks _tasks;
     private readonly Dictionary<string, UnitRunner> _runners;
     private readonly ConcurrentDictionary<Guid, WorkerMessage?> _replies = [];
@@ -45,11 +50,16 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     {
         (_host, _providers, _store, _topic) = (host, providers, store, topic);
         _files = files.ToDictionary(config => config.Name);
-        _channel = new WorkerChannel(topic, new Worker(nodeId, Guid.NewGuid()), host.Time);
+        _log = topic.OpenLog();
+        _channel = new WorkerChannel(_log, new Worker(nodeId, Guid.NewGuid()), host.Time, Receive);
         _tasks = new SharedTasks(_channel, host, providers, store, () => StoredStates);
         _runners = _files.Keys.Append(Stored).ToDictionary(unit => unit, unit => new UnitRunner(
             unit, _channel, lease => StartAsync(unit, lease),
             running => unit == Stored && running.Names.Any(IsInFile), host.Time, host.Log));
+        _sources = new SharedSources(
+            _channel, host with { Sources = this.Sources }, providers, store, _runners[Stored], AnnounceAsync);
+        _announcer = new Announcer(
+            _channel, host.Time, message => _sources.Fill(_tasks.Fill(message)), () => _tasks.Exist || _sources.Exist);
     }
 
     public ConnectorPlugins Plugins => _host.Plugins;
@@ -58,7 +68,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 
     public IReadOnlyList<ConnectorReport> States =>
     [
-        .. _channel.Placements.Where(unit => unit.Key == Stored || IsInFile(unit.Key))
+        .. _channel.Reports.Where(unit => unit.Key == Stored || IsInFile(unit.Key))
             .SelectMany(unit => StatesOf(unit.Key, unit.Value).Where(state => UnitOf(state.Name) == unit.Key))
             .OrderBy(state => state.Name, StringComparer.Ordinal),
     ];
@@ -68,7 +78,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 
     /// <summary>The stored connectors as their owner last reported them, even if it is silent now.</summary>
     private IEnumerable<ConnectorReport> StoredStates =>
-        _runners[Stored].Running?.States ?? _channel.Placements.GetValueOrDefault(Stored)?.States ?? [];
+        _runners[Stored].Running?.States ?? _channel.Reports.GetValueOrDefault(Stored)?.States ?? [];
 
     /// <param name="address">The HTTP address of a stand-alone worker, which the status then shows.</param>
     public void Start(string? address = null)
@@ -79,7 +89,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 
     /// <summary>An owner of an earlier version masks fewer secrets, so they are masked again.</summary>
     public IReadOnlyDictionary<string, string>? Properties(string connector) =>
-        _channel.Placements.GetValueOrDefault(UnitOf(connector))?.Properties.GetValueOrDefault(connector) is { } shown
+        _channel.Reports.GetValueOrDefault(UnitOf(connector))?.Properties.GetValueOrDefault(connector) is { } shown
             ? Secrets.Hide(shown)
             : null;
 
@@ -139,10 +149,11 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         await _stopRunning.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using (var timeout = new CancellationTokenSource(ReleaseTimeout, _host.Time))
-            await Task.WhenAll(_runners.Values.Select(runner => runner.ReleaseAsync(timeout.Token))
-                .Append(_tasks.LeaveAsync(timeout.Token))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(_runners.Keys.Select(unit => _channel.Claims.ReleaseAsync(unit, timeout.Token))
+                .Append(_announcer.LeaveAsync(timeout.Token))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _stopFollowing.CancelAsync();
         await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _log.Dispose();
         _stopRunning.Dispose();
         _stopFollowing.Dispose();
     }
@@ -174,42 +185,55 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     }
 
     private bool IsInFile(string connector) => connector != Stored && (_files.ContainsKey(connector)
-        || _channel.Placements.GetValueOrDefault(connector)?.WrittenAt > _host.Time.GetUtcNow() - Forgotten);
+        || _channel.Reports.GetValueOrDefault(connector)?.WrittenAt > _host.Time.GetUtcNow() - Forgotten);
 
     private string UnitOf(string connector) => IsInFile(connector) ? connector : Stored;
 
-    private IEnumerable<ConnectorReport> StatesOf(string unit, Placement placement)
+    private IEnumerable<ConnectorReport> StatesOf(string unit, UnitReport report)
     {
-        var owner = placement.Ownership.Owner.NodeId;
+        var owner = _channel.OwnershipOf(unit)?.Owner.NodeId;
         if (_runners.GetValueOrDefault(unit)?.Running is { } local)
-            return local.States.Select(Placed);
-        var isAssigned = placement is { IsReleased: false, IsReported: true }
-            && _host.Time.GetElapsedTime(placement.HeardAt) < UnitRunner.Silence;
-        return placement.States.Select(state => isAssigned
+            return local.States.Select(state => state.Run == Guid.Empty ? Placed(state) : state);
+        var isAssigned = _channel.ServedBy(unit) is not null;
+        return report.States.Select(state => state.Run == Guid.Empty ? Remote(state) : _sources.Find(state));
+
+        ConnectorReport Remote(ConnectorReport state) => isAssigned
             ? Placed(state) with { IsRemote = true }
             : new ConnectorReport(state.Name, "UNASSIGNED", null)
             {
                 Type = state.Type,
                 IsStored = state.IsStored,
                 IsRemote = true,
-            });
+            };
 
         ConnectorReport Placed(ConnectorReport state) =>
-            state.Type == ConnectorType.Source ? state with { NodeId = owner, Worker = placement.Address }
-            : (state with { NodeId = owner, Worker = placement.Address }).With([.. state.Tasks.Select(task =>
+            state.Type == ConnectorType.Source ? state with { NodeId = owner, Worker = report.Address }
+            : (state with { NodeId = owner, Worker = report.Address }).With([.. state.Tasks.Select(task =>
                 unit == Stored ? _tasks.Find(state.Name, task)
-                    : task with { NodeId = owner, Worker = placement.Address })]);
+                    : task with { NodeId = owner, Worker = report.Address })]);
     }
+
+    private Task AnnounceAsync(CancellationToken cancellation) => _announcer.WriteAsync(cancellation);
 
     private async Task RunAsync()
     {
         var stop = _stopRunning.Token;
         await PollAsync(() => _files.Count > 0 || _isWanted || _topic.IsInUse, stop);
-        _following = LogFailureAsync(_channel.FollowAsync(Receive, _stopFollowing.Token));
-        await _channel.CatchUpAsync(stop);
+        _following = LogFailureAsync(_channel.Service.FollowAsync(_stopFollowing.Token));
+        await _channel.JoinAsync(stop);
         _caughtUp.SetResult();
         await Task.WhenAll(_runners.Select(runner => RunAsync(runner.Key, runner.Value, stop))
-            .Append(_tasks.RunAsync(stop)).Select(LogFailureAsync));
+            .Append(ShareAsync(stop)).Select(LogFailureAsync));
+    }
+
+    /// <summary>If one loop fails, all end, so that the node falls silent and the others take its work.</summary>
+    private async Task ShareAsync(CancellationToken stop)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Task[] loops = [_announcer.RunAsync(ended.Token), _tasks.RunAsync(ended.Token), _sources.RunAsync(ended.Token)];
+        await Task.WhenAny(loops);
+        await ended.CancelAsync();
+        await Task.WhenAll(loops);
     }
 
     private async Task RunAsync(string unit, UnitRunner runner, CancellationToken stop)
@@ -238,7 +262,13 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 
     private async Task<Connectors?> StartAsync(string unit, IConnectorLease lease)
     {
-        var host = _host with { Lease = lease, SharesTasks = unit == Stored, Sources = this.Sources };
+        var host = _host with
+        {
+            Lease = lease,
+            SharesTasks = unit == Stored,
+            SharedSources = unit == Stored ? _sources : null,
+            Sources = this.Sources,
+        };
         var connectors = new Connectors(unit == Stored ? [] : [_files[unit]], host, _providers, _store)
         {
             IsInAnotherFile = IsInFile,
@@ -256,7 +286,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     {
         if (_yieldingSince is not { } since || _host.Time.GetElapsedTime(since) > Forgotten)
             _yieldingSince = _host.Time.GetTimestamp();
-        return _host.Time.GetElapsedTime(_yieldingSince.Value) < 2 * UnitRunner.Silence;
+        return _host.Time.GetElapsedTime(_yieldingSince.Value) < 2 * UnitClaims.Silence;
     }
 
     private async Task<ConnectorRefusal?> AskOwnerAsync(ConnectorCommand command) =>
@@ -268,24 +298,28 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         _isWanted |= command.Verb == ConnectorVerb.Put;
         if (!_isWanted && !_topic.HasStoredConnectors && !IsInFile(command.Connector))
             return new(null, Connectors.NotFound(command.Connector));
+        return await CallAsync(command, UnitOf, _channel.ServedBy);
+    }
+
+    /// <param name="unitOf">Returns the unit of a connector.</param>
+    /// <param name="serverOf">Returns the worker that runs a unit; null while none does.</param>
+    private async Task<Outcome<ReplayResult>> CallAsync(
+        ConnectorCommand command, Func<string, string> unitOf, Func<string, Worker?> serverOf)
+    {
         using var timeout = new CancellationTokenSource(CommandTimeout, _host.Time);
         var id = Guid.NewGuid();
         _replies[id] = null;
         try
         {
             await _caughtUp.Task.WaitAsync(timeout.Token);
-            var unit = UnitOf(command.Connector);
-            Placement? placed = null;
-            await _channel.UntilAsync(
-                () => (placed = _channel.Placements.GetValueOrDefault(unit)) is { IsReleased: false, IsReported: true }
-                    && _host.Time.GetElapsedTime(placed.HeardAt) < UnitRunner.Silence,
-                timeout.Token);
-            var owner = placed!.Ownership.Owner;
+            var unit = unitOf(command.Connector);
+            Worker? owner = null;
+            await _channel.UntilAsync(() => (owner = serverOf(unit)) is not null, timeout.Token);
             await _channel.WriteAsync(
                 _channel.Message(WorkerMessageKind.Command, unit) with { Id = id, To = owner, Command = command },
                 timeout.Token);
             await _channel.UntilAsync(
-                () => _replies[id] is not null || _channel.Placements[unit].Ownership.Owner != owner, timeout.Token);
+                () => _replies[id] is not null || _channel.OwnershipOf(unit)?.Owner != owner, timeout.Token);
             return _replies[id] is { } reply ? new(reply.Replayed, reply.Refusal)
                 : Unanswered(command, "it has moved to another node");
         }
@@ -306,9 +340,7 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
 
     private void Receive(WorkerMessage message)
     {
-        if (message.Kind == WorkerMessageKind.Tasks && _caughtUp.Task.IsCompleted)
-            _tasks.Receive(message);
-        else if (message.Kind == WorkerMessageKind.Reply)
+        if (message.Kind == WorkerMessageKind.Reply)
             _replies.TryUpdate(message.Id, message, null);
         else if (message is { Command: { } command } && message.To == _channel.Self)
             _ = Task.Run(() => ReplyAsync(message, command));
@@ -318,16 +350,27 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
     private async Task ReplyAsync(WorkerMessage message, ConnectorCommand command)
     {
         using var timeout = new CancellationTokenSource(CommandTimeout, _host.Time);
-        await _channel.CatchUpAsync(timeout.Token); // The command may be old, if this process was frozen.
-        var runner = _runners.GetValueOrDefault(message.Unit);
-        var outcome = Unanswered(command, "it is moving to another node");
-        if (runner?.Running is { } connectors && _channel.Placements[message.Unit].Ownership.Owner == _channel.Self)
-        {
-            outcome = await command.RunAsync(connectors);
-            await runner.ReportAsync(timeout.Token);
-        }
-
+        await _channel.Claims.CatchUpAsync(timeout.Token); // The command may be old, if this process was frozen.
+        var outcome = (_channel.Placement.Mine(message.Unit) is null ? null
+            : await CarryOutAsync(message.Unit, command, timeout.Token))
+            ?? Unanswered(command, "it is moving to another node");
         var reply = _channel.Message(WorkerMessageKind.Reply, message.Unit) with { Id = message.Id };
         await _channel.WriteAsync(reply with { Refusal = outcome.Refusal, Replayed = outcome.Value }, timeout.Token);
+    }
+
+    /// <summary>Returns null if the unit does not run here.</summary>
+    private async Task<Outcome<ReplayResult>?> CarryOutAsync(
+        string unit, ConnectorCommand command, CancellationToken cancellation)
+    {
+        if (SourceUnit.NameOf(unit) is { } name)
+            return _sources.Local(name) is { } source ? new(null, await source.SendAsync(command.Signal!)) : null;
+        if (_runners.GetValueOrDefault(unit) is not { Running: { } connectors } runner)
+            return null;
+        if (unit == Stored && command.Verb == ConnectorVerb.Signal && _sources.RunOf(command.Connector) is not null)
+            return await CallAsync(command, SourceUnit.Of, _ => _sources.RunnerOf(command.Connector));
+        var outcome = await command.RunAsync(connectors);
+        await runner.ReportAsync(cancellation);
+        await _sources.StartedAsync(command.Connector);
+        return outcome;
     }
 }

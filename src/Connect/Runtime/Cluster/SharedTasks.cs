@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
-using System.Text;
-using Millrace.Client.Producing;
+using Millrace.Client.Placing;
 using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Runtime.Cluster;
@@ -8,52 +7,44 @@ namespace Millrace.Connect.Runtime.Cluster;
 /// <summary>
 /// Runs this node's share of the stored connectors' tasks. The owner's reports say which tasks must run, every node
 /// announces that it is alive, and all compute the same placement from that. Nodes may disagree for a moment: a task
-/// that runs twice is one more member of its consumer group. Without such tasks, nothing is written.
+/// that runs twice is one more member of its consumer group.
 /// </summary>
 /// <param name="states">Returns the stored connectors as their owner reports them.</param>
 internal sealed class SharedTasks(WorkerChannel channel, ConnectorHost host, ConfigProviders providers,
     IConnectorStore store, Func<IEnumerable<ConnectorReport>> states)
 {
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
-    private readonly ConcurrentDictionary<int, (WorkerMessage Message, long HeardAt)> _nodes = [];
     private readonly ConcurrentDictionary<(string Connector, int Id), (HostedConnector Of, HostedTask Task)> _local =
         [];
+
+    public bool Exist => Wanted.Any();
 
     private IEnumerable<(string Connector, int Id, Guid Run)> Wanted => states()
         .SelectMany(state => state.Tasks, (state, task) => (state.Name, task.Id, task.Run))
         .Where(task => task.Run != Guid.Empty);
 
-    /// <summary>Silence counts up to this node's own last message, so an outage of the topic moves nothing.</summary>
-    private List<WorkerMessage> Alive => !_nodes.TryGetValue(channel.Self.NodeId, out var own) ? [] :
-    [
-        .. _nodes.Values.Where(node => node.Message.Tasks is not null
-                && host.Time.GetElapsedTime(node.HeardAt, own.HeardAt) < UnitRunner.Silence)
-            .Select(node => node.Message).OrderBy(message => message.Worker.NodeId),
-    ];
-
-    public void Receive(WorkerMessage message) => _nodes[message.Worker.NodeId] = (message, host.Time.GetTimestamp());
+    public WorkerMessage Fill(WorkerMessage message) => message with
+    {
+        Tasks = _local.GroupBy(pair => pair.Key.Connector, pair => ReportOf(pair.Value))
+            .ToDictionary(same => same.Key, same => same.ToList()),
+    };
 
     /// <summary>Returns the report of the node that runs a task; the owner's if there is none.</summary>
     public TaskReport Find(string connector, TaskReport task) =>
         _local.TryGetValue((connector, task.Id), out var local) && local.Task.Run == task.Run ? ReportOf(local)
-        : Alive.Where(node => node.Worker != channel.Self)
-            .SelectMany(node => node.Tasks!.GetValueOrDefault(connector, []))
+        : channel.Alive.Where(node => node.Worker != channel.Self)
+            .SelectMany(node => node.Tasks?.GetValueOrDefault(connector) ?? [])
             .FirstOrDefault(other => other.Run == task.Run) ?? task;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        var announcing = AnnounceAsync(cancellation);
         try
         {
             // A node waits two rounds before it takes tasks, so that it has heard of the others.
-            for (var rounds = 0; ; await Task.Delay(Poll, host.Time, cancellation))
+            for (var rounds = 0; ; await Task.Delay(Announcer.Poll, host.Time, cancellation))
             {
-                var (wanted, nodes) = (Wanted.ToList(), Alive);
-                rounds = wanted.Count == 0 || nodes.Count == 0 ? 0 : Math.Min(rounds + 1, 3);
-                var mine = rounds < 3 ? [] : wanted.FindAll(task => nodes[
-                    (Murmur2.PartitionOf(Encoding.UTF8.GetBytes(task.Connector), nodes.Count) + task.Id) % nodes.Count]
-                    .Worker.NodeId == channel.Self.NodeId);
+                var (wanted, placement) = (Wanted.ToList(), channel.Placement);
+                rounds = wanted.Count == 0 || placement.Beats == 0 ? 0 : Math.Min(rounds + 1, 3);
+                var mine = rounds < 3 ? [] : wanted.FindAll(task => placement.HasTask(task.Connector, task.Id));
                 await StopAllButAsync(mine);
                 await StartAsync(mine.FindAll(task => !_local.ContainsKey((task.Connector, task.Id))), cancellation);
             }
@@ -61,34 +52,11 @@ internal sealed class SharedTasks(WorkerChannel channel, ConnectorHost host, Con
         finally
         {
             await StopAllButAsync([]);
-            if (cancellation.IsCancellationRequested)
-                await announcing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
-
-    /// <summary>Lets the others take this node's tasks at once. Call after <see cref="RunAsync"/> has ended.</summary>
-    public Task LeaveAsync(CancellationToken cancellation) => _nodes.ContainsKey(channel.Self.NodeId)
-        ? channel.WriteAsync(channel.Message(WorkerMessageKind.Tasks, ""), cancellation) : Task.CompletedTask;
 
     private TaskReport ReportOf((HostedConnector Of, HostedTask Task) local) =>
         local.Of.Redact(local.Task.Report) with { NodeId = channel.Self.NodeId, Worker = channel.Address };
-
-    /// <summary>Writes the local tasks' reports once a second, and sooner when one starts, stops or fails.</summary>
-    private async Task AnnounceAsync(CancellationToken cancellation)
-    {
-        for (var (writtenAt, written) = (0L, ""); ; await Task.Delay(Poll, host.Time, cancellation))
-        {
-            var tasks = _local.GroupBy(pair => pair.Key.Connector, pair => ReportOf(pair.Value))
-                .ToDictionary(same => same.Key, same => same.ToList());
-            var summary =
-                string.Concat(tasks.Values.SelectMany(all => all, (_, task) => $"{task.Run}{task.State}").Order());
-            if (summary == written && (!Wanted.Any() || host.Time.GetElapsedTime(writtenAt) < Heartbeat))
-                continue;
-            (writtenAt, written) = (host.Time.GetTimestamp(), summary);
-            await channel.WriteAsync(channel.Message(WorkerMessageKind.Tasks, "") with { Tasks = tasks }, cancellation)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
 
     private Task StopAllButAsync(List<(string Connector, int Id, Guid Run)> kept) => Task.WhenAll(_local
         .Where(pair => !kept.Contains((pair.Key.Connector, pair.Key.Id, pair.Value.Task.Run))).Select(async pair =>
@@ -110,7 +78,7 @@ internal sealed class SharedTasks(WorkerChannel channel, ConnectorHost host, Con
                 var connector = HostedConnector.Of(task.Connector, stored[task.Connector], host, providers);
                 var running = new HostedTask(New(connector, task.Id), task.Run, async token =>
                 {
-                    await channel.CatchUpAsync(token);
+                    await channel.Claims.CatchUpAsync(token);
                     await channel.UntilAsync(() => Wanted.Contains(task), token);
                 });
                 _local[(task.Connector, task.Id)] = (connector, running);

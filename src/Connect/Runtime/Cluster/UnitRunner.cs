@@ -1,12 +1,11 @@
+using Millrace.Client.Placing;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Runtime.Cluster;
 
 /// <summary>
 /// Runs one unit of connectors whenever this node owns it, and claims it when its owner is silent.
-/// 1. The connectors run only between reading this process's claim and reading a later one.
-/// 2. An owner is replaced only if it stays silent for a while in which this node could write to the topic, so that an
-/// outage of the topic alone moves nothing.
+/// The connectors run only between reading this process's claim and reading a later one.
 /// </summary>
 /// <param name="start">Starts the unit's connectors; returns null if that should be tried again.</param>
 /// <param name="isObsolete">Whether running connectors must be started again.</param>
@@ -14,14 +13,8 @@ internal sealed class UnitRunner(
     string unit, WorkerChannel channel, Func<IConnectorLease, Task<Connectors?>> start,
     Func<Connectors, bool> isObsolete, TimeProvider time, Action<Notice> log)
 {
-    public static readonly TimeSpan Silence = TimeSpan.FromSeconds(4);
-
     private const int MaxReportedTopics = 200;
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LastChance = TimeSpan.FromSeconds(2);
-
-    /// <summary>Spreads the nodes' claims, so that the first is usually read before a second is written.</summary>
-    private readonly TimeSpan _turn = TimeSpan.FromMilliseconds(channel.Self.NodeId % 5 * 150);
 
     private readonly SemaphoreSlim _reporting = new(1);
     private volatile Connectors? _running;
@@ -29,8 +22,6 @@ internal sealed class UnitRunner(
 
     /// <summary>The unit's connectors while they run here.</summary>
     public Connectors? Running => _running;
-
-    private Placement? Placement => channel.Placements.GetValueOrDefault(unit);
 
     private string Name => unit.Length == 0 ? "the stored connectors" : $"connector {unit}";
 
@@ -40,10 +31,8 @@ internal sealed class UnitRunner(
         {
             try
             {
-                if (Placement is { IsReleased: false, Ownership: var held } && held.Owner == channel.Self)
-                    await OwnAsync(new Lease(this, channel, held.Tenure), cancellation);
-                else
-                    await StandByAsync(cancellation);
+                var held = await channel.Claims.AcquireAsync(unit, cancellation);
+                await OwnAsync(new Lease(unit, held, channel.Claims), cancellation);
             }
             catch (IOException)
             {
@@ -59,7 +48,7 @@ internal sealed class UnitRunner(
         await _reporting.WaitAsync(cancellation);
         try
         {
-            if (_running is not { } connectors || Placement?.Ownership is not { } held || held.Owner != channel.Self)
+            if (_running is not { } connectors || channel.Placement.Mine(unit) is not { } held)
                 return;
             var version = connectors.Version;
             var states = connectors.States;
@@ -84,43 +73,13 @@ internal sealed class UnitRunner(
         }
     }
 
-    /// <summary>Lets another node take the unit at once. Call after <see cref="RunAsync"/> has ended.</summary>
-    public Task ReleaseAsync(CancellationToken cancellation) =>
-        Placement?.Ownership is { } held && held.Owner == channel.Self
-            ? channel.WriteAsync(
-                channel.Message(WorkerMessageKind.Release, unit) with { Ownership = held }, cancellation)
-            : Task.CompletedTask;
-
-    private static ConnectorReport Shortened(ConnectorReport state) => state.Topics.Count <= MaxReportedTopics
+    public static ConnectorReport Shortened(ConnectorReport state) => state.Topics.Count <= MaxReportedTopics
         ? state
         : state with { Topics = [.. state.Topics.OrderByDescending(topic => topic.LagRows).Take(MaxReportedTopics)] };
 
-    private async Task StandByAsync(CancellationToken cancellation)
-    {
-        var seen = Placement;
-        if (seen is { IsReleased: true })
-        {
-            await Task.Delay(_turn, time, cancellation);
-        }
-        else if (seen is not null && seen.Ownership.Owner.NodeId != channel.Self.NodeId)
-        {
-            if (time.GetElapsedTime(seen.HeardAt) < Silence)
-            {
-                await Task.Delay(Heartbeat / 4, time, cancellation);
-                return;
-            }
-
-            await channel.CatchUpAsync(cancellation);
-            await Task.Delay(LastChance + _turn, time, cancellation);
-        }
-
-        await channel.CatchUpAsync(cancellation);
-        if (ReferenceEquals(Placement, seen))
-            await channel.WriteAsync(channel.Message(WorkerMessageKind.Claim, unit), cancellation);
-    }
-
     private async Task OwnAsync(Lease lease, CancellationToken cancellation)
     {
+        Invariant.That(_running is null);
         if (await start(lease) is not { } connectors)
             throw new IOException("The stored connectors cannot be read.");
         log.Info($"this node now runs {Name.As("unit")}");
@@ -131,7 +90,7 @@ internal sealed class UnitRunner(
         {
             await channel.UntilAsync(() => lease.IsLost || isObsolete(connectors), cancellation);
             if (lease.IsLost)
-                log($"node {Placement!.Ownership.Owner.NodeId.As("node_id")} has taken over {Name.As("unit")}");
+                log($"node {channel.OwnershipOf(unit)!.Owner.NodeId.As("node_id")} has taken over {Name.As("unit")}");
         }
         finally
         {
@@ -151,19 +110,14 @@ internal sealed class UnitRunner(
         }
     }
 
-    private sealed class Lease(UnitRunner runner, WorkerChannel channel, long tenure) : IConnectorLease
+    private sealed class Lease(string unit, Ownership held, UnitClaims claims) : IConnectorLease
     {
-        public int NodeId => channel.Self.NodeId;
+        public int NodeId => held.Owner.NodeId;
 
-        public long Tenure => tenure;
+        public long Tenure => held.Tenure;
 
-        public bool IsLost => runner.Placement?.Ownership is not { } held
-            || held.Owner != channel.Self || held.Tenure != tenure;
+        public bool IsLost => claims.IsLost(unit, held);
 
-        public async Task ConfirmAsync(CancellationToken cancellation)
-        {
-            await channel.CatchUpAsync(cancellation);
-            await channel.UntilAsync(() => !IsLost, cancellation);
-        }
+        public Task ConfirmAsync(CancellationToken cancellation) => claims.ConfirmAsync(unit, held, cancellation);
     }
 }

@@ -1,133 +1,156 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Client.Placing;
+using Millrace.Client.Producing;
+using Millrace.Client.Tables;
 using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Runtime.Cluster;
 
-/// <summary>Writes this node's messages to the workers' topic and follows it into placements. Thread-safe.</summary>
-internal sealed class WorkerChannel(IWorkerTopic topic, Worker self, TimeProvider time)
+/// <summary>The format of the workers' topic: the placement, and the reports that travel with it. Thread-safe.
+/// </summary>
+internal sealed class WorkerChannel
 {
-    private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(250);
+    /// <summary>The unit of the stored connectors.</summary>
+    public const string Stored = "";
+
     private static readonly JsonSerializerOptions Json = new()
     {
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         Converters = { new JsonStringEnumConverter() },
     };
 
-    private volatile ImmutableSortedDictionary<string, Placement> _placements =
-        ImmutableSortedDictionary.Create<string, Placement>(StringComparer.Ordinal);
-
-    private volatile TaskCompletionSource _progress = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _next;
+    private readonly ITableLog _log;
+    private readonly TimeProvider _time;
+    private readonly Action<WorkerMessage> _received;
+    private readonly ConcurrentDictionary<int, WorkerMessage> _announcements = [];
 
     /// <summary>The units of the keys whose last message has a secret that an earlier version did not mask.</summary>
     private readonly ConcurrentDictionary<string, string> _exposed = [];
 
-    public Worker Self => self;
+    private volatile ImmutableSortedDictionary<string, UnitReport> _reports =
+        ImmutableSortedDictionary.Create<string, UnitReport>(StringComparer.Ordinal);
+
+    private volatile bool _hasJoined;
+
+    /// <param name="received">Gets each message that is read.</param>
+    public WorkerChannel(ITableLog log, Worker self, TimeProvider time, Action<WorkerMessage> received)
+    {
+        (_log, _time, _received) = (log, time, received);
+        Service = new PlacementService(log, self, Read, time);
+        Claims = new UnitClaims(Service, news => RecordOf(MessageOf(news)));
+    }
+
+    public PlacementService Service { get; }
+
+    public UnitClaims Claims { get; }
+
+    public Placement Placement => Service.Current;
+
+    public Worker Self => Placement.Self;
 
     /// <inheritdoc cref="WorkerMessage.Address"/>
     public string? Address { get; set; }
 
-    public ImmutableSortedDictionary<string, Placement> Placements => _placements;
+    public ImmutableSortedDictionary<string, UnitReport> Reports => _reports;
+
+    /// <summary>The last announcement of each live worker.</summary>
+    public IEnumerable<WorkerMessage> Alive => Placement.Live.Select(member => _announcements[member.Worker.NodeId]);
+
+    public Ownership? OwnershipOf(string unit) => Placement.Holds.GetValueOrDefault(unit)?.Ownership;
+
+    /// <summary>Whether the states of a unit are those of its current owner.</summary>
+    public bool IsReported(string unit) =>
+        _reports.GetValueOrDefault(unit)?.Epoch is { } epoch && epoch == OwnershipOf(unit)?.Epoch;
+
+    /// <summary>The owner of a unit, if it has reported and is not silent.</summary>
+    public Worker? ServedBy(string unit) => Placement.Holds.GetValueOrDefault(unit) is { IsReleased: false } hold
+        && IsReported(unit) && Service.Now - hold.HeardAt < UnitClaims.Silence ? hold.Ownership.Owner : null;
 
     public WorkerMessage Message(WorkerMessageKind kind, string unit) =>
-        new(kind, unit, self) { WrittenAt = time.GetUtcNow(), Address = Address };
+        new(kind, unit, Self) { WrittenAt = _time.GetUtcNow(), Address = Address };
 
-    /// <summary>Appends a message, and returns once this node has read it and all messages before it.</summary>
-    /// <exception cref="IOException">The message may or may not be stored.</exception>
-    public async Task WriteAsync(WorkerMessage message, CancellationToken cancellation)
+    /// <summary>Reads what the others have written so far. Only later announcements show that a node is alive.
+    /// </summary>
+    public async Task JoinAsync(CancellationToken cancellation)
     {
-        var value = JsonSerializer.SerializeToUtf8Bytes(message, Json);
-        var offset = await topic.AppendAsync(message.Key(), value, cancellation);
-        await UntilAsync(() => Volatile.Read(ref _next) > offset, cancellation);
+        await Claims.CatchUpAsync(cancellation);
+        _hasJoined = true;
     }
+
+    /// <inheritdoc cref="PlacementService.WriteAsync"/>
+    public Task WriteAsync(WorkerMessage message, CancellationToken cancellation) =>
+        Service.WriteAsync(RecordOf(message), cancellation);
+
+    /// <inheritdoc cref="PlacementService.UntilAsync"/>
+    public Task UntilAsync(Func<bool> condition, CancellationToken cancellation) =>
+        Service.UntilAsync(condition, cancellation);
 
     /// <summary>Overwrites the former owners' properties that show secrets, so that compaction removes them.</summary>
     /// <exception cref="IOException">The topic is unavailable.</exception>
     public async Task EraseExposedAsync(string unit, CancellationToken cancellation)
     {
-        foreach (var (key, _) in _exposed.Where(exposed => exposed.Value == unit))
+        try
         {
-            await topic.AppendAsync(key, "{}"u8.ToArray(), cancellation);
-            _exposed.TryRemove(key, out _);
+            foreach (var (key, _) in _exposed.Where(exposed => exposed.Value == unit))
+            {
+                await _log.AppendAsync([new(Encoding.UTF8.GetBytes(key), "{}"u8.ToArray())], cancellation);
+                _exposed.TryRemove(key, out _);
+            }
+        }
+        catch (ClusterException refused)
+        {
+            throw new IOException(refused.Message, refused);
         }
     }
 
-    /// <summary>Returns once the placements are at least as new as this call. Retries until then.</summary>
-    public async Task CatchUpAsync(CancellationToken cancellation)
-    {
-        while (true)
-        {
-            try
-            {
-                await WriteAsync(Message(WorkerMessageKind.Probe, ""), cancellation);
-                return;
-            }
-            catch (IOException)
-            {
-                await Task.Delay(Backoff, time, cancellation);
-            }
-        }
-    }
-
-    /// <summary>Waits for a condition, which is checked after each message.</summary>
-    public async Task UntilAsync(Func<bool> condition, CancellationToken cancellation)
-    {
-        for (var progress = _progress; !condition(); progress = _progress)
-            await progress.Task.WaitAsync(cancellation);
-    }
-
-    /// <summary>Follows the topic until cancelled, and passes on each message after it is applied.</summary>
-    public async Task FollowAsync(Action<WorkerMessage> received, CancellationToken cancellation)
-    {
-        while (true)
-        {
-            try
-            {
-                await foreach (var (offset, value) in topic.FollowAsync(_next, cancellation))
-                    Apply(offset, value, received);
-            }
-            catch (IOException)
-            {
-                // The topic is yet to be created, or its leader is changing.
-            }
-
-            await Task.Delay(Backoff, time, cancellation);
-        }
-    }
-
-    private void Apply(long offset, byte[] value, Action<WorkerMessage> received)
-    {
-        if (Parse(value) is { Unit: { } unit, Worker: not null } message)
-        {
-            if (Placement.After(_placements.GetValueOrDefault(unit), message, offset, time.GetTimestamp()) is { } next)
-                _placements = _placements.SetItem(unit, next);
-            if (message.Properties?.Values.SelectMany(all => all).Any(IsExposed) == true)
-                _exposed[message.Key()] = unit;
-            else if (message.Properties is not null)
-                _exposed.TryRemove(message.Key(), out _);
-            received(message);
-        }
-
-        Volatile.Write(ref _next, offset + 1);
-        Interlocked.Exchange(ref _progress, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
-    }
+    private static PlainRecord RecordOf(WorkerMessage message) =>
+        new(Encoding.UTF8.GetBytes(message.Key()), JsonSerializer.SerializeToUtf8Bytes(message, Json));
 
     private static bool IsExposed(KeyValuePair<string, string> property) =>
         Secrets.Shown(property.Key, property.Value) != property.Value;
 
     /// <summary>Returns null for a record that is no message of this version, which every such node skips.</summary>
-    private static WorkerMessage? Parse(byte[] value)
+    private static WorkerMessage? Parse(byte[]? value)
     {
         try
         {
-            return JsonSerializer.Deserialize<WorkerMessage>(value, Json);
+            return value is null ? null : JsonSerializer.Deserialize<WorkerMessage>(value, Json);
         }
         catch (JsonException)
         {
             return null;
         }
+    }
+
+    private WorkerMessage MessageOf(PlacementEvent news) => news switch
+    {
+        Claimed claim => Message(WorkerMessageKind.Claim, claim.Unit),
+        Released release => Message(WorkerMessageKind.Release, release.Unit) with { Ownership = release.Ownership },
+        _ => Message(WorkerMessageKind.Probe, ""),
+    };
+
+    private IEnumerable<PlacementEvent> Read(ReadRecord record)
+    {
+        if (Parse(record.Value) is not { Unit: { } unit, Worker: not null } message)
+            return [];
+        var isOwners = message.Kind == WorkerMessageKind.Claim
+            || message.Ownership?.Epoch >= (OwnershipOf(unit)?.Epoch ?? 0);
+        if (isOwners && SourceUnit.NameOf(unit) is null)
+            _reports = _reports.SetItem(unit, (_reports.GetValueOrDefault(unit) ?? new()).After(message));
+        if (message.Properties?.Values.SelectMany(all => all).Any(IsExposed) == true)
+            _exposed[message.Key()] = unit;
+        else if (message.Properties is not null)
+            _exposed.TryRemove(message.Key(), out _);
+        var isAnnouncement = message.Kind == WorkerMessageKind.Tasks && _hasJoined;
+        if (isAnnouncement)
+            _announcements[message.Worker.NodeId] = message;
+        _received(message);
+        return isAnnouncement ? message.Ownerships().Prepend(message.Presence()) : message.Ownerships();
     }
 }

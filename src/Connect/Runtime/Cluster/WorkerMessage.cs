@@ -1,3 +1,5 @@
+using Millrace.Client.Placing;
+
 namespace Millrace.Connect.Runtime.Cluster;
 
 internal enum WorkerMessageKind
@@ -25,7 +27,8 @@ internal enum WorkerMessageKind
 }
 
 /// <summary>A record of the workers' topic, stored as JSON.</summary>
-/// <param name="Unit">What moves as a whole: a file's connector by name, or "" for all stored connectors.</param>
+/// <param name="Unit">What moves as a whole: a file's connector by name, "" for the stored connectors, or a
+/// <see cref="SourceUnit"/>.</param>
 /// <param name="Worker">The writer.</param>
 internal sealed record WorkerMessage(WorkerMessageKind Kind, string Unit, Worker Worker)
 {
@@ -38,6 +41,15 @@ internal sealed record WorkerMessage(WorkerMessageKind Kind, string Unit, Worker
     public string? Address { get; init; }
 
     public Dictionary<string, List<TaskReport>>? Tasks { get; init; }
+
+    /// <summary>The stored sources that the writer runs. Release 0.2.0 has no such list, and takes none.</summary>
+    public List<ConnectorReport>? Sources { get; init; }
+
+    /// <summary>The units of sources that the writer holds.</summary>
+    public Dictionary<string, Ownership>? Holds { get; init; }
+
+    /// <inheritdoc cref="Announced.Declines"/>
+    public List<string>? Declines { get; init; }
 
     public IReadOnlyList<ConnectorReport>? States { get; init; }
 
@@ -58,12 +70,17 @@ internal sealed record WorkerMessage(WorkerMessageKind Kind, string Unit, Worker
 
     /// <summary>The record's key. Compaction keeps each node's last message of each kind about each unit.</summary>
     public string Key() => $"{Kind}/{Worker.NodeId}/{Unit}";
+
+    /// <summary>What the message says about the owners of units.</summary>
+    public IEnumerable<PlacementEvent> Ownerships() => (Kind, Ownership) switch
+    {
+        (WorkerMessageKind.Claim, _) => [new Claimed(Unit, Worker)],
+        (WorkerMessageKind.Release, { } held) => [new Released(Unit, held)],
+        (_, { } held) => [new Renewed(Unit, held)],
+        _ => Holds?.Select(PlacementEvent (hold) => new Renewed(hold.Key, hold.Value)) ?? [],
+    };
+
+    /// <summary>What a message of the kind <see cref="WorkerMessageKind.Tasks"/> says about its writer.</summary>
+    public PlacementEvent Presence() => Tasks is null ? new Left(Worker)
+        : new Announced(Worker) { TakesUnits = Sources is not null, Declines = Declines ?? [] };
 }
-
-/// <summary>One process of a node.</summary>
-internal sealed record Worker(int NodeId, Guid Process);
-
-/// <summary>A worker's hold on a unit.</summary>
-/// <param name="Epoch">The offset of its claim.</param>
-/// <param name="Tenure">The first epoch since which no other node has owned the unit.</param>
-internal sealed record Ownership(Worker Owner, long Epoch, long Tenure);

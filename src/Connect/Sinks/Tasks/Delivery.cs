@@ -1,4 +1,5 @@
 using Millrace.Client;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -100,7 +101,10 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         }
         await Conflicts.CheckAsync(batch, cancellation);
         foreach (var range in ranges)
-            next![range.Partition] = range.To;
+        {
+            Invariant.That(next![range.Partition] == range.From);
+            next[range.Partition] = range.To;
+        }
         Written?.Invoke(records.Count - rejected);
         return null;
     }

@@ -1,5 +1,6 @@
 using Millrace.Client.Producing;
 using Millrace.Connect.Config;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Sources.Io;
 
@@ -137,6 +138,7 @@ internal sealed class TransactionLoop : IDisposable
         var begun = Environment.TickCount64;
         _producer.Commit(_stop.Token);
         _commitMs = Environment.TickCount64 - begun;
+        Invariant.That(!_producer.HasUncommitted);
         _writer.Pending.Committed();
         _committed(end, transactions);
         foreach (var waits in _waiting)

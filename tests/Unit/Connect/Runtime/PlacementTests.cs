@@ -1,4 +1,4 @@
-using Millrace.Connect.Runtime;
+using Millrace.Client.Placing;
 using Millrace.Connect.Runtime.Cluster;
 
 namespace Millrace.Unit.Connect.Runtime;
@@ -9,7 +9,7 @@ public sealed class PlacementTests
     private static readonly Worker One = new(1, new Guid(1, 0, 0, new byte[8]));
     private static readonly Worker Two = new(2, new Guid(2, 0, 0, new byte[8]));
 
-    private Placement? _placement;
+    private Placement _placement = new(One);
     private long _offset = 10;
 
     [Fact]
@@ -26,17 +26,16 @@ public sealed class PlacementTests
     public void AFormerOwnersMessagesChangeNothing()
     {
         var former = Claim(One);
-        Report(former, "RUNNING");
+        Report(former);
         var current = Claim(Two);
-        Assert.False(_placement!.IsReported);
-        Report(current, "PAUSED");
+        Report(current);
         var before = _placement;
 
-        Report(former, "FAILED");
+        Report(former);
         Apply(new WorkerMessage(WorkerMessageKind.Release, "", One) { Ownership = former });
 
         Assert.Same(before, _placement);
-        Assert.Equal("PAUSED", Assert.Single(before.States).State);
+        Assert.Equal(Two, before.LiveOwner(""));
     }
 
     [Fact]
@@ -44,22 +43,19 @@ public sealed class PlacementTests
     {
         Claim(One);
 
-        Report(new Ownership(Two, Epoch: 11, Tenure: 11), "RUNNING");
+        Report(new Ownership(Two, Epoch: 11, Tenure: 11));
 
-        Assert.Equal((Two, true), (_placement!.Ownership.Owner, _placement.IsReported));
+        Assert.Equal(Two, _placement.LiveOwner(""));
     }
 
-    private void Apply(WorkerMessage message) => _placement = Placement.After(_placement, message, _offset++, now: 0);
+    private void Apply(WorkerMessage message) =>
+        _placement = _placement.After(message.Ownerships().Single(), _offset++, TimeSpan.Zero);
 
     private Ownership Claim(Worker worker)
     {
         Apply(new WorkerMessage(WorkerMessageKind.Claim, "", worker));
-        return _placement!.Ownership;
+        return _placement.Holds[""].Ownership;
     }
 
-    private void Report(Ownership held, string state) => Apply(new(WorkerMessageKind.Heartbeat, "", held.Owner)
-    {
-        Ownership = held,
-        States = [new ConnectorReport("shop", state, null)],
-    });
+    private void Report(Ownership held) => Apply(new(WorkerMessageKind.Heartbeat, "", held.Owner) { Ownership = held });
 }
