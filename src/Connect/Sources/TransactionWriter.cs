@@ -104,7 +104,8 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
 
     private TransactionPart Taken(TransactionPart part)
     {
-        Interlocked.Add(ref _queued, -part.Size);
+        var queued = Interlocked.Add(ref _queued, -part.Size);
+        Invariant.That(queued >= 0);
         if (_spaceFreed.CurrentCount == 0)
             _spaceFreed.Release();
         return part;
@@ -117,7 +118,6 @@ internal sealed class TransactionWriter(Topics topics, long capacity) : IRecordW
             await topics.EnsureAsync(_newTopics.Keys, cancellation, topic => _newTopics[topic]);
             _newTopics.Clear();
         }
-        Invariant.That(Volatile.Read(ref _queued) <= capacity);
         Interlocked.Add(ref _queued, _part.Size);
         Pending.Written(_part);
         _parts.Add(_part, cancellation);

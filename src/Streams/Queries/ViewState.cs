@@ -65,14 +65,24 @@ internal sealed class ViewState(SqlHost host, CatalogEntry entry) : IDisposable
                 Hint = "Drop the view and create it again.",
             };
         var end = await router.AwaitEndAsync(entry.Changelog, cancellation);
+        await router.ReadAsync(entry.Changelog, Resume(end), end, Apply, cancellation);
+        Offset = end;
+    }
+
+    /// <summary>Loads the snapshot if a changelog with this end can continue it. Returns the offset to read from.
+    /// </summary>
+    public long Resume(long end)
+    {
         if (Store.Restore() is { } json && JsonSerializer.Deserialize<Label>(json) is { } label && label.Offset <= end
             && (end - label.Offset <= 1 || host.Time.GetUtcNow() - label.Time < Topics.TombstoneLife / 2))
             (Offset, _snapshotAt) = label;
         else
             Discard();
-        await router.ReadAsync(entry.Changelog, Offset, end, Apply, cancellation);
-        Offset = end;
+        return Offset;
     }
+
+    /// <summary>Notes a batch of the changelog. Its first offset is negative if the broker has forgotten it.</summary>
+    public void Appended(long first, int count) => Offset = first < 0 ? -1 : first + count;
 
     /// <summary>Passes each later change on as a changelog record.</summary>
     public void Log(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> write) =>

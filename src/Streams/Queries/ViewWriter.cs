@@ -55,7 +55,10 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
         _producer = new TransactionalProducer(router, new ProducerOptions(entry.TransactionalId, TransactionTimeout)
         {
             Appended = (partition, first, count) =>
-                state.Offset = partition.Topic != _changelog ? state.Offset : first < 0 ? -1 : first + count,
+            {
+                if (partition.Topic == _changelog)
+                    state.Appended(first, count);
+            },
         }, host.Log);
     }
 
