@@ -33,7 +33,8 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         // The first worker owns the stored connectors, and passes a signal on to the one that runs the source.
         using var signal = await _http.PostAsJsonAsync(Url(first, $"{moved}/signals"), JsonNode.Parse(
             """{"type":"execute-snapshot","data":{"data-collections":["public.absent"]}}"""), Cancellation);
-        Assert.Contains("public.absent", await signal.Content.ReadAsStringAsync(Cancellation), StringComparison.Ordinal);
+        var refusal = await signal.Content.ReadAsStringAsync(Cancellation);
+        Assert.Contains("public.absent", refusal, StringComparison.Ordinal);
         using var paused = await _http.PutAsync(Url(second, $"{moved}/pause"), null, Cancellation);
         Assert.Equal("PAUSED", (string?)(await StatusAsync(second, moved))?["state"]);
         using var resumed = await _http.PutAsync(Url(second, $"{moved}/resume"), null, Cancellation);
@@ -45,7 +46,7 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         await CapturedAsync(second);
         foreach (var source in Sources)
         {
-            using var deleted = await _http.DeleteAsync(Url(second, $"{source}?drop_slot=true"), Cancellation);
+            using var deleted = await _http.DeleteAsync(Url(second, $"{source}?purge=true"), Cancellation);
             Assert.Equal(HttpStatusCode.NoContent, deleted.StatusCode);
         }
     }
