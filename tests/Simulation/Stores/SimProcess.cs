@@ -15,7 +15,7 @@ internal sealed class SimProcess(StoreWorld world) : SynchronizationContext
     public void Start(Func<Task> work) => world.After(0, this, () =>
     {
         var awaiter = work().GetAwaiter();
-        awaiter.OnCompleted(awaiter.GetResult);
+        awaiter.OnCompleted(() => world.After(0, null, awaiter.GetResult));
     });
 
     public Task Delay(int milliseconds) => Task.Delay(TimeSpan.FromMilliseconds(milliseconds), Time);
