@@ -10,9 +10,9 @@ namespace Millrace.Integration.Connect;
 public sealed class SpreadSourceTests(Servers servers) : IDisposable
 {
     private const int Step = 100;
-    private static readonly string[] Sources = ["spread_a", "spread_b"];
 
     private readonly HttpClient _http = new();
+    private string[] _sources = ["spread_a", "spread_b"];
     private int _rows;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -23,12 +23,13 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         servers.Require();
         var first = await SinkWorker.StartAsync(servers.Bootstrap, "spread");
         await using var killed = first.Process;
-        foreach (var source in Sources)
+        foreach (var source in _sources)
             await CreateAsync(first, source);
         var second = await SinkWorker.StartAsync(servers.Bootstrap, "spread");
         await using var survivor = second.Process;
-        var moved = Sources[(await RunOnAsync(second, first, second)).IndexOf(second.Address)];
+        var moved = _sources[(await RunOnAsync(second, first, second)).IndexOf(second.Address)];
         await CapturedAsync(second);
+        await CapturedAsync(second); // These rows come from the stream, so the source now checks signals.
 
         // The first worker owns the stored connectors, and passes a signal on to the one that runs the source.
         using var signal = await _http.PostAsJsonAsync(Url(first, $"{moved}/signals"), JsonNode.Parse(
@@ -44,11 +45,38 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         await killed.Kill();
         await RunOnAsync(second, second, second);
         await CapturedAsync(second);
-        foreach (var source in Sources)
-        {
-            using var deleted = await _http.DeleteAsync(Url(second, $"{source}?purge=true"), Cancellation);
-            Assert.Equal(HttpStatusCode.NoContent, deleted.StatusCode);
-        }
+        await DeleteAsync(second);
+    }
+
+    /// <summary><c>./dev upgrade</c> builds release 0.2.0 and runs this test.</summary>
+    [Fact(Explicit = true)]
+    public async Task SourcesRunOnceWhileTheirOwnerChangesBetweenReleases()
+    {
+        var release = Environment.GetEnvironmentVariable("MILLRACE_RELEASE");
+        Assert.SkipWhen(release is null, "MILLRACE_RELEASE is not set");
+        servers.Require();
+        _sources = ["mixed_a", "mixed_b"];
+        var owner = await SinkWorker.StartAsync(servers.Bootstrap, "mixed");
+        await using var killed = owner.Process;
+        foreach (var source in _sources)
+            await CreateAsync(owner, source);
+        var old = await SinkWorker.StartProgramAsync(release!, servers.Bootstrap, "mixed");
+        await using var upgraded = old.Process;
+        await RunOnAsync(old, owner, owner);
+        await CapturedAsync(owner);
+
+        await killed.Kill();
+        await RunOnAsync(old, old, old);
+        var next = await SinkWorker.StartAsync(servers.Bootstrap, "mixed");
+        await using var survivor = next.Process;
+        await CapturedAsync(old);
+        await RunOnAsync(next, old, old);
+
+        await InsertAsync();
+        await upgraded.Kill();
+        await RunOnAsync(next, next, next);
+        await CapturedAsync(next);
+        await DeleteAsync(next);
     }
 
     public void Dispose() => _http.Dispose();
@@ -65,6 +93,15 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         Assert.Equal(HttpStatusCode.Created, created.StatusCode);
     }
 
+    private async Task DeleteAsync(SinkWorker worker)
+    {
+        foreach (var source in _sources)
+        {
+            using var deleted = await _http.DeleteAsync(Url(worker, $"{source}?purge=true"), Cancellation);
+            Assert.Equal(HttpStatusCode.NoContent, deleted.StatusCode);
+        }
+    }
+
     private async Task<JsonNode?> StatusAsync(SinkWorker worker, string source)
     {
         using var response = await _http.GetAsync(Url(worker, $"{source}/status"), Cancellation);
@@ -77,7 +114,7 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
         List<string?> addresses = [];
         await Poll.Until(async () =>
         {
-            var states = await Task.WhenAll(Sources.Select(source => StatusAsync(asked, source)));
+            var states = await Task.WhenAll(_sources.Select(source => StatusAsync(asked, source)));
             addresses = [.. states.Select(it => (string?)it?["state"] == "RUNNING" ? (string?)it?["worker_id"] : null)];
             return addresses.Order().SequenceEqual(workers.Select(worker => worker.Address).Order());
         }, () => $"{string.Join(' ', addresses)}\n{string.Concat(workers.Select(worker => worker.Process.Errors))}");
@@ -86,7 +123,7 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
 
     private async Task InsertAsync()
     {
-        foreach (var source in Sources)
+        foreach (var source in _sources)
             await servers.Postgres.SqlAsync(
                 source, $"INSERT INTO t SELECT generate_series({_rows}, {_rows + Step - 1})");
         _rows += Step;
@@ -97,7 +134,7 @@ public sealed class SpreadSourceTests(Servers servers) : IDisposable
     {
         await InsertAsync();
         var end = await servers.Postgres.EndAsync();
-        foreach (var source in Sources)
+        foreach (var source in _sources)
         {
             await servers.Postgres.ConfirmedAsync($"s_{source}", () => worker.Process.Errors, end);
             List<string?> keys = [];

@@ -15,7 +15,11 @@ internal sealed record SinkWorker(ChildProcess Process, string Address)
         ["consumer.override.heartbeat.interval.ms"] = "200",
     };
 
-    public static async Task<SinkWorker> StartAsync(string bootstrap, string group, params IEnumerable<string> settings)
+    public static Task<SinkWorker> StartAsync(string bootstrap, string group, params IEnumerable<string> settings) =>
+        StartProgramAsync(MillraceServer.Program, bootstrap, group, settings);
+
+    public static async Task<SinkWorker> StartProgramAsync(
+        string program, string bootstrap, string group, params IEnumerable<string> settings)
     {
         var file = Path.Combine(Path.GetTempPath(), $"{group}-{Guid.NewGuid():N}.properties");
         await File.WriteAllLinesAsync(file,
@@ -26,7 +30,7 @@ internal sealed record SinkWorker(ChildProcess Process, string Address)
 
         // Cloud SDKs must not look for a metadata server, whatever a test forgets to configure.
         var process = ChildProcess.Start(
-            "env", "AWS_EC2_METADATA_DISABLED=true", MillraceServer.Program, "connect", "worker", file);
+            "env", "AWS_EC2_METADATA_DISABLED=true", program, "connect", "worker", file);
         try
         {
             using var deadline = ChildProcess.Deadline();

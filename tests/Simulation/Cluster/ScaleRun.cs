@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Millrace.Core.Controller;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
-using Millrace.Simulation.Clients;
 using Millrace.Simulation.Machine;
 
 namespace Millrace.Simulation.Cluster;

@@ -3,7 +3,6 @@ using Millrace.Broker.Cluster.Quorum;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
 using Millrace.Shared.Simulated;
-using Millrace.Simulation.Clients;
 using Millrace.Simulation.Machine;
 using Millrace.Simulation.Network;
 
