@@ -4,7 +4,7 @@ namespace Millrace.Client.Placing;
 
 /// <summary>Claims and releases units for one worker, which follows the topic. Thread-safe.</summary>
 /// <param name="format">Returns the record of a probe, a claim or a release.</param>
-public sealed class UnitClaims(PlacementService service, Func<PlacementEvent, PlainRecord> format)
+public sealed class UnitClaims(PlacementTopic service, Func<PlacementEvent, PlainRecord> format)
 {
     /// <summary>How long the owner of a unit that has its own heartbeat may be silent.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(4);
@@ -26,7 +26,7 @@ public sealed class UnitClaims(PlacementService service, Func<PlacementEvent, Pl
             }
             catch (IOException)
             {
-                await Task.Delay(PlacementService.RetryPause, service.Time, cancellation);
+                await Task.Delay(PlacementTopic.RetryPause, service.Time, cancellation);
             }
         }
     }
@@ -84,7 +84,7 @@ public sealed class UnitClaims(PlacementService service, Func<PlacementEvent, Pl
         {
             if (service.Now - seen.HeardAt < Silence)
             {
-                await Task.Delay(PlacementService.RetryPause, service.Time, cancellation);
+                await Task.Delay(PlacementTopic.RetryPause, service.Time, cancellation);
                 return;
             }
 

@@ -21,13 +21,13 @@ internal sealed class Nodes : IDisposable
     private readonly ConcurrentDictionary<int, List<QueryStatus>> _views = [];
     private readonly RequestRouter _router;
     private readonly TopicLog _log;
-    private readonly PlacementService _service;
+    private readonly PlacementTopic _service;
 
     public Nodes(SqlHost host, RequestRouter router)
     {
         _router = router;
         _log = new TopicLog(router, Topic, host.Time, host.Log) { MayRepeat = true };
-        _service = new PlacementService(_log, WorkerOf(host.NodeId!.Value), Read, host.Time);
+        _service = new PlacementTopic(_log, WorkerOf(host.NodeId!.Value), Read, host.Time);
     }
 
     private Worker Self => _service.Current.Self;

@@ -76,7 +76,7 @@ internal sealed class PlacementRun(StoreWorld world)
         var self = new Worker(id, new Guid(++_processes, 0, 0, new byte[8]));
         var hasJoined = false;
 #pragma warning disable CA2000 // The simulated log holds nothing.
-        var service = new PlacementService(new SimTableLog(world, process), self,
+        var service = new PlacementTopic(new SimTableLog(world, process), self,
             record => Read(record).Where(news => hasJoined || news is not Announced), process.Time);
 #pragma warning restore CA2000
         var node = new Node(process, service, new UnitClaims(service, news => RecordOf(self, news)));
@@ -147,7 +147,7 @@ internal sealed class PlacementRun(StoreWorld world)
             BitConverter.GetBytes(_messages.Count - 1));
     }
 
-    private sealed record Node(SimProcess Process, PlacementService Service, UnitClaims Claims)
+    private sealed record Node(SimProcess Process, PlacementTopic Service, UnitClaims Claims)
     {
         public Placement Placement => Service.Current;
     }

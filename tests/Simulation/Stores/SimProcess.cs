@@ -18,7 +18,12 @@ internal sealed class SimProcess(StoreWorld world) : SynchronizationContext
         awaiter.OnCompleted(() => world.After(0, null, awaiter.GetResult));
     });
 
-    public Task Delay(int milliseconds) => Task.Delay(TimeSpan.FromMilliseconds(milliseconds), Time);
+    public Task Delay(int milliseconds)
+    {
+        var passed = new TaskCompletionSource();
+        world.After(milliseconds, this, passed.SetResult);
+        return passed.Task;
+    }
 
     private sealed class Clock(StoreWorld world, SimProcess process) : TimeProvider
     {

@@ -42,11 +42,11 @@ internal sealed class WorkerChannel
     public WorkerChannel(ITableLog log, Worker self, TimeProvider time, Action<WorkerMessage> received)
     {
         (_log, _time, _received) = (log, time, received);
-        Service = new PlacementService(log, self, Read, time);
+        Service = new PlacementTopic(log, self, Read, time);
         Claims = new UnitClaims(Service, news => RecordOf(MessageOf(news)));
     }
 
-    public PlacementService Service { get; }
+    public PlacementTopic Service { get; }
 
     public UnitClaims Claims { get; }
 
@@ -83,11 +83,11 @@ internal sealed class WorkerChannel
         _hasJoined = true;
     }
 
-    /// <inheritdoc cref="PlacementService.WriteAsync"/>
+    /// <inheritdoc cref="PlacementTopic.WriteAsync"/>
     public Task WriteAsync(WorkerMessage message, CancellationToken cancellation) =>
         Service.WriteAsync(RecordOf(message), cancellation);
 
-    /// <inheritdoc cref="PlacementService.UntilAsync"/>
+    /// <inheritdoc cref="PlacementTopic.UntilAsync"/>
     public Task UntilAsync(Func<bool> condition, CancellationToken cancellation) =>
         Service.UntilAsync(condition, cancellation);
 

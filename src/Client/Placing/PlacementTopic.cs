@@ -8,7 +8,7 @@ namespace Millrace.Client.Placing;
 /// One worker's end of the compacted topic in which workers agree on where things run. <see cref="Shares"/> says what
 /// falls to it, and <see cref="UnitClaims"/> makes it the owner. Thread-safe.
 /// </summary>
-public sealed class PlacementService : ITableState
+public sealed class PlacementTopic : ITableState
 {
     internal static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
 
@@ -19,7 +19,7 @@ public sealed class PlacementService : ITableState
     private volatile TaskCompletionSource _progress = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="read">Returns what a record says. It gets each record once, in the topic's order.</param>
-    public PlacementService(
+    public PlacementTopic(
         ITableLog log, Worker self, Func<ReadRecord, IEnumerable<PlacementEvent>> read, TimeProvider time)
     {
         _table = new CompactedTable(log, this, time);
