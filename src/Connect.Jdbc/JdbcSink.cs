@@ -1,11 +1,13 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Copies;
 using Millrace.Connect.Jdbc.MySql;
 using Millrace.Connect.Jdbc.Postgres;
 using Millrace.Connect.Jdbc.Redshift;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.SqlServer;
 using Millrace.Connect.Jdbc.Writing;
+using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Protocol.Config;
@@ -14,8 +16,10 @@ namespace Millrace.Connect.Jdbc;
 
 /// <summary>The sink for PostgreSQL, MySQL, MariaDB, SQL Server and Redshift, under Debezium's or Confluent's names.
 /// </summary>
-public sealed class JdbcSink(JdbcFlavor flavor) : ISink
+public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
 {
+    public ISchemaCopier Copier => new SchemaCopier(ConnectAsync);
+
     public IEnumerable<ConfigDefinition> Properties => JdbcProperties.Of(flavor);
 
     public bool IsFamily(string key) => flavor != JdbcFlavor.Debezium && JdbcProperties.IsDriverParameter(key);

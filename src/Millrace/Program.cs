@@ -11,6 +11,7 @@ using Millrace.Commands.ConnectApi;
 using Millrace.Commands.Doctor;
 using Millrace.Commands.Groups;
 using Millrace.Commands.Logs;
+using Millrace.Commands.Pipelines;
 using Millrace.Commands.Records;
 using Millrace.Commands.Security;
 using Millrace.Commands.Server;
@@ -29,7 +30,7 @@ public static class Program
     [
         "server", "demo", "topic", "produce", "consume", "group", "config", "acl", "audit", "user", "quota", "cluster",
         "transaction", "security", "doctor", "verify", "cdc", "connect", "connector", "log", "bench", "schema",
-        "sql", "completion", "version",
+        "sql", "replicate", "pipeline", "completion", "version",
     ];
 
     /// <summary>Commands share options, and each option has a list of its commands that is not thread-safe.</summary>
@@ -101,6 +102,8 @@ public static class Program
     {
         "server" => ServerCommand.Create(),
         "demo" => DemoCommand.Create(),
+        "replicate" => ReplicateCommand.Create(),
+        "pipeline" => PipelineCommand.Create(),
         "topic" => TopicCommand.Create(),
         "produce" => ProduceCommand.Create(),
         "consume" => ConsumeCommand.Create(),

@@ -15,10 +15,11 @@ internal static class Log
     private const int MaxRecentLines = 1000;
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
 
-    // Opened at startup, so that a process that runs out of file descriptors can still log it.
-    private static readonly TextWriter Error = Console.Error;
     private static readonly RecentLines Lines = new(MaxRecentLines);
     private static readonly NoticeLimit Limit = new(Keep, TimeProvider.System);
+
+    /// <summary>Opened at startup, so that a process that runs out of file descriptors can still log it.</summary>
+    public static TextWriter Output { get; set; } = Console.Error;
 
     /// <summary>Whether each line is a JSON object: time, level, message, and the message's values by name.</summary>
     public static bool IsJson { get; set; }
@@ -66,7 +67,7 @@ internal static class Log
         var now = DateTimeOffset.UtcNow;
         try
         {
-            Error.WriteLine(IsJson ? Json(notice, now) : Text(notice, now));
+            Output.WriteLine(IsJson ? Json(notice, now) : Text(notice, now));
         }
         catch (IOException)
         {

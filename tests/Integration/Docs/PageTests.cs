@@ -60,6 +60,11 @@ public sealed partial class PageTests
         ["= 'ann'\""] = "= 'ann'\" | grep 7.50",
     });
 
+    /// <summary>ReplicateTests runs these commands in every run.</summary>
+    [Fact(Explicit = true)]
+    public Task StartReplicate() => FollowWithPostgres("start/replicate", server: "",
+        before: $"export PGHOST=127.0.0.1 PGPORT=5432 PGUSER=postgres MILLRACE_HTTP_URL={Http}");
+
     [Fact]
     public Task StartFromListenNotify() => FollowWithPostgres("start/from-listen-notify");
 

@@ -28,7 +28,7 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "* /subjects/{**rest}", "* /schemas/{**rest}", "* /compatibility/{**rest}", "* /config/{**rest}",
             "* /mode/{**rest}", "* /contexts/{**rest}", "* /v1/{**rest}", "GET /ui/schemas",
             "GET /ui/schemas/{*Subject}", "GET /ui/sql", "GET /views/{name}/rows", "GET /views/{name}/events",
-            "POST /sql", "* /associations/{**rest}",
+            "POST /sql", "* /associations/{**rest}", "GET /pipelines", "POST /pipelines",
         ],
         ["-+++-"] =
         [
@@ -36,6 +36,7 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "GET /connectors/{name}/tasks", "GET /connectors/{name}/tasks/{task:int}/status",
             "GET /connectors/{name}/topics", "GET /connectors/{name}/offsets", "GET /ui/topics/{Name}/{Tab?}",
             "GET /ui/connectors/{Name}", "GET /topics/{name}/records", "GET /topics/{name}/events",
+            "GET /pipelines/{name}",
         ],
         ["--++-"] =
         [
@@ -45,7 +46,9 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "POST /connectors/{name}/tasks/{task:int}/restart", "PUT /connectors/{name}/topics/reset",
             "PUT /connectors/{name}/fence", "PATCH /connectors/{name}/offsets", "DELETE /connectors/{name}/offsets",
             "GET /connectors/{name}/dead-letters", "POST /connectors/{name}/verify", "POST /connectors/{name}/replay",
-            "POST /topics/{name}/records",
+            "POST /topics/{name}/records", "DELETE /pipelines/{name}", "PUT /pipelines/{name}/pause",
+            "PUT /pipelines/{name}/resume", "POST /pipelines/{name}/resync", "POST /pipelines/{name}/verify",
+            "POST /pipelines/{name}/cutover",
         ],
         ["-+-+-"] = ["* /metrics", "GET /ui/access"],
         ["---+-"] =

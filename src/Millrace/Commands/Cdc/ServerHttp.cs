@@ -44,10 +44,10 @@ internal static class ServerHttp
 
     /// <summary>Creates a client with the server's address and the user's login.</summary>
     /// <exception cref="UsageException">The address, the profile or a certificate cannot be used.</exception>
-    public static HttpClient Client(ParseResult result)
+    public static HttpClient Client(ParseResult result, string? address = null)
     {
         var properties = ClusterOptions.Read(result);
-        var url = UrlOf(result.GetValue(Http) ?? Variable("MILLRACE_HTTP_URL")
+        var url = UrlOf(address ?? result.GetValue(Http) ?? Variable("MILLRACE_HTTP_URL")
             ?? properties.GetValueOrDefault("http.url", "127.0.0.1:8083"));
         var isHttps = url.Scheme == Uri.UriSchemeHttps;
         if (result.GetValue(Authority) is { } file)

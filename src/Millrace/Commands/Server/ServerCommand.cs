@@ -15,6 +15,7 @@ using Millrace.Broker.Io.Net;
 using Millrace.Broker.Io.Tls;
 using Millrace.Configuration;
 using Millrace.Connect.Config;
+using Millrace.Connect.Pipelines;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Runtime.Cluster;
 using Millrace.Core.Configs;
@@ -60,9 +61,26 @@ internal static class ServerCommand
         return command;
     }
 
+    /// <summary>Runs a server on free loopback ports for as long as a command's work takes.</summary>
+    /// <exception cref="UsageException">The directory or a setting in the environment cannot be used.</exception>
+    public static int Embed(string data, Func<EmbeddedServer, Task<int>> work)
+    {
+        var (options, command) = (new ServerOptions(), new Command("server"));
+        options.AddTo(command);
+        try
+        {
+            var given = command.Parse(["--data", data, "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"]);
+            return Serve(options.Read(given), work);
+        }
+        catch (Exception wrong) when (wrong is DataDirectoryException or InvalidConfigException)
+        {
+            throw new UsageException(wrong.Message);
+        }
+    }
+
     /// <summary>Starts the broker first, so that it serves before any HTTP or connector code is loaded.</summary>
     [SuppressMessage("Reliability", "CA2025", Justification = "GetResult waits for the task.")]
-    private static int Serve(ServerSettings settings)
+    private static int Serve(ServerSettings settings, Func<EmbeddedServer, Task<int>>? work = null)
     {
         var (listeners, data) = (settings.Listeners, settings.Broker[LogDirConfigs.Directories]);
         using var stop = new StopSignal();
@@ -105,7 +123,7 @@ internal static class ServerCommand
         using (node)
         {
             return node.Ready.IsCompleted
-                ? ServeAsync(node, settings, validation, stop).GetAwaiter().GetResult() : Outcome(node);
+                ? ServeAsync(node, settings, validation, stop, work).GetAwaiter().GetResult() : Outcome(node);
         }
     }
 
@@ -146,8 +164,8 @@ internal static class ServerCommand
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     [SuppressMessage("Reliability", "CA2025", Justification = "The next start repeats an interrupted ShareAsync.")]
-    private static async Task<int> ServeAsync(
-        Node node, ServerSettings settings, SchemaValidation validation, StopSignal stop)
+    private static async Task<int> ServeAsync(Node node, ServerSettings settings, SchemaValidation validation,
+        StopSignal stop, Func<EmbeddedServer, Task<int>>? work)
     {
         var data = settings.Broker[LogDirConfigs.Directories];
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
@@ -168,6 +186,7 @@ internal static class ServerCommand
             : null;
         await using var own = shared is null ? new Connectors(files, host, providers, store) : null;
         var connectors = (IConnectors?)shared ?? own!;
+        await using var pipelines = new PipelineFinisher(connectors, Log.ConnectorLine);
         await using var sql = new SqlHosting(node, settings.HttpPort, connectors, SqlOf(settings), Log.Line);
         var web = await StartWebAsync(node, settings, connectors, registry, sql);
         await using (web)
@@ -185,6 +204,11 @@ internal static class ServerCommand
             foreach (var warning in SecurityProfile.Warnings(settings)
                 .Concat(SecuredStart.Warnings(settings, node.HasScramUsers)))
                 Log.Line(warning);
+            if (work is not null)
+            {
+                await (own?.HasReadStore ?? Task.CompletedTask);
+                return await work(new EmbeddedServer($"{node.Address}", $"{web.Address}", stop.Token));
+            }
             Console.WriteLine($"ready kafka={node.Address} http={web.Address}");
             var systemd = new SystemdNotifier(); // does nothing unless systemd started the process
             systemd.Notify(ServiceState.Ready);

@@ -1,0 +1,111 @@
+using System.Globalization;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Npgsql;
+
+namespace Millrace.Connect.Jdbc.Copies;
+
+/// <summary>PostgreSQL's tables, with a partitioned table as one, and all that their definitions name.</summary>
+internal sealed class PostgresCatalog(Database database) : Catalog(database)
+{
+    /// <summary>The keys of each table and its partitions in <see cref="PostgresQueries.Needs"/>.</summary>
+    private readonly Dictionary<TableName, List<string>> _members = [];
+
+    public override async Task<List<TableDefinition>> TablesAsync(CancellationToken cancellation)
+    {
+        var keys = (await ReadAsync(PostgresQueries.Keys, cancellation)).ToLookup(row => row[0], row => row[1]!);
+        var parts = (await ReadAsync(PostgresQueries.Parts, cancellation)).ToLookup(row => row[0]);
+        var tables = new List<TableDefinition>();
+        foreach (var tree in (await ReadAsync(PostgresQueries.Tables, cancellation)).GroupBy(row => row[1]))
+        {
+            var root = tree.First();
+            var table = new TableDefinition(new TableName(root[2], root[3]!), $"{root[2]}.{root[3]}")
+            {
+                EstimatedRows = tree.Sum(row => long.Parse(row[4]!, CultureInfo.InvariantCulture)),
+                Key = [.. keys[root[0]]],
+                Obstacle = tree.Select(row => row[5]).FirstOrDefault(obstacle => obstacle is not null),
+            };
+            table.Create.AddRange(tree.Select(row => row[6]!));
+            foreach (var part in tree.SelectMany(row => parts[row[0]]))
+            {
+                if (part[1] == "first")
+                    table.Create.Add(part[3]!);
+                else
+                    table.Parts.Add(new TablePart(part[3]!, part[1] == "refuses", part[2]));
+            }
+            _members[table.Name] = [.. tree.Select(row => $"pg_class:{row[0]}")];
+            tables.Add(table);
+        }
+        return tables;
+    }
+
+    public override async Task<List<string>> PrerequisitesAsync(
+        IReadOnlyList<TableDefinition> tables, Catalog target, CancellationToken cancellation)
+    {
+        var present = (await ((PostgresCatalog)target).ReadAsync(PostgresQueries.Objects, cancellation))
+            .Select(row => row[1]).ToHashSet();
+        var objects = (await ReadAsync(PostgresQueries.Objects, cancellation)).ToDictionary(row => row[0]!);
+        var needs = (await ReadAsync(PostgresQueries.Needs, cancellation)).ToLookup(row => row[0]!);
+        var (statements, seen) = (new List<string>(), new HashSet<string>());
+        foreach (var key in tables.SelectMany(table => _members[table.Name]))
+            Add(key);
+        return statements;
+
+        void Add(string key)
+        {
+            if (!seen.Add(key))
+                return;
+            if (needs[key].FirstOrDefault(need => need[2] == "t") is { } extension)
+            {
+                Add(extension[1]!);
+                return;
+            }
+            foreach (var need in needs[key])
+                Add(need[1]!);
+            if (objects.TryGetValue(key, out var found) && !present.Contains(found[1]))
+                statements.Add(found[2]!.TrimEnd());
+        }
+    }
+
+    /// <summary>A restored backup has the same system identifier, but not the same start.</summary>
+    public override async Task<bool> IsSameDatabaseAsync(Catalog other, CancellationToken cancellation)
+    {
+        const string Identity = "SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()";
+        return (await Database.QueryAsync(Identity, cancellation))[0][0]
+            == (await other.Database.QueryAsync(Identity, cancellation))[0][0];
+    }
+
+    /// <summary>
+    /// A sequence of the source is found by the column that owns it, or else by its name. None moves backwards, and
+    /// those of tables that are not copied stay as they are.
+    /// </summary>
+    public override async Task<int> AdvanceAsync(
+        Catalog source, IReadOnlyList<TableDefinition> tables, CancellationToken cancellation)
+    {
+        var theirs = await ((PostgresCatalog)source).ReadAsync(PostgresQueries.Sequences, cancellation);
+        var copied = tables.Select(table => table.FullName).ToHashSet();
+        var count = 0;
+        foreach (var own in await ReadAsync(PostgresQueries.Sequences, cancellation))
+        {
+            var (name, table, column, direction) = (own[0]!, own[1], own[2], own[3]);
+            var original = theirs.Find(it => table is not null && it[1] == table && it[2] == column)
+                ?? theirs.Find(it => it[0] == name);
+            if (original is null || (table is not null && !copied.Contains(table)))
+                continue;
+            var state =
+                (await source.Database.QueryAsync($"SELECT last_value, is_called FROM {original[0]}", cancellation))[0];
+            await Database.QueryAsync($"SELECT setval({Database.Dialect.Literal(name)}, '{state[0]}', '{state[1]}') "
+                + $"FROM {name} WHERE (('{state[0]}'::numeric - last_value) * {direction}, '{state[1]}'::boolean) "
+                + "> (0, is_called)", cancellation);
+            count++;
+        }
+        return count;
+    }
+
+    public override bool IsDuplicate(Exception? cause) => cause is PostgresException
+    { SqlState: PostgresErrorCodes.DuplicateTable or PostgresErrorCodes.DuplicateObject };
+
+    private Task<List<string?[]>> ReadAsync(string query, CancellationToken cancellation) => Database.QueryAsync(
+        "BEGIN READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL DateStyle = ISO; SET LOCAL jit = off; "
+        + $"SET LOCAL IntervalStyle = postgres; SET LOCAL extra_float_digits = 3; {query}; COMMIT", cancellation);
+}

@@ -1,0 +1,137 @@
+using System.Text.Json;
+using Millrace.Connect.Runtime;
+using static Millrace.Connect.Pipelines.PipelineProperties;
+
+namespace Millrace.Connect.Pipelines;
+
+/// <summary>
+/// Creates and steers pipelines with the rights that the given connectors have. A refusal is a
+/// <see cref="PipelineException"/>, and bad input or a database's error a <see cref="ConnectorException"/>.
+/// </summary>
+public sealed class PipelineControl(IConnectors connectors)
+{
+    /// <summary>Creates the pipeline, unless it exists, a finding is an error, or this is a dry run.</summary>
+    public Task<PipelinePlan> CreateAsync(PipelineRequest request, bool isDryRun, CancellationToken cancellation) =>
+        new PipelineSetup(connectors, request).RunAsync(isDryRun, cancellation);
+
+    public PipelineStatus Status(string name) => new PipelineStates(connectors).Of(name);
+
+    /// <summary>The capture continues, so that the source need not retain its log.</summary>
+    public async Task PauseAsync(string name) =>
+        PipelineException.ThrowIf(await connectors.TargetAsync(Status(name).Name, TargetState.Paused));
+
+    /// <summary>Also repeats what has failed.</summary>
+    public async Task ResumeAsync(string name)
+    {
+        var capture = Status(name).Capture;
+        if (connectors.Properties(name)?.ContainsKey(Refused) == true)
+            PipelineException.ThrowIf(
+                await connectors.PatchAsync(name, new Dictionary<string, string?> { [Refused] = null }, []));
+        foreach (var report in connectors.States.Where(it => it.Name == name || it.Name == capture))
+        {
+            PipelineException.ThrowIf(report.State == "FAILED" ? await connectors.RestartAsync(report.Name)
+                : await connectors.TargetAsync(report.Name, TargetState.Started));
+        }
+    }
+
+    /// <summary>Has the source read tables again, while it follows their changes.</summary>
+    /// <param name="name">The pipeline.</param>
+    /// <param name="tables">As in <see cref="PipelineRequest.Tables"/>; empty for all.</param>
+    public async Task ResyncAsync(string name, IReadOnlyList<string> tables)
+    {
+        var data = new Dictionary<string, IEnumerable<string>>
+        {
+            ["data-collections"] = tables.DefaultIfEmpty("*").Select(table => TableSelection.Expression(table, 2)),
+        };
+        PipelineException.ThrowIf(await connectors.SendAsync(
+            Status(name).Capture, JsonSerializer.Serialize(new { type = "execute-snapshot", data })));
+    }
+
+    /// <summary>Compares the target's tables and rows with the source's, while both may change.</summary>
+    public async Task<PipelineVerdict> VerifyAsync(string name, CancellationToken cancellation)
+    {
+        var (copier, pair) = await OpenAsync(name, cancellation);
+        List<string> report = [.. await copier.DifferencesAsync(pair, cancellation)];
+        var differences = report.Count + await connectors.VerifyAsync(name, [Status(name).Capture], Add, cancellation);
+        return new PipelineVerdict(differences == 0, report);
+
+        void Add(string line)
+        {
+            lock (report)
+                report.Add(line);
+        }
+    }
+
+    /// <summary>If the target can take the source's place, creates its foreign keys and advances its sequences.
+    /// </summary>
+    public async Task<PipelineVerdict> CutoverAsync(string name, CancellationToken cancellation)
+    {
+        var status = Status(name);
+        if (status.State != "following")
+            throw new PipelineException(RefusalKind.Conflict, $"pipeline {name} is {status.State}",
+                "a cutover needs a pipeline that is following its source");
+        var source = await connectors.ConfigAsync(status.Capture, cancellation);
+        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
+
+        // The first comparison may see changes arrive that were committed before the request. The second must not.
+        var (verdict, isQuiet) = await CompareAsync();
+        if (!isQuiet)
+            (verdict, isQuiet) = await CompareAsync();
+        if (!isQuiet || !verdict.IsEqual)
+            return new PipelineVerdict(false, [.. verdict.Report, isQuiet ? "Do not switch: the target differs."
+                : "Do not switch: the source is still being written. Stop its writers, and run the cutover again."]);
+        var (copier, pair) = await OpenAsync(name, cancellation);
+        var foreignKeys = Decode(pair.Target, Cutover);
+        await copier.FinishAsync(pair.Target, foreignKeys, cancellation);
+        var count = await copier.AdvanceSequencesAsync(pair, cancellation);
+        return new PipelineVerdict(true, [.. verdict.Report,
+            $"foreign keys created: {foreignKeys.Length}, sequences advanced: {count}",
+            "It is safe to switch: the target has every row of the source."]);
+
+        async Task<(PipelineVerdict, bool)> CompareAsync()
+        {
+            var before = await topics.EndsAsync(cancellation);
+            var compared = await VerifyAsync(name, cancellation);
+            return (compared, !(await topics.EndsAsync(cancellation)).Except(before).Any());
+        }
+    }
+
+    /// <summary>
+    /// Deletes the sink. With the last pipeline of a capture, it also deletes the source connector, its slot, its
+    /// publication and its topics. The target keeps its tables.
+    /// </summary>
+    /// <param name="name">The pipeline.</param>
+    /// <param name="keepsCapture">Leaves the source connector and its topics, for other consumers.</param>
+    /// <param name="cancellation">Cancels the reading of the connectors.</param>
+    public async Task DeleteAsync(string name, bool keepsCapture, CancellationToken cancellation)
+    {
+        var capture = Status(name).Capture;
+        var isShared = connectors.States.Any(other => other.Name != name && other.Type == ConnectorType.Sink
+            && connectors.Properties(other.Name)?.GetValueOrDefault(Capture) == capture);
+        var source = keepsCapture || isShared || connectors.Properties(capture) is null ? null
+            : await connectors.ConfigAsync(capture, cancellation);
+        var sink = await connectors.ConfigAsync(name, cancellation);
+
+        // The source goes first: if its database is unreachable, the pipeline stays and the request can be repeated.
+        if (source is not null)
+            PipelineException.ThrowIf(await connectors.DeleteAsync(capture, dropSlot: true));
+
+        // A target that is gone must not keep its pipeline alive.
+        if (await connectors.DeleteAsync(name, dropSlot: true) is not null)
+            PipelineException.ThrowIf(await connectors.DeleteAsync(name, dropSlot: false));
+        if (source is null)
+            return;
+        if (source.Given.TryGetValue("publication.name", out var publication))
+            await CopierOf(connectors.Plugins, sink)
+                .DropPublicationAsync(SessionOf(connectors.Plugins, source), publication, CancellationToken.None);
+        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
+        await topics.DeleteAsync(CancellationToken.None);
+    }
+
+    private async Task<(ISchemaCopier, DatabasePair)> OpenAsync(string name, CancellationToken cancellation)
+    {
+        var source = await connectors.ConfigAsync(Status(name).Capture, cancellation);
+        var sink = await connectors.ConfigAsync(name, cancellation);
+        return (CopierOf(connectors.Plugins, sink), PairOf(connectors.Plugins, source, sink));
+    }
+}

@@ -1,0 +1,56 @@
+using Millrace.Connect.Runtime;
+using static Millrace.Connect.Pipelines.PipelineProperties;
+
+namespace Millrace.Connect.Pipelines;
+
+/// <summary>Derives the status of pipelines from that of their connectors, as it is when this is created.</summary>
+public sealed class PipelineStates(IConnectors connectors)
+{
+    /// <summary>The findings after which a target can differ from its source although nothing fails.</summary>
+    private static readonly string[] Alarming =
+    [
+        "table_new", "column_added", "column_changed", "column_no_longer_hidden", "key_changed", "key_not_sent",
+        "old_key_not_sent", "snapshot_failed", "rows_left_behind", "definition_changed", "target_shared",
+    ];
+
+    private readonly IReadOnlyList<ConnectorReport> _reports = connectors.States;
+
+    public List<PipelineStatus> All() => [.. _reports.Select(StatusOf).OfType<PipelineStatus>()];
+
+    /// <exception cref="PipelineException">There is no such pipeline.</exception>
+    public PipelineStatus Of(string name) => _reports.Where(it => it.Name == name).Select(StatusOf).FirstOrDefault()
+        ?? throw new PipelineException(new ConnectorRefusal(RefusalKind.NotFound, $"Pipeline {name} not found"));
+
+    private PipelineStatus? StatusOf(ConnectorReport sink)
+    {
+        if (sink.Type != ConnectorType.Sink || connectors.Properties(sink.Name) is not { } properties
+            || !properties.TryGetValue(Capture, out var capture))
+            return null;
+        var source = _reports.FirstOrDefault(report => report.Name == capture)
+            ?? new ConnectorReport(capture, "FAILED", $"its source connector {capture} has been deleted");
+        ConnectorReport[] both = [source, sink];
+        var stage = properties.GetValueOrDefault(Stage);
+
+        // A change of the stage restarts the sink, which is then stopped for a moment.
+        var isPaused = source.State is "PAUSED" or "STOPPED" || sink.State == "PAUSED"
+            || (sink.State == "STOPPED" && stage is null);
+        var (state, problem) =
+            Array.Find(both, it => it.State == "FAILED") is { } failed ? ("failed", failed.Trace)
+            : properties.TryGetValue(Refused, out var refusal) ? ("failed", refusal)
+            : isPaused ? ("paused", null)
+            : Array.Find(both, it => it.State == "RESTARTING") is { } retrying ? ("retrying", retrying.Trace)
+            : (stage ?? "following", null);
+        var url = connectors.Properties(capture) is { } given ? $"{SourceUrl(given)}" : "";
+        return new PipelineStatus(sink.Name, state, url, TargetOf(properties), capture)
+        {
+            Problem = problem,
+            LagSeconds = source.LagSeconds is { } lag && stage != Copying
+                ? Math.Round(Math.Max(lag, sink.LagSeconds ?? 0), 1) : null,
+            CopiedRows = stage == Copying ? sink.Topics.Sum(topic => topic.Committed) : null,
+            EstimatedRows = stage == Copying && long.TryParse(properties.GetValueOrDefault(Rows), out var rows)
+                ? rows : null,
+            Warnings = [.. both.SelectMany(it => it.Findings).Where(finding => Alarming.Contains(finding.Name))
+                .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
+        };
+    }
+}

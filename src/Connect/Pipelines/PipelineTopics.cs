@@ -1,0 +1,46 @@
+using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Client.Routing;
+using Millrace.Connect.Config;
+using Millrace.Connect.Sinks.Tasks;
+using Millrace.Protocol;
+using Millrace.Protocol.Messages;
+
+namespace Millrace.Connect.Pipelines;
+
+/// <summary>The topics of a pipeline's source, as its connector may see them.</summary>
+internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapServers) : IDisposable
+{
+    private readonly RequestRouter _router = new(source.ClientSettings(bootstrapServers));
+    private readonly string _prefix = source.Given["topic.prefix"] + ".";
+
+    public async Task<List<string>> NamesAsync(CancellationToken cancellation) =>
+        [.. (await PartitionsAsync(cancellation)).Select(partition => partition.Topic).Distinct()];
+
+    /// <summary>The ends of the tables' topics.</summary>
+    public async Task<Dictionary<TopicPartition, long>> EndsAsync(CancellationToken cancellation) =>
+        (await _router.AllOffsetsAsync(
+            (await PartitionsAsync(cancellation)).FindAll(id => id.Topic.IndexOf('.', _prefix.Length) > 0),
+            OffsetSpec.LastStable, cancellation)).ToDictionary();
+
+    public async Task DeleteAsync(CancellationToken cancellation)
+    {
+        if (await NamesAsync(cancellation) is not [_, ..] names)
+            return;
+        var request = new DeleteTopicsRequest { TopicNames = names, TimeoutMs = RequestRouter.ControllerTimeoutMs };
+        var response = await _router.ControllerAsync(new Request<DeleteTopicsResponse>(ApiKey.DeleteTopics, request, 5,
+            deleted => deleted.Responses.FirstOrDefault()?.ErrorCode ?? ErrorCode.None), cancellation);
+        foreach (var topic in response.Responses)
+            ClusterException.Check(topic.ErrorCode, $"topic {topic.Name}");
+    }
+
+    public void Dispose() => _router.Dispose();
+
+    private async Task<List<TopicPartition>> PartitionsAsync(CancellationToken cancellation) =>
+    [
+        .. from topic in (await _router.MetadataAsync(null, cancellation)).Topics
+           where topic.Name!.StartsWith(_prefix, StringComparison.Ordinal)
+           from partition in Enumerable.Range(0, topic.Partitions.Count)
+           select new TopicPartition(topic.Name!, partition),
+    ];
+}

@@ -1,0 +1,47 @@
+using System.Text.RegularExpressions;
+using Millrace.Connect.Config;
+
+namespace Millrace.Connect.Pipelines;
+
+/// <summary>
+/// The tables that a pipeline copies and the columns that it masks, as the expressions in its source's properties. A
+/// user names them as TABLE or SCHEMA.TABLE, with * for any text.
+/// </summary>
+public sealed class TableSelection(ConnectorConfig source)
+{
+    public const int MaskLength = 3;
+    internal const string TablesProperty = "table.include.list";
+    internal const string MaskProperty = "column.mask.with.3.chars";
+    private const string OffsetsTable = "millrace_sink_offsets";
+
+    private readonly IReadOnlyList<UserPattern> _tables = PatternsOf(source, TablesProperty);
+    private readonly IReadOnlyList<UserPattern> _masks = PatternsOf(source, MaskProperty);
+
+    public bool Includes(string table) => _tables.Any(pattern => pattern.IsMatch(table));
+
+    public bool Masks(string table, string column) => _masks.Any(pattern => pattern.IsMatch($"{table}.{column}"));
+
+    /// <summary>The source may itself be a pipeline's target, so the sink's offsets are always left out.</summary>
+    internal static string TablesOf(PipelineRequest request)
+    {
+        var excluded = string.Join('|', request.Exclude.Append(OffsetsTable).Select(name => Expression(name, 2)));
+        return ConnectorConfig.Join(TablesProperty,
+            request.Tables.DefaultIfEmpty("*").Select(name => $"(?!(?:{excluded})$){Expression(name, 2)}"));
+    }
+
+    internal static string MasksOf(PipelineRequest request) =>
+        ConnectorConfig.Join(MaskProperty, request.Mask.Select(name => Expression(name, 3)));
+
+    /// <summary>The names that select nothing. A misspelt one would copy what was to be hidden.</summary>
+    /// <param name="names">As the user gave them.</param>
+    /// <param name="existing">Full names.</param>
+    /// <param name="parts">2 for tables, 3 for columns.</param>
+    internal static IEnumerable<string> Unmatched(IEnumerable<string> names, IEnumerable<string> existing, int parts) =>
+        names.Where(name => !existing.Any(new UserPattern(name, Expression(name, parts), ignoreCase: true).IsMatch));
+
+    internal static string Expression(string name, int parts) => (name.Split('.').Length < parts ? @"[^.]+\." : "")
+        + string.Join(".*", name.Split('*').Select(Regex.Escape));
+
+    private static IReadOnlyList<UserPattern> PatternsOf(ConnectorConfig source, string property) =>
+        ConnectorConfig.Regexes(property, source.Given.GetValueOrDefault(property, ""));
+}

@@ -1,0 +1,103 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Pipelines;
+using Millrace.Connect.Runtime;
+using static Millrace.Web.Rest.RestBodies;
+
+namespace Millrace.Web.Rest;
+
+/// <summary>The routes of pipelines, each of which is a source and a sink that keep a copy of a database.</summary>
+internal static class PipelineRoutes
+{
+    private const string Form = "The body must have the form {\"source\":\"postgresql://...\",\"target\":\"...\"}. It "
+        + "may also have name, source_password, target_password, ignore_cascades, "
+        + "and the lists tables, exclude and mask";
+
+    public static void Map(IEndpointRouteBuilder routes, IConnectors connectors)
+    {
+        var control = new PipelineControl(connectors);
+        routes.MapRead("/pipelines", () => Json(new PipelineStates(connectors).All()));
+        routes.MapPost("/pipelines", (HttpRequest request) =>
+            WithObjectAsync(request, body => GuardAsync(() => CreateAsync(control, body, request))));
+        routes.MapRead("/pipelines/{name}", (string name) =>
+            GuardAsync(() => Task.FromResult(Json(control.Status(name)))));
+        routes.MapPut("/pipelines/{name}/pause", (string name) => ChangeAsync(() => control.PauseAsync(name)));
+        routes.MapPut("/pipelines/{name}/resume", (string name) => ChangeAsync(() => control.ResumeAsync(name)));
+        routes.MapPost("/pipelines/{name}/resync", (string name, HttpRequest request) =>
+            ChangeAsync(() => control.ResyncAsync(name, [.. request.Query["table"].OfType<string>()])));
+        routes.MapPost("/pipelines/{name}/verify", (string name, CancellationToken aborted) =>
+            GuardAsync(async () => Json(await control.VerifyAsync(name, aborted))));
+        routes.MapPost("/pipelines/{name}/cutover", (string name, CancellationToken aborted) =>
+            GuardAsync(async () => Json(await control.CutoverAsync(name, aborted))));
+        routes.MapDelete("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>
+            ChangeAsync(() => control.DeleteAsync(name, Flag(request, "keep_capture"), aborted)));
+    }
+
+    private static async Task<IResult> CreateAsync(PipelineControl control, JsonObject body, HttpRequest request)
+    {
+        // A misspelt value must not turn a dry run into a real one.
+        if (!bool.TryParse((string?)request.Query["dry_run"] ?? "false", out var isDryRun))
+            return Refused((400, "dry_run: must be true or false"));
+        if (RequestOf(body) is not { } wanted)
+            return Refused((400, Form));
+        var plan = await control.CreateAsync(wanted, isDryRun, request.HttpContext.RequestAborted);
+        var errors = plan.Findings.Where(it => it.IsError).Select(it => $"{it.Problem}\n  Fix: {it.Fix}").ToList();
+        return isDryRun || plan.Exists ? Json(plan)
+            : errors.Count > 0 ? Refused((400, string.Join('\n', errors.Append("Nothing was changed."))))
+            : Json(plan, StatusCodes.Status201Created);
+    }
+
+    private static PipelineRequest? RequestOf(JsonObject body)
+    {
+        try
+        {
+            var request = body.Deserialize<PipelineRequest>(Bodies.Strict)!;
+            return request.Tables.Concat(request.Exclude).Concat(request.Mask).Any(string.IsNullOrEmpty)
+                ? null : request;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static Task<IResult> ChangeAsync(Func<Task> change) => GuardAsync(async () =>
+    {
+        await change();
+        return Results.NoContent();
+    });
+
+    private static async Task<IResult> GuardAsync(Func<Task<IResult>> handle)
+    {
+        try
+        {
+            return await handle();
+        }
+        catch (Exception e) when (e is not OperationCanceledException) // Each driver has its own exceptions.
+        {
+            return e is PipelineException refused ? Refused(refused.Refusal) : Refused((e switch
+            {
+                UnauthorizedAccessException => StatusCodes.Status403Forbidden,
+                ConnectorException or ConfigException => StatusCodes.Status400BadRequest,
+                _ => StatusCodes.Status409Conflict,
+            }, e.Message));
+        }
+    }
+
+    /// <summary>A class of its own, so that the options are not built when the server starts.</summary>
+    private static class Bodies
+    {
+        public static readonly JsonSerializerOptions Strict = new(SnakeCase)
+        {
+            UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+            RespectNullableAnnotations = true,
+            RespectRequiredConstructorParameters = true,
+        };
+    }
+}
