@@ -43,7 +43,7 @@ internal sealed class TemporalTypes(PostgresValueModes modes)
     private ColumnType Date() => modes.Time switch
     {
         TimeMode.Connect => Number(Schema.Int32.Named(Connect + "Date"), WriteDays),
-        TimeMode.IsoString => Text("IsoDate", WriteIsoDate, "\"1970-01-01Z\""),
+        TimeMode.IsoString => Text("IsoDate", WithInfinity(WriteIsoDate), "\"1970-01-01Z\""),
         _ => Number(Schema.Int32.Named(Debezium + "Date"), WriteDays),
     };
 
@@ -61,11 +61,20 @@ internal sealed class TemporalTypes(PostgresValueModes modes)
     private ColumnType Timestamp(int precision) => modes.Time switch
     {
         TimeMode.Connect => Number(Schema.Int64.Named(Connect + "Timestamp"), WriteMillis),
-        TimeMode.IsoString => Text("IsoTimestamp", WriteIsoTimestamp, "\"1970-01-01T00:00:00Z\""),
+        TimeMode.IsoString => Text("IsoTimestamp", WithInfinity(WriteIsoTimestamp), "\"1970-01-01T00:00:00Z\""),
         TimeMode.Nanoseconds => Number(Schema.Int64.Named(Debezium + "NanoTimestamp"), WriteNanos),
         TimeMode.Microseconds => Number(Schema.Int64.Named(Debezium + "MicroTimestamp"), WriteMicros),
         _ when precision <= 3 => Number(Schema.Int64.Named(Debezium + "Timestamp"), WriteMillis),
         _ => Number(Schema.Int64.Named(Debezium + "MicroTimestamp"), WriteMicros),
+    };
+
+    /// <summary>Debezium writes infinity as a date, which a target that keeps the text takes for a real one.</summary>
+    private ValueWriter WithInfinity(ValueWriter writer) => !modes.IsExact ? writer : (text, output) =>
+    {
+        if (TemporalText.IsInfinity(text, out _))
+            output.String(text);
+        else
+            writer(text, output);
     };
 
     private static ColumnType Number(Schema schema, ValueWriter writer) => new(schema, writer, "0", NoPlaceholder);
