@@ -48,6 +48,9 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
 
     public bool TakesVerbatim => true;
 
+    public bool HoldsTransactions(ConnectorConfig config) => new JdbcSettings(config, flavor) is
+    { Url.Product: Product.Postgres or Product.MySql, OffsetsTable.Length: > 0 };
+
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var database = await ConnectAsync(config, cancellation);

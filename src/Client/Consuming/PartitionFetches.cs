@@ -59,6 +59,9 @@ public sealed class PartitionFetches(RequestRouter router, IsolationLevel isolat
     /// <summary>The last stable offset in the latest response for a partition; null before the first.</summary>
     public long? StableOffsetOf(TopicPartition partition) => _stable.TryGetValue(partition, out var end) ? end : null;
 
+    /// <summary>Stops fetching a partition until it is added again at its position.</summary>
+    public void Pause(TopicPartition partition) => _ranges.Remove(partition);
+
     public void Remove(IEnumerable<TopicPartition> partitions)
     {
         foreach (var partition in partitions)

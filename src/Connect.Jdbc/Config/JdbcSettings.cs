@@ -59,6 +59,8 @@ internal sealed class JdbcSettings
 
     public string Connector => _config.Name;
 
+    public bool FollowsTransactions => _config.String("transactions.topic").Length > 0;
+
     public JdbcUrl Url { get; }
 
     public DriverSettings Driver { get; }

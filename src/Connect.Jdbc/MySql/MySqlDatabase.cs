@@ -140,7 +140,8 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
         Task<int> running = Task.FromResult(0);
         try
         {
-            var isOwner = await ExecuteAsync($"BEGIN; {offsets?.Sql ?? "DO 0"}", cancellation) == (offsets?.Rows ?? 0);
+            var begin = IsInTransaction ? "" : "BEGIN; ";
+            var isOwner = await ExecuteAsync(begin + (offsets?.Sql ?? "DO 0"), cancellation) == (offsets?.Rows ?? 0);
 
             // The next statement is written while the server runs the one before.
             foreach (var sql in isOwner ? steps.SelectMany(_dialect.Statements) : [])
@@ -153,13 +154,14 @@ internal sealed partial class MySqlDatabase(JdbcSettings settings) : Database(se
             await running;
             if (isOwner)
                 await RequireSameColumnsAsync(steps, cancellation); // the writes have locked the tables' definitions
-            await ExecuteAsync(isOwner ? "COMMIT" : "ROLLBACK", cancellation);
+            if (!IsInTransaction)
+                await ExecuteAsync(isOwner ? "COMMIT" : "ROLLBACK", cancellation);
             return isOwner;
         }
         catch
         {
             await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (_connection.State == System.Data.ConnectionState.Open)
+            if (!IsInTransaction && _connection.State == System.Data.ConnectionState.Open)
                 await ExecuteAsync("ROLLBACK", CancellationToken.None);
             throw;
         }

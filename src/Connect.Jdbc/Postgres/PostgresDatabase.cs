@@ -24,6 +24,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     public override string ReactionsRemedy => "add options=-c%20session_replication_role=replica to connection.url, "
         + "which turns off foreign keys and triggers for the sink";
 
+    protected override bool HasTransactionalDdl => true;
+
+    protected override string BeginStatement => "BEGIN ISOLATION LEVEL READ COMMITTED";
+
     public override async Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation)
     {
         var table = OidOf(name);
@@ -123,14 +127,16 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
     protected override async Task<bool> TransactAsync(
         IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation)
     {
+        var (begin, commit) = IsInTransaction ? ("", "SELECT") : (BeginStatement + "; ", "COMMIT");
         try
         {
-            var begun = await RunAsync($"BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL application_name = '{Owner}'; "
+            var begun = await RunAsync($"{begin}SET LOCAL application_name = '{Owner}'; "
                 + "SET LOCAL TimeZone = 'UTC'; SET LOCAL lock_timeout = '60s'; SET CONSTRAINTS ALL DEFERRED"
                 + (offsets is null ? "" : $"; {offsets.Sql} RETURNING 1::text"), cancellation);
             if (begun.Count != (offsets?.Rows ?? 0))
             {
-                await RollBackAsync();
+                if (!IsInTransaction)
+                    await RollBackAsync();
                 return false;
             }
             foreach (var step in steps)
@@ -140,10 +146,10 @@ internal sealed class PostgresDatabase(JdbcSettings settings) : NpgsqlDatabase(s
             }
             // The writes have locked the tables. Changed columns cause a division by zero, which saves a round trip.
             await RunAsync(string.Concat(TablesOf(steps).Select(table =>
-                $"SELECT 1 / (({VersionQuery(table.Name)}) = '{table.Version}')::int; ")) + "COMMIT", cancellation);
+                $"SELECT 1 / (({VersionQuery(table.Name)}) = '{table.Version}')::int; ")) + commit, cancellation);
             return true;
         }
-        catch (Exception e) when (e is not OperationCanceledException)
+        catch (Exception e) when (e is not OperationCanceledException && !IsInTransaction)
         {
             await RollBackAsync();
             var refusal = e is PostgresException error && KindOf(error) == FailureKind.Poison ? error : null;

@@ -40,7 +40,8 @@ internal sealed record Failure(FailureKind Kind, string Message, string? Column 
 
 /// <summary>
 /// One session with a target database. Its public methods throw the exceptions of the sink framework in place of the
-/// driver's. Calls are never concurrent, and no transaction stays open between them.
+/// driver's. Calls are never concurrent, and no transaction stays open between them, except from
+/// <see cref="BeginAsync"/> to <see cref="EndAsync"/>. There each call is a savepoint, so a failure undoes only itself.
 /// </summary>
 internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 {
@@ -59,6 +60,13 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// <summary>How to keep foreign keys and triggers from acting on the sink's writes.</summary>
     public virtual string ReactionsRemedy => "disable the target's foreign keys and triggers";
 
+    public bool IsInTransaction { get; private set; }
+
+    /// <summary>Whether a change of the schema leaves the open transaction open.</summary>
+    protected virtual bool HasTransactionalDdl => false;
+
+    protected virtual string BeginStatement => "BEGIN";
+
     private string Place => $"{Dialect.Product} at {settings.Url}";
 
     public Task OpenAsync(CancellationToken cancellation) => GuardAsync(async () =>
@@ -67,9 +75,44 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
         return 0;
     });
 
-    /// <summary>Runs a statement in a transaction of its own, and returns its rows as text.</summary>
+    /// <summary>Runs a statement, and returns its rows as text.</summary>
     public Task<List<string?[]>> QueryAsync(string sql, CancellationToken cancellation) =>
-        GuardAsync(() => RunAsync(sql, cancellation));
+        GuardAsync(() => InSavepointAsync(() => RunAsync(sql, cancellation), cancellation));
+
+    /// <summary>Opens a transaction for several batches.</summary>
+    public async Task BeginAsync(CancellationToken cancellation)
+    {
+        await GuardAsync(() => RunAsync(BeginStatement, cancellation));
+        IsInTransaction = true;
+    }
+
+    public async Task EndAsync(CancellationToken cancellation)
+    {
+        await GuardAsync(() => RunAsync("COMMIT", cancellation));
+        IsInTransaction = false;
+    }
+
+    /// <exception cref="SinkUnavailableException">The schema is changed, but the open transaction had to end.
+    /// </exception>
+    public async Task ChangeSchemaAsync(string sql, CancellationToken cancellation)
+    {
+        if (!IsInTransaction || HasTransactionalDdl)
+        {
+            await QueryAsync(sql, cancellation);
+            return;
+        }
+        await GuardAsync(() => RunAsync("ROLLBACK", cancellation));
+        try
+        {
+            await GuardAsync(() => RunAsync(sql, cancellation));
+        }
+        catch (ConnectorException e)
+        {
+            throw new SinkUnavailableException(e.Message, e); // no caller may go on without the earlier batches
+        }
+        throw new SinkUnavailableException(
+            $"a source transaction is written again, because {Dialect.Product} would commit a part of it at: {sql}");
+    }
 
     /// <summary>Reads a table from the catalog; null if it does not exist.</summary>
     public abstract Task<Table?> DescribeAsync(TableName name, CancellationToken cancellation);
@@ -98,7 +141,8 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     /// <exception cref="SinkRecordException">A row is refused, or a table is no longer as the steps know it.
     /// </exception>
     public Task CommitAsync(IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation) =>
-        GuardAsync(async () => await TransactAsync(steps, offsets, cancellation) ? 0
+        GuardAsync(async () => await InSavepointAsync(() => TransactAsync(steps, offsets, cancellation), cancellation)
+            ? 0
             : throw new SinkUnavailableException($"another task has taken over the partitions in {Place}"), steps);
 
     /// <summary>
@@ -151,7 +195,8 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
 
     protected abstract Task<List<string?[]>> RunAsync(string sql, CancellationToken cancellation);
 
-    /// <summary>Returns false, with nothing applied, if the offsets do not match. Rolls back when it throws.</summary>
+    /// <summary>Returns false, with nothing applied, if the offsets do not match. Rolls back when it throws. With
+    /// <see cref="IsInTransaction"/> it neither begins, commits nor rolls back.</summary>
     protected abstract Task<bool> TransactAsync(
         IReadOnlyList<Step> steps, OffsetUpdate? offsets, CancellationToken cancellation);
 
@@ -163,6 +208,28 @@ internal abstract class Database(JdbcSettings settings) : IAsyncDisposable
     protected Finding ReadOnly() => new("target_read_only", $"{Place} is read-only, as a replica is",
         "set connection.url to the primary server")
     { Severity = Severity.Wait };
+
+    private async Task<T> InSavepointAsync<T>(Func<Task<T>> action, CancellationToken cancellation)
+    {
+        if (!IsInTransaction)
+            return await action();
+        await RunAsync("SAVEPOINT part", cancellation);
+        try
+        {
+            var result = await action();
+            await RunAsync("RELEASE SAVEPOINT part", cancellation);
+            return result;
+        }
+        catch (Exception e) when (e is not OperationCanceledException && Classify(e)?.Kind != FailureKind.Transient)
+        {
+            Task undoing = RunAsync("ROLLBACK TO SAVEPOINT part; RELEASE SAVEPOINT part", cancellation);
+            await undoing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (undoing.IsCompletedSuccessfully)
+                throw;
+            throw new ConnectorException($"{Place} ended the transaction at an error: {e.Message}",
+                "remove the cause and restart the connector", e);
+        }
+    }
 
     private async Task<T> GuardAsync<T>(Func<Task<T>> action, IReadOnlyList<Step>? steps = null)
     {

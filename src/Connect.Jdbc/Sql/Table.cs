@@ -7,7 +7,10 @@ namespace Millrace.Connect.Jdbc.Sql;
 /// <param name="Name">Its kind, name and table, for messages.</param>
 /// <param name="SeesEachRow">Whether it also depends on the order within a statement: it is a trigger, or refers to
 /// its own table.</param>
-internal sealed record Reaction(string Name, bool SeesEachRow);
+internal sealed record Reaction(string Name, bool SeesEachRow)
+{
+    public bool IsForeignKey => Name.StartsWith("foreign key", StringComparison.Ordinal);
+}
 
 /// <summary>A target table, as the database's catalog described it.</summary>
 internal sealed record Table(TableName Name, IReadOnlyList<Column> Columns)

@@ -66,6 +66,8 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
             if (_settings.Keys == KeyMode.RecordValue && record.IsOfDeletedRow
                 && applied is not (null or Operation.Insert))
                 Fillers.RefuseAsKey(record, layout.Keys.Select(key => key.Name));
+            if (_settings.FollowsTransactions && applied is not null)
+                RefuseKeyChange(record, layout.Table);
             if (!ReferenceEquals(layout.Table, last) && !byTable.TryGetValue(layout.Table.Name, out changes))
                 byTable[layout.Table.Name] = changes = [];
             if (!ReferenceEquals(layout.Table, last))
@@ -93,6 +95,18 @@ internal sealed class BatchPlanner(Database database, Tables tables, Action<Noti
 
     /// <summary>Called when the steps of the last plan are committed.</summary>
     public void CommitBatch() => _unchanged.CommitBatch();
+
+    /// <summary>A changed key arrives as a delete and a create, and the delete could cascade to rows that stay.
+    /// </summary>
+    private void RefuseKeyChange(SinkRecord record, Table table)
+    {
+        if (UnchangedValues.BeginsKeyChange(record) && table.Reactions.FirstOrDefault(it => it.IsForeignKey) is { } key)
+            throw new SinkRecordException($"a row's primary key changes, which {key.Name} would see as a delete",
+                record: record)
+            {
+                Remedy = $"{database.ReactionsRemedy},",
+            };
+    }
 
     private bool BeginsKeyChange(SinkRecord record) => UnchangedValues.BeginsKeyChange(record)
         && _settings.Mode == InsertMode.Upsert && !record.Key.IsNull

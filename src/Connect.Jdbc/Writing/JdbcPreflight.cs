@@ -42,12 +42,13 @@ internal static class JdbcPreflight
         }
 
         // A foreign key within one table holds, because its records are applied in order.
-        reactions.RemoveAll(it => it.SeesEachRow && it.Name.StartsWith("foreign key", StringComparison.Ordinal));
+        reactions.RemoveAll(it => it.SeesEachRow && it.IsForeignKey);
         if (reactions.ConvertAll(reaction => reaction.Name).Distinct().ToList() is [_, ..] found)
             findings.Add(Hint("foreign_keys_and_triggers", $"the target has {string.Join(", ", found.Take(MaxNamed))}"
                 + (found.Count > MaxNamed ? $" and {found.Count - MaxNamed} more" : "")
-                + ". Topics have no common order, so a foreign key can refuse a row, and cascades and triggers can "
-                + "change what the sink writes", database.ReactionsRemedy));
+                + (settings.FollowsTransactions ? ". A snapshot's rows have no order" : ". Topics have no common order")
+                + ", so a foreign key can refuse a row, and cascades and triggers can change what the sink writes",
+                database.ReactionsRemedy));
         if (settings.IsKeyed && settings.Keys != KeyMode.RecordKey)
             findings.Add(Hint("key_order", "a row's changes are in order only if they are in one partition, and the "
                 + "primary key may differ from the record's key", "key the topic by the table's primary key"));

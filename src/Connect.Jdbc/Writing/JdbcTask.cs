@@ -55,7 +55,11 @@ internal sealed class JdbcTask : ISinkTask
             try
             {
                 steps = await _planner.PlanAsync(batch.Records, cancellation);
+                if (batch.IsPartial && !_database.IsInTransaction)
+                    await _database.BeginAsync(cancellation);
                 await _database.CommitAsync(steps, _offsets?.Advance(batch.Ranges), cancellation);
+                if (!batch.IsPartial && _database.IsInTransaction)
+                    await _database.EndAsync(cancellation);
                 _planner.CommitBatch();
                 return;
             }

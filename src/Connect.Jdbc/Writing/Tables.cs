@@ -75,7 +75,7 @@ internal sealed class Tables(Database database, Action<Notice> log, bool mayChan
     {
         try
         {
-            await database.QueryAsync(sql, cancellation);
+            await database.ChangeSchemaAsync(sql, cancellation);
             log.Info($"Changed the target's schema: {sql.As("sql")}");
         }
         catch (ConnectorException)

@@ -56,6 +56,10 @@ public interface ISink
     /// <summary>Whether the target can parse a source database's own text of a value.</summary>
     bool TakesVerbatim => false;
 
+    /// <summary>Whether a task follows <see cref="SinkBatch.IsPartial"/>, and commits its offsets with the rows.
+    /// </summary>
+    bool HoldsTransactions(ConnectorConfig config) => false;
+
     /// <summary>Whether an exception of the sink's driver may go away by itself.</summary>
     bool IsTransient(Exception error) => false;
 

@@ -26,6 +26,12 @@ public sealed class SinkBatch(
     public bool IsReplay { get; init; }
 
     /// <summary>
+    /// Whether the batch ends within a source transaction. It then becomes visible and durable only with the next batch
+    /// that does not, and a batch that the target refuses in between leaves it as it is.
+    /// </summary>
+    public bool IsPartial { get; init; }
+
+    /// <summary>
     /// A sink with versions adds each record that the target has ignored, with the version that the target has. The
     /// runtime stops the task unless a later record has that version.
     /// </summary>

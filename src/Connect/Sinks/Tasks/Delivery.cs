@@ -8,6 +8,7 @@ namespace Millrace.Connect.Sinks.Tasks;
 /// 1. The ranges of a partition follow each other without a gap.
 /// 2. A range covers a failed record only after <paramref name="reject"/> has returned for it.
 /// 3. The records before a failed one are written first.
+/// 4. A batch that ends within a source transaction is partial, and holds no end of an earlier one.
 /// </summary>
 /// <param name="next">The offset at which each partition's next range begins; null in a replay, which has no
 /// ranges.</param>
@@ -29,6 +30,9 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
     /// <summary>Whether failures of converters and transforms are handled together, not one after another.</summary>
     public bool Tolerates { get; init; }
 
+    /// <summary>Whether the last batch was partial, so that its offsets are not durable yet.</summary>
+    public bool IsMidTransaction { get; private set; }
+
     public async Task WriteAsync(ArraySegment<SinkItem> items, CancellationToken cancellation)
     {
         if (Tolerates && items.Select(item => item.Failure).OfType<RecordFailure>().ToList() is [_, ..] failures)
@@ -49,6 +53,14 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
 
     private async Task WriteOrSplitAsync(ArraySegment<SinkItem> items, CancellationToken cancellation)
     {
+        var whole = items.Count;
+        while (whole > 0 && items[whole - 1].IsMidTransaction)
+            whole--;
+        if (whole > 0 && whole < items.Count)
+        {
+            await WriteOrSplitAsync(items[..whole], cancellation);
+            items = items[whole..];
+        }
         if (items.Count == 0 || await TryWriteAsync(items, cancellation) is not { } refusal)
             return;
         var places = Enumerable.Range(0, items.Count).Where(i => items[i].Record is not null).ToList();
@@ -88,6 +100,7 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         })
         {
             IsReplay = next is null,
+            IsPartial = items[^1].IsMidTransaction,
         };
         try
         {
@@ -99,6 +112,7 @@ internal sealed class Delivery(ISinkTask task, string connectorClass, Dictionary
         {
             return refusal;
         }
+        IsMidTransaction = batch.IsPartial;
         await Conflicts.CheckAsync(batch, cancellation);
         foreach (var range in ranges)
         {

@@ -18,6 +18,9 @@ internal static class SinkConfig
         public string? DeadLetterTopic =>
             config.String(SinkProperties.DeadLetters) is { Length: > 0 } name ? name : null;
 
+        public string? TransactionTopic =>
+            config.String(SinkProperties.Transactions) is { Length: > 0 } name ? name : null;
+
         /// <summary>
         /// The settings for the cluster that is read. A sink may use a client property's name itself.
         /// </summary>
@@ -61,6 +64,8 @@ internal static class SinkConfig
         CheckShared(config, report);
         if (isComplete)
             report.Check(() => sink.Check(config, report));
+        if (!report.HasProblems && config.TransactionTopic is { } transactions)
+            CheckWholeTransactions(sink, config, transactions, report);
         report.ThrowIfWrong();
         return new ConnectorConfig(values, config.Given) { Ignored = report.Warning is { } warning ? [warning] : [] };
     }
@@ -102,6 +107,23 @@ internal static class SinkConfig
         known.FirstOrDefault(property => property.Name == key)
         ?? known.FirstOrDefault(property => property.Aliases.Contains(key));
 
+    private static void CheckWholeTransactions(ISink sink, ConnectorConfig config, string topic, ConfigReport report)
+    {
+        const string Key = SinkProperties.Transactions;
+        if (!sink.HoldsTransactions(config))
+            report.Add(Key, topic, "needs the relational sink with PostgreSQL, MySQL or MariaDB, and an offsets.table");
+        if (!topic.Contains('.', StringComparison.Ordinal))
+            report.Add(Key, topic, "must be the source's topic.prefix, a dot and its topic.transaction");
+        if (config.Int("tasks.max") != 1)
+            report.Add("tasks.max", config.String("tasks.max"), $"must be 1 with {Key}: one task keeps the order");
+        if (config.ToleratesErrors)
+            report.Add("errors.tolerance", "all", $"must be none with {Key}: it would skip a part of a transaction");
+        if (config.String(SinkProperties.Reset) == "latest")
+            report.Add(SinkProperties.Reset, "latest", $"must be earliest with {Key}: it could start in a transaction");
+        if (config.String(SinkProperties.Consumer + "isolation.level") != "read_committed")
+            report.Add(SinkProperties.Consumer + "isolation.level", null, $"must be read_committed with {Key}");
+    }
+
     private static void CheckShared(ConnectorConfig config, ConfigReport report)
     {
         var (topics, pattern) = (config.List("topics"), config.String("topics.regex"));
@@ -109,7 +131,7 @@ internal static class SinkConfig
             report.Add("topics", null, topics.Count > 0 ? "excludes topics.regex; give only one of them"
                 : "is required, unless topics.regex is given");
         report.Check(() => _ = new UserPattern("topics.regex", pattern));
-        foreach (var key in new[] { "topics", SinkProperties.DeadLetters })
+        foreach (var key in new[] { "topics", SinkProperties.DeadLetters, SinkProperties.Transactions })
         {
             if (config.List(key).FirstOrDefault(name => !IsTopicName(name)) is { } wrong)
                 report.Add(key, wrong, "is not a topic's name: use up to 249 letters, digits, '.', '_' and '-'");

@@ -51,6 +51,42 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
         }
     }
 
+    /// <summary>Reads source transactions in commit order until cancelled.</summary>
+    public async Task RunAsync(
+        TransactionReader reader, Dictionary<TopicPartition, StartOffset> starts, CancellationToken cancellation)
+    {
+        try
+        {
+            var (chunk, bytes) = (new List<SinkItem>(), 0L);
+            await foreach (var next in reader.ReadAsync(starts, cancellation))
+            {
+                if (next is { } item)
+                {
+                    chunk.Add(item);
+                    bytes += SizeOf(item.Record?.Raw);
+                }
+
+                // A chunk ends between transactions if it can, which spares the target an open transaction.
+                var isFull = bytes >= ChunkBytes || chunk.Count == batchSize;
+                if (next is not null && !isFull)
+                    continue;
+                var whole = chunk.FindLastIndex(it => !it.IsMidTransaction) + 1;
+                var count = whole == 0 && isFull ? chunk.Count : whole;
+                if (count > 0)
+                {
+                    await AddAsync(chunk[..count], bytes, cancellation);
+                    chunk.RemoveRange(0, count);
+                    bytes = chunk.Sum(it => (long)SizeOf(it.Record?.Raw));
+                }
+                _isAtEnd = reader.IsAtEnd;
+            }
+        }
+        catch (Exception e)
+        {
+            _chunks.Writer.Complete(e);
+        }
+    }
+
     /// <summary>Returns the items that have arrived; none if there are none when the wait is over.</summary>
     public async Task<SinkItem[]> NextAsync(TimeSpan wait, CancellationToken cancellation)
     {
@@ -60,6 +96,9 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
             await TakeAsync(items, MarkerWait, cancellation);
         return [.. items];
     }
+
+    private static int SizeOf(ReadRecord? record) =>
+        RecordOverhead + (record?.Key?.Length ?? 0) + (record?.Value?.Length ?? 0);
 
     private async Task ReadAsync(Dictionary<TopicPartition, long> positions, Dictionary<TopicPartition, long>? limits,
         CancellationToken cancellation)
@@ -105,7 +144,7 @@ internal sealed class SinkFeed(RequestRouter router, IsolationLevel isolation, S
                 (chunk, bytes) = ([], 0);
             }
             chunk.Add(pipeline.Convert(id, record));
-            bytes += RecordOverhead + (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
+            bytes += SizeOf(record);
         }
 
         // The last item also covers the transaction markers and aborted records after it.

@@ -50,7 +50,12 @@ internal sealed record RecordFailure(
 /// <summary>What became of one offset: a record to write, a failure, or neither if it was filtered out.</summary>
 /// <param name="To">Where reading continues once this is handled.</param>
 internal readonly record struct SinkItem(
-    TopicPartition Partition, long To, SinkRecord? Record = null, RecordFailure? Failure = null);
+    TopicPartition Partition, long To, SinkRecord? Record = null, RecordFailure? Failure = null)
+{
+    /// <summary>Whether more of a source transaction follows, so that the target must not commit after this item.
+    /// </summary>
+    public bool IsMidTransaction { get; init; }
+}
 
 /// <summary>Applies a sink's converters and then its transforms. Owned by one thread at a time.</summary>
 /// <param name="config">The sink's properties.</param>
@@ -79,17 +84,37 @@ internal sealed class SinkPipeline(
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
 
     /// <exception cref="IOException">A converter's registry is unreachable.</exception>
-    public SinkItem Convert(TopicPartition partition, ReadRecord raw)
+    public SinkItem Convert(TopicPartition partition, ReadRecord raw) => Convert(partition, raw, out _);
+
+    /// <summary>Reads a record of the source's transaction topic; null unless it ends a transaction.</summary>
+    public TransactionEnd? EndIn(TopicPartition partition, ReadRecord raw)
     {
+        try
+        {
+            return TransactionEnd.MayBeIn(raw.Value)
+                ? TransactionEnd.Read(_values.Read(partition.Topic, raw.Value, raw.Headers).Value) : null;
+        }
+        catch (Exception e) when (RecordFailure.IsOfRecord(e))
+        {
+            throw new ConnectorException($"offset {raw.Offset} of {partition} is no transaction record: {e.Message}",
+                $"check {SinkProperties.Transactions} and value.converter", e);
+        }
+    }
+
+    /// <param name="read">The value before the transforms.</param>
+    /// <exception cref="IOException">A converter's registry is unreachable.</exception>
+    public SinkItem Convert(TopicPartition partition, ReadRecord raw, out Struct? read)
+    {
+        read = null;
         var (stage, topic, timestamp) = ("KEY_CONVERTER", partition.Topic, raw.Timestamp.ToUnixTimeMilliseconds());
         try
         {
             var key = _keys?.Read(topic, raw.Key, raw.Headers) ?? default;
             stage = "VALUE_CONVERTER";
             var value = _values.Read(topic, raw.Value, raw.Headers);
-            var given = value.Value.Struct;
+            read = value.Value.Struct;
             value.Value = WithNotes(value.Value, raw.Headers);
-            var isMarked = value.Value.Struct != given;
+            var isMarked = value.Value.Struct != read;
             stage = "HEADER_CONVERTER";
             IReadOnlyList<RecordHeader> headers = HeadersOf(topic, raw.Headers);
             if (_transforms is not null)

@@ -12,6 +12,7 @@ internal static class SinkProperties
 {
     public const string Consumer = "consumer.override.";
     public const string DeadLetters = "errors.deadletterqueue.topic.name";
+    public const string Transactions = "transactions.topic";
     public const string Reset = Consumer + "auto.offset.reset";
 
     public static IReadOnlyList<ConfigDefinition> All { get; } =
@@ -55,6 +56,8 @@ internal static class SinkProperties
         },
         new("unavailable.value.placeholder", ConfigType.String, ChangeReader.DefaultPlaceholder,
             "The source's placeholder for unchanged TOASTed values; hex: introduces bytes"),
+        new(Transactions, ConfigType.String, "", "The source's transaction topic, PREFIX.transaction. With it, a "
+            + "PostgreSQL or MySQL target gets whole source transactions in commit order"),
         Losses.Definition,
         new("flattened.deletes", ConfigType.String, "default", "Whether a flattened row with __deleted=true removes "
             + "its row from a keyed target; default: as the sink's page says", Among("default", "delete", "keep")),

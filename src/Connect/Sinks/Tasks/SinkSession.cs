@@ -58,7 +58,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
         try
         {
             await Guards.Targets.RequireNoPredecessorAsync(task, Topics, ended);
-            _grown = Guards.Grown is null ? [] : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
+            var followsTransactions = context.Config.TransactionTopic is not null; // their order spans partitions
+            _grown = Guards.Grown is null || followsTransactions ? []
+                : await Guards.Grown.FindAsync(Topics, context.Partitions, ended);
             var starts = await Starts.FindAsync(task, origins, context.Partitions, Topics, ended);
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
@@ -71,7 +73,9 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             var token = reading.Token;
             var positions = starts.ToDictionary(start => start.Key, start => start.Value.Start);
             var stages = _grown is [] ? null : Guards.Grown!.StagesAsync(_grown, token);
-            feeding = Task.Run(() => feed.RunAsync(positions, stages, token), token);
+            feeding = Task.Run(() => followsTransactions
+                ? feed.RunAsync(new TransactionReader(router, context.Config, pipeline), starts, token)
+                : feed.RunAsync(positions, stages, token), token);
             await WriteAsync(task, feed, ended, abort.Token);
         }
         finally
@@ -116,7 +120,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
 
             // A record that stops the task leaves those before it to be flushed and committed.
             isFinal = ended.IsCancellationRequested || writing.IsFaulted;
-            var flushing = FlushAsync(task, isFinal, abort);
+            var flushing = delivery.IsMidTransaction ? Task.FromResult(false) : FlushAsync(task, isFinal, abort);
             await ((Task)flushing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await writing;
             if (await flushing || feed.IsIdle || Stopwatch.GetElapsedTime(_beganAt) > Stable)

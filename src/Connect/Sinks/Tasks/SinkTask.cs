@@ -93,7 +93,11 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
         try
         {
             // The leader may have seen partitions that this member has not; its next look finds them too.
-            if (partitions.Count == 0 || partitions.Except(topics.SelectMany(topic => topic.Partitions)).Any())
+            var known = topics.SelectMany(topic => topic.Partitions).ToHashSet();
+
+            // A task that runs twice for a moment splits the partitions, and the order of commits needs them all.
+            var lacksSome = _config.TransactionTopic is not null && partitions.Count < known.Count;
+            if (partitions.Count == 0 || !known.IsSupersetOf(partitions) || lacksSome)
             {
                 Recover();
                 await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

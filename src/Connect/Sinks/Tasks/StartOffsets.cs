@@ -7,6 +7,12 @@ using Millrace.Protocol;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
+/// <summary>Where a task continues in a partition.</summary>
+/// <param name="Offset">The offset up to which the partition is written.</param>
+/// <param name="Start">Where reading starts, which is later if records are gone.</param>
+/// <param name="IsInTarget">Whether the target keeps the offset.</param>
+internal readonly record struct StartOffset(long Offset, long Start, bool IsInTarget);
+
 /// <summary>
 /// Decides where a task continues, and refuses to continue where records would be lost unnoticed. One instance lasts as
 /// long as the task, so that it notices a topic that is created again even without a <see cref="TopicHistory"/>.
@@ -34,11 +40,8 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
         config.Name, topics.ToDictionary(
             it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, config.Int("version.epoch"))));
 
-    /// <summary>
-    /// Takes the partitions over in the target. Returns each one's offset, and where reading starts, which is later if
-    /// records are gone.
-    /// </summary>
-    public async Task<Dictionary<TopicPartition, (long Offset, long Start)>> FindAsync(ISinkTask task,
+    /// <summary>Takes the partitions over in the target, and returns where each continues.</summary>
+    public async Task<Dictionary<TopicPartition, StartOffset>> FindAsync(ISinkTask task,
         OriginCheck origins, IReadOnlyList<TopicPartition> partitions, IReadOnlyList<SubscribedTopic> topics,
         CancellationToken cancellation)
     {
@@ -56,7 +59,7 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
         await CheckIdentitiesAsync(topics, committed, stored, cancellation);
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
-        var found = new Dictionary<TopicPartition, (long, long)>();
+        var found = new Dictionary<TopicPartition, StartOffset>();
         foreach (var id in partitions)
         {
             var offset = stored.TryGetValue(id, out var inTarget) ? inTarget
@@ -68,7 +71,7 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
                     + $"{ends[id]}: its topic was probably created again", ResetRemedy);
             if (offset < firsts[id])
                 AcceptGap($"offsets {offset} to {firsts[id] - 1} of {id} were deleted before the sink read them");
-            found[id] = (offset, Math.Max(offset, firsts[id]));
+            found[id] = new StartOffset(offset, Math.Max(offset, firsts[id]), stored.ContainsKey(id));
         }
 
         // Only the task that has a topic's first partition writes its origin, so that tasks do not race.

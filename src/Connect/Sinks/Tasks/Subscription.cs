@@ -30,10 +30,11 @@ internal sealed class Subscription(RequestRouter router, ConnectorConfig config)
     /// <summary>Returns the selected topics that exist, by name.</summary>
     public async Task<List<SubscribedTopic>> ReadAsync(CancellationToken cancellation)
     {
-        var metadata =
-            await router.MetadataAsync(_pattern is null ? config.List("topics").Distinct() : null, cancellation);
+        var listed = config.List("topics").Append(config.TransactionTopic).OfType<string>().Distinct();
+        var metadata = await router.MetadataAsync(_pattern is null ? listed : null, cancellation);
         var topics = metadata.Topics.FindAll(topic => topic.ErrorCode != ErrorCode.UnknownTopicOrPartition
-            && (_pattern is null || (!topic.IsInternal && !IsPrivate(topic.Name!) && _pattern.IsMatch(topic.Name!))));
+            && (_pattern is null || topic.Name == config.TransactionTopic
+                || (!topic.IsInternal && !IsPrivate(topic.Name!) && _pattern.IsMatch(topic.Name!))));
         foreach (var topic in topics)
             ClusterException.Check(topic.ErrorCode, $"topic {topic.Name}");
         return
