@@ -50,6 +50,7 @@ public sealed class ConnectionLimitTests
                 "/connectors", new { name = "shop", config, initial_state = "STOPPED" }, Cancelled);
             Assert.True(stored.IsSuccessStatusCode, await stored.Content.ReadAsStringAsync(Cancelled));
             Assert.InRange(ProcessFigures.Of(server.Process.Id).OpenFiles, 1, 900);
+            await Poll.Until(() => server.Errors.Contains("ulimit -n", StringComparison.Ordinal), () => server.Errors);
             Assert.Single(server.Errors.Split('\n'), line => line.Contains("ulimit -n", StringComparison.Ordinal));
             Assert.Equal(0, await server.Terminate());
         }

@@ -36,7 +36,8 @@ public sealed class DiskFullTests
             await writers.AreServed();
             await writers.Write(random.Next(1, 20));
         });
-        Assert.Contains("the disk is full", server.Errors, StringComparison.Ordinal);
+        await Poll.Until(
+            () => server.Errors.Contains("the disk is full", StringComparison.Ordinal), () => server.Errors);
         await server.Kill();
         await server.StartAgain();
         FaultRun.Report($"{cycles} times a full disk: {writers.Check()}");

@@ -91,7 +91,7 @@ public sealed class ColumnRuleTests(Servers servers)
         var status = JsonNode.Parse(await http.GetStringAsync("/connectors/rules_shown/status", cancellation))!;
 
         Assert.Equal("pattern_without_column", Assert.Single(status["findings"]!.AsArray())!["name"]!.ToString());
-        Assert.Contains(Problem, server.Errors, StringComparison.Ordinal);
+        await Poll.Until(() => server.Errors.Contains(Problem, StringComparison.Ordinal), () => server.Errors);
         Assert.Contains(Problem, await command.Output.ReadToEndAsync(cancellation), StringComparison.Ordinal);
     }
 
