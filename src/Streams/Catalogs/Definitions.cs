@@ -1,4 +1,5 @@
 using Millrace.Schemas.Types;
+using Millrace.Streams.Binding;
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Planning;
@@ -37,7 +38,7 @@ internal static class Definitions
 
     public static Relation OfInsert(InsertStatement statement, CatalogEntry entry, BindContext context)
     {
-        var insertion = Insertion.Of(statement, context);
+        var insertion = InsertBinder.Bind(statement, context);
         return new Relation(entry.Name, ObjectKind.Query, [])
         {
             Insertion = insertion,

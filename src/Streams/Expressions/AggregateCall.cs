@@ -37,7 +37,11 @@ public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Exp
         _ => null,
     };
 
-    public override string ToString() =>
-        $"{Name}({(IsDistinct ? "DISTINCT " : "")}{(Argument != Expr.True ? Argument : Name == "count" ? "*" : "")})"
-        + (Filter == Expr.True ? "" : $" FILTER (WHERE {Filter})");
+    public override string ToString()
+    {
+        var noArgument = Name == "count" ? "*" : "";
+        var argument = Argument == Expr.True ? noArgument : $"{Argument}";
+        var filter = Filter == Expr.True ? "" : $" FILTER (WHERE {Filter})";
+        return $"{Name}({(IsDistinct ? "DISTINCT " : "")}{argument}){filter}";
+    }
 }

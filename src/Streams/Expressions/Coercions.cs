@@ -12,7 +12,7 @@ public static class Coercions
             return value;
         if (value.Type.Kind == TypeKind.Unknown)
         {
-            (value.Detail as Action<SqlType>)?.Invoke(to.Plain);
+            (value.Detail as UntypedParameter)?.Infer(to.Plain);
             if (value.Kind == ExprKind.Parameter)
                 return new Expr(ExprKind.Parameter, to, "") { Index = value.Index };
         }
@@ -55,12 +55,23 @@ public static class Coercions
         value.Type.IsPadded ? Expr.Call("padded", SqlType.Text, [value], all => all[0]) : value;
 
     /// <summary>The type to which all values convert implicitly.</summary>
-    public static SqlType CommonType(IEnumerable<SqlType> types, string what) => types.Aggregate(
-        SqlType.Unknown, (common, next) => next.Kind == TypeKind.Unknown || next == common ? common
-            : common.Kind == TypeKind.Unknown ? next
-            : Casts.IsImplicit(next, common) ? common.Plain : Casts.IsImplicit(common, next) ? next.Plain
-            : throw new SqlException(SqlState.DatatypeMismatch, $"{what} types {common} and {next} cannot be matched"))
-        is { Kind: not TypeKind.Unknown } found ? found : SqlType.Text;
+    public static SqlType CommonType(IEnumerable<SqlType> types, string what)
+    {
+        var common = types.Aggregate(SqlType.Unknown, Wider);
+        return common.Kind == TypeKind.Unknown ? SqlType.Text : common;
+
+        SqlType Wider(SqlType a, SqlType b)
+        {
+            if (b.Kind == TypeKind.Unknown || a == b)
+                return a;
+            if (a.Kind == TypeKind.Unknown)
+                return b;
+            if (Casts.IsImplicit(b, a))
+                return a.Plain;
+            return Casts.IsImplicit(a, b) ? b.Plain
+                : throw new SqlException(SqlState.DatatypeMismatch, $"{what} types {a} and {b} cannot be matched");
+        }
+    }
 
     /// <summary>Converts values to their common type, but leaves those whose representation is already its.</summary>
     internal static Expr[] Unify(Expr[] values, string what, out SqlType type)

@@ -39,7 +39,8 @@ internal sealed class DatePattern
         {
             if (pattern[at] == '"')
             {
-                (isQuoted, at) = (!isQuoted, at + 1);
+                isQuoted = !isQuoted;
+                at = at + 1;
                 continue;
             }
             var isLiteral = isQuoted || !char.IsAsciiLetter(pattern[at]);
@@ -69,8 +70,12 @@ internal sealed class DatePattern
             }
             var name = field is null ? text
                 : time.ToString(field.DotNet, CultureInfo.InvariantCulture).PadRight(isPadded ? field.Width : 0);
-            result.Append(field is null ? name : char.IsLower(text[0]) ? name.ToLowerInvariant()
-                : char.IsUpper(text[1]) ? name.ToUpperInvariant() : name);
+            if (field is not null && char.IsLower(text[0]))
+                result.Append(name.ToLowerInvariant());
+            else if (field is not null && char.IsUpper(text[1]))
+                result.Append(name.ToUpperInvariant());
+            else
+                result.Append(name);
         }
         return result.ToString();
     }
@@ -89,10 +94,15 @@ internal sealed class DatePattern
     private string Parser()
     {
         var fields = _parts.Select(part => part.Field).OfType<Field>().ToList();
-        return fields.Contains(Fields[0]) && fields.Distinct().Count() == fields.Count
-            && fields.All(field => field.DotNet is not null)
-            ? string.Concat(_parts.Select(part => part.Field is { } field ? field.DotNet + "''"
-                : part.Text == " " ? " " : $@"\{part.Text}"))
+        var isParsable = fields.Contains(Fields[0]) && fields.Distinct().Count() == fields.Count
+            && fields.All(field => field.DotNet is not null);
+        var parts = _parts.Select(part => part switch
+        {
+            { Field: { } field } => field.DotNet + "''",
+            { Text: " " } => " ",
+            _ => $@"\{part.Text}",
+        });
+        return isParsable ? string.Concat(parts)
             : throw Refused("To parse a time, it needs YYYY, and can have each of these once: "
                 + $"{string.Join(", ", Fields.Skip(1).Where(it => it.DotNet is not null).Select(it => it.Name))}.");
     }

@@ -20,6 +20,7 @@ public enum ExprKind
     Aggregate,
     Window,
     Subquery,
+    Prediction,
 }
 
 /// <summary>A typed expression over the columns of one row. Every conversion in it is an explicit cast.</summary>
@@ -29,7 +30,10 @@ public sealed class Expr
 
     internal Expr(ExprKind kind, SqlType type, string name, params Expr[] args)
     {
-        (Kind, Type, Name, Args) = (kind, type, name, args);
+        Kind = kind;
+        Type = type;
+        Name = name;
+        Args = args;
         Size = (int)Math.Min(int.MaxValue, 1 + args.Sum(arg => (long)arg.Size));
     }
 
@@ -51,15 +55,19 @@ public sealed class Expr
     public IEnumerable<int> Columns => Descendants.Where(it => it.Kind == ExprKind.Column).Select(it => it.Index);
 
     /// <summary>The parts of a condition that are joined by AND.</summary>
-    public IEnumerable<Expr> Conjuncts => Is("and") ? Args.SelectMany(arg => arg.Conjuncts)
-        : Kind == ExprKind.Literal && Value.IsTrue ? [] : [this];
+    public IEnumerable<Expr> Conjuncts => Kind switch
+    {
+        ExprKind.Call when Name == "and" => Args.SelectMany(arg => arg.Conjuncts),
+        ExprKind.Literal when Value.IsTrue => [],
+        _ => [this],
+    };
 
     internal int Size { get; }
 
     internal Position At { get; init; }
 
     /// <summary>What the binder needs to know about an aggregate, a window function or a subquery.</summary>
-    internal object? Detail { get; init; }
+    internal ExprDetail? Detail { get; init; }
 
     internal IEnumerable<Expr> Descendants
     {
@@ -99,7 +107,8 @@ public sealed class Expr
 
     public Eval Compile()
     {
-        var (index, value) = (Index, Value);
+        var index = Index;
+        var value = Value;
         return Kind switch
         {
             ExprKind.Column => row => row[index],
@@ -123,10 +132,17 @@ public sealed class Expr
     public Expr Shift(int by) =>
         Rewrite(it => it.Kind == ExprKind.Column ? Column(it.Index + by, it.Type, it.Name, it.At) : null);
 
-    public bool IsSame(Expr other) => Kind == other.Kind && Index == other.Index && Size == other.Size
-        && Type == other.Type && (Kind == ExprKind.Column || Name == other.Name) && Equals(Detail, other.Detail)
-        && Datum.Compare(Value, other.Value) == 0 && Args.Length == other.Args.Length
-        && Args.Zip(other.Args).All(pair => pair.First.IsSame(pair.Second));
+    public bool IsSame(Expr other)
+    {
+        if (Kind != other.Kind || Index != other.Index || Size != other.Size || Type != other.Type)
+            return false;
+        var hasSameName = Kind == ExprKind.Column || Name == other.Name;
+        var hasSameDetail = Detail is null ? other.Detail is null : other.Detail is { } detail && Detail.IsSame(detail);
+        return hasSameName && hasSameDetail && Datum.Compare(Value, other.Value) == 0
+            && Args.Length == other.Args.Length && Args.Zip(other.Args).All(pair => pair.First.IsSame(pair.Second));
+    }
+
+    internal bool Has(ExprKind kind) => Descendants.Any(it => it.Kind == kind);
 
     public override string ToString() => Kind switch
     {

@@ -110,8 +110,11 @@ public static partial class Functions
 
     private static Expr Comparison(string name, Expr[] args) => Expr.Call(name, SqlType.Boolean, args, all =>
     {
-        var (left, right) = (all[0], all[1]);
-        var (ifLess, ifEqual, ifGreater) = (name.Contains('<'), name.Contains('='), name.Contains('>'));
+        var left = all[0];
+        var right = all[1];
+        var ifLess = name.Contains('<');
+        var ifEqual = name.Contains('=');
+        var ifGreater = name.Contains('>');
         return row => left(row) is { IsNull: false } a && right(row) is { IsNull: false } b
             ? Datum.Of(Datum.Compare(a, b) switch { < 0 => ifLess, 0 => ifEqual, _ => ifGreater }) : default;
     });

@@ -7,7 +7,9 @@ public static partial class Functions
 {
     private static Overload[] JsonFunctions()
     {
-        var (json, text, path) = (SqlType.Json, SqlType.Text, SqlType.ArrayOf(SqlType.Text));
+        var json = SqlType.Json;
+        var text = SqlType.Text;
+        var path = SqlType.ArrayOf(SqlType.Text);
         return
         [
             Of("->", json, text, json, Member),
@@ -55,7 +57,8 @@ public static partial class Functions
     private static Datum Contains(Datum whole, Datum part)
     {
         var options = new JsonDocumentOptions { MaxDepth = 2 * Syntax.Limits.Depth };
-        var (a, b) = (JsonElement.Parse(whole.Bytes, options), JsonElement.Parse(part.Bytes, options));
+        var a = JsonElement.Parse(whole.Bytes, options);
+        var b = JsonElement.Parse(part.Bytes, options);
         return Datum.Of(a.ValueKind == JsonValueKind.Array && part.Bytes[0] is not ((byte)'[' or (byte)'{')
             ? a.EnumerateArray().Any(item => Has(item, b)) : Has(a, b));
 

@@ -8,10 +8,9 @@ namespace Millrace.Streams.Expressions;
 /// </summary>
 public static partial class Functions
 {
-    internal static Expr Keyed(Expr value, IReadOnlyList<(Expr Expr, bool IsDescending, bool NullsFirst)> order)
+    internal static Expr Keyed(Expr value, IReadOnlyList<SortKey> order)
     {
-        var directions = order.Select(key => (key.IsDescending ? "desc" : "asc")
-            + (key.NullsFirst == key.IsDescending ? "" : key.NullsFirst ? "_nulls_first" : "_nulls_last"));
+        var directions = order.Select(DirectionOf);
         var sortKey = Expr.Call(string.Join('_', directions.Prepend("sort")), SqlType.Bytea,
             [.. order.Select(key => key.Expr)], all =>
             {
@@ -26,6 +25,14 @@ public static partial class Functions
             });
         return Row([sortKey, value]);
     }
+
+    private static string DirectionOf(SortKey key) => key switch
+    {
+        { IsDescending: false, NullsFirst: false } => "asc",
+        { IsDescending: false, NullsFirst: true } => "asc_nulls_first",
+        { IsDescending: true, NullsFirst: true } => "desc",
+        _ => "desc_nulls_last",
+    };
 
     internal static bool IsKeyed(Expr value) => value.Is("row") && value.Args[0] is { Kind: ExprKind.Call } key
         && key.Name.StartsWith("sort_", StringComparison.Ordinal);

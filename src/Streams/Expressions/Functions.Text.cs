@@ -12,7 +12,10 @@ public static partial class Functions
 
     private static Overload[] TextFunctions()
     {
-        var (text, number, flag, bytes) = (SqlType.Text, SqlType.Integer, SqlType.Boolean, SqlType.Bytea);
+        var text = SqlType.Text;
+        var number = SqlType.Integer;
+        var flag = SqlType.Boolean;
+        var bytes = SqlType.Bytea;
         return
         [
             Of("length char_length character_length", text, number, a => Datum.Of(Characters(a.Bytes))),
@@ -45,10 +48,7 @@ public static partial class Functions
             Of("rpad", text, number, text, (a, n) => Pad(a, n.Long, Datum.Of(" "u8), isLeft: false)),
             Of("lpad", [text, number, text], text, a => Pad(a[0], a[1].Long, a[2], isLeft: true)),
             Of("rpad", [text, number, text], text, a => Pad(a[0], a[1].Long, a[2], isLeft: false)),
-            Of("split_part", [text, text, number], text, a => a[2].Long == 0
-                ? throw Invalid("field position must not be zero")
-                : Part(a[0], a[1], a[2].Long > 0 ? a[2].Long - 1 : Split(a[0], a[1]).Length + a[2].Long)
-                    is { IsNull: false } part ? part : Datum.Of(""u8)),
+            Of("split_part", [text, text, number], text, a => SplitPart(a[0], a[1], a[2].Long)),
             Of("split_index", [text, text, number], text, a => Part(a[0], a[1], a[2].Long)),
             Of("ascii", text, number, a => Datum.Of(a.Text.EnumerateRunes().FirstOrDefault().Value)),
             Of("chr", number, text, a => a.Long > 0 && Rune.TryCreate((int)a.Long, out var rune)
@@ -119,7 +119,8 @@ public static partial class Functions
 
     private static Datum InitCap(Datum text)
     {
-        var (result, isInWord) = (new StringBuilder(), false);
+        var result = new StringBuilder();
+        var isInWord = false;
         foreach (var rune in text.Text.EnumerateRunes())
         {
             result.Append((isInWord ? Rune.ToLowerInvariant(rune) : Rune.ToUpperInvariant(rune)).ToString());
@@ -150,7 +151,8 @@ public static partial class Functions
 
     private static Datum Replace(Datum text, ReadOnlySpan<byte> old, ReadOnlySpan<byte> by)
     {
-        var (rest, count) = (0, old.IsEmpty ? 0 : text.Bytes.Count(old));
+        var rest = 0;
+        var count = old.IsEmpty ? 0 : text.Bytes.Count(old);
         var length = Limited(text.Bytes.Length + ((long)count * (by.Length - old.Length)));
         var result = length <= 256 ? stackalloc byte[256] : new byte[length];
         var to = result;
@@ -168,19 +170,34 @@ public static partial class Functions
 
     private static Datum Like(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> escape)
     {
-        var (t, p, retryText, retryPattern) = (0, 0, 0, -1);
+        var t = 0;
+        var p = 0;
+        var retryText = 0;
+        var retryPattern = -1;
         while (t < text.Length)
         {
             var isEscaped = !escape.IsEmpty && pattern[p..].StartsWith(escape);
             var next = isEscaped ? p + escape.Length : p;
             if (!isEscaped && p < pattern.Length && pattern[p] == '%')
-                (retryText, retryPattern) = (t, ++p);
+            {
+                retryText = t;
+                retryPattern = ++p;
+            }
             else if (!isEscaped && p < pattern.Length && pattern[p] == '_')
-                (t, p) = (t + Skip(text[t..], 1), p + 1);
+            {
+                t = t + Skip(text[t..], 1);
+                p = p + 1;
+            }
             else if (next < pattern.Length && pattern[next] == text[t])
-                (t, p) = (t + 1, next + 1);
+            {
+                t = t + 1;
+                p = next + 1;
+            }
             else if (retryPattern >= 0)
-                (t, p) = (retryText += Skip(text[retryText..], 1), retryPattern);
+            {
+                t = retryText += Skip(text[retryText..], 1);
+                p = retryPattern;
+            }
             else
                 return Datum.Of(false);
         }
@@ -260,5 +277,14 @@ public static partial class Functions
                 return default;
             rest = rest[(at + delimiter.Bytes.Length)..];
         }
+    }
+
+    /// <param name="position">From 1, or from -1 at the end.</param>
+    private static Datum SplitPart(Datum text, Datum delimiter, long position)
+    {
+        if (position == 0)
+            throw Invalid("field position must not be zero");
+        var index = position > 0 ? position - 1 : Split(text, delimiter).Length + position;
+        return Part(text, delimiter, index) is { IsNull: false } part ? part : Datum.Of(""u8);
     }
 }

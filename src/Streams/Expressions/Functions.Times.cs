@@ -16,7 +16,10 @@ public static partial class Functions
 
     private static IEnumerable<Overload> TimeFunctions()
     {
-        var (date, span, number, real) = (SqlType.Date, SqlType.Interval, SqlType.Integer, SqlType.Double);
+        var date = SqlType.Date;
+        var span = SqlType.Interval;
+        var number = SqlType.Integer;
+        var real = SqlType.Double;
         var clock = SqlType.Time;
         return new[] { SqlType.Timestamp, SqlType.TimestampTz }.SelectMany(TimestampFunctions).Concat(
         [
@@ -126,7 +129,8 @@ public static partial class Functions
 
     private static Datum Extract(string unit, long micros)
     {
-        var (time, seconds) = (Times.ToDateTime(micros), micros - Times.Floor(micros, Times.Minute));
+        var time = Times.ToDateTime(micros);
+        var seconds = micros - Times.Floor(micros, Times.Minute);
         return unit switch
         {
             "epoch" => Datum.OfScaled(micros, 6),
@@ -161,12 +165,14 @@ public static partial class Functions
     /// <summary>Translates a pattern of date_format for .NET, and refuses the letters that it does not know.</summary>
     private static (string Format, byte[] Buffer) DateFormat(string pattern)
     {
-        var (format, isQuoted) = (new StringBuilder("''"), false);
+        var format = new StringBuilder("''");
+        var isQuoted = false;
         for (var at = 0; at < pattern.Length;)
         {
             if (pattern[at] == '\'')
             {
-                (isQuoted, at) = (!isQuoted, at + 1);
+                isQuoted = !isQuoted;
+                at = at + 1;
             }
             else if (isQuoted || !char.IsAsciiLetter(pattern[at]))
             {

@@ -69,17 +69,26 @@ public static partial class Functions
                 Hint = "Add an explicit cast.",
             };
         }
-        var forms = Table[name].Select(it => $"{name}({string.Join<SqlType>(", ", it.Parameters)})").ToList();
-        var known = Names.Concat(AggregateCall.Names).Concat(
-            ["row_number", "rank", "dense_rank", "lag", "lead", "now"]);
         return new SqlException(
             SqlState.UndefinedFunction, $"function {name}({string.Join(", ", types)}) does not exist")
         {
-            Hint = forms.Count > 0 ? $"There is {string.Join(", ", forms)}."
-                : known.Contains(name) ? "Check the number and the types of the arguments."
-                : Remedies.ForFunction(name) ?? (NearestName.Of(name, known, Math.Max(1, name.Length / 3)) is { } near
-                    ? $"Did you mean \"{near}\"?" : null),
+            Hint = HintFor(name),
         };
+    }
+
+    private static string? HintFor(string name)
+    {
+        var forms = Table[name].Select(it => $"{name}({string.Join<SqlType>(", ", it.Parameters)})").ToList();
+        if (forms.Count > 0)
+            return $"There is {string.Join(", ", forms)}.";
+        List<string> known =
+            [.. Names, .. AggregateCall.Names, "row_number", "rank", "dense_rank", "lag", "lead", "now"];
+        if (known.Contains(name))
+            return "Check the number and the types of the arguments.";
+        if (Remedies.ForFunction(name) is { } remedy)
+            return remedy;
+        return NearestName.Of(name, known, Math.Max(1, name.Length / 3)) is { } near
+            ? $"Did you mean \"{near}\"?" : null;
     }
 
     /// <summary>Refuses a wrong unit, zone or pattern with the statement, since a view would drop every row.</summary>
@@ -114,10 +123,14 @@ public static partial class Functions
     /// <summary>Prefers exact types, then near ones. An untyped value prefers another argument's type, then text.
     /// </summary>
     private static int Cost(Overload overload, Expr[] args) => args.Zip(overload.Parameters, (arg, to) =>
-        arg.Type.Kind == to.Kind ? 0
-        : arg.Type.Kind == TypeKind.Unknown
-            ? args.Any(other => other.Type.Kind == to.Kind) ? 0 : to.Kind is TypeKind.Text or TypeKind.Double ? 1 : 2
-        : Casts.IsImplicit(arg.Type, to) && to.Kind != TypeKind.Real ? 3 * (to.Kind - arg.Type.Kind) : NoMatch).Sum();
+        arg.Type.Kind switch
+        {
+            var kind when kind == to.Kind => 0,
+            TypeKind.Unknown when args.Any(other => other.Type.Kind == to.Kind) => 0,
+            TypeKind.Unknown => to.Kind is TypeKind.Text or TypeKind.Double ? 1 : 2,
+            var kind when Casts.IsImplicit(arg.Type, to) && to.Kind != TypeKind.Real => 3 * (to.Kind - kind),
+            _ => NoMatch,
+        }).Sum();
 
     private static Overload Of(string names, SqlType a, SqlType result, Func<Datum, Datum> function) =>
         new(names, [a], result, Strict(function));
@@ -126,7 +139,8 @@ public static partial class Functions
         string names, SqlType a, SqlType b, SqlType result, Func<Datum, Datum, Datum> function) =>
         new(names, [a, b], result, args =>
         {
-            var (first, second) = (args[0], args[1]);
+            var first = args[0];
+            var second = args[1];
             return row => first(row) is { IsNull: false } x && second(row) is { IsNull: false } y
                 ? function(x, y) : default;
         });

@@ -11,7 +11,8 @@ internal static class PosixPattern
     /// <exception cref="NotSupportedException">.NET has no such construct.</exception>
     public static string ToDotNet(string pattern)
     {
-        var (result, isMultiline) = (new StringBuilder(), pattern.Contains("(?m", StringComparison.Ordinal));
+        var result = new StringBuilder();
+        var isMultiline = pattern.Contains("(?m", StringComparison.Ordinal);
         for (var at = 0; at < pattern.Length;)
         {
             var c = pattern[at++];
@@ -38,7 +39,8 @@ internal static class PosixPattern
     /// <param name="at">The position after the opening bracket, and then after the closing one.</param>
     private static string Bracket(string pattern, ref int at)
     {
-        var (members, isNegated) = (new StringBuilder(), pattern.AsSpan(at) is ['^', ..]);
+        var members = new StringBuilder();
+        var isNegated = pattern.AsSpan(at) is ['^', ..];
         for (at += isNegated ? 1 : 0; at < pattern.Length && (pattern[at] != ']' || members.Length == 0); at++)
         {
             if (pattern.AsSpan(at) is ['[', ':' or '=' or '.', ..]
@@ -56,8 +58,11 @@ internal static class PosixPattern
             else
                 members.Append(pattern[at]);
         }
-        return at++ == pattern.Length ? throw new NotSupportedException("brackets [] not balanced")
-            : !isNegated ? $"[{members}]" : IsRepeated(pattern, at) ? $"[^{members}]" : $"{PairOrNot}{members}])";
+        if (at++ == pattern.Length)
+            throw new NotSupportedException("brackets [] not balanced");
+        if (!isNegated)
+            return $"[{members}]";
+        return IsRepeated(pattern, at) ? $"[^{members}]" : $"{PairOrNot}{members}])";
     }
 
     private static string Class(string name) => name switch

@@ -11,16 +11,19 @@ internal static class CastTerms
 
     public static FlinkTerm? Of(FlinkCall call)
     {
-        var (value, from, to) = (call[0], call.TypeOf(0), call.Type);
+        var value = call[0];
+        var from = call.TypeOf(0);
+        var to = call.Type;
         if (call.Name == "try_cast")
         {
             var isExact = to.IsInteger || to is { Kind: TypeKind.Numeric, Precision: not null };
             return from.Kind != TypeKind.Text || !isExact ? null : new(
                 $"CASE WHEN {IsNumber(value, to)} THEN TRY_CAST({Trimmed(value)} AS {Type(to)}) END", to.Scale ?? 0);
         }
-        return to.Kind == TypeKind.Numeric ? ToNumeric(value, from, to)
-            : (to.Kind == TypeKind.Text ? ToText(value, from, to) : ToOther(value, from, to)) is { } text
-                ? new FlinkTerm(text) : null;
+        if (to.Kind == TypeKind.Numeric)
+            return ToNumeric(value, from, to);
+        var text = to.Kind == TypeKind.Text ? ToText(value, from, to) : ToOther(value, from, to);
+        return text is null ? null : new FlinkTerm(text);
     }
 
     private static string IsNumber(FlinkTerm text, SqlType type) =>
@@ -39,10 +42,11 @@ internal static class CastTerms
         var isParsed = from.IsFloat || from.Kind == TypeKind.Text;
         if (!isParsed && !from.IsNumber)
             return null;
-        return to.Precision is { } precision and <= MaxDigits
-            ? new(NumberTerms.Fitted(value, precision, to.Scale ?? 0), to.Scale ?? 0)
-            : to.Precision is not null ? null
-            : isParsed ? new(NumberTerms.Rescaled(value, NumberTerms.QuotientScale), NumberTerms.QuotientScale, true)
+        if (to.Precision > MaxDigits)
+            return null;
+        if (to.Precision is { } precision)
+            return new(NumberTerms.Fitted(value, precision, to.Scale ?? 0), to.Scale ?? 0);
+        return isParsed ? new(NumberTerms.Rescaled(value, NumberTerms.QuotientScale), NumberTerms.QuotientScale, true)
             : value.With(NumberTerms.Rescaled(value, value.Scale));
     }
 

@@ -18,7 +18,9 @@ internal static class DatePatterns
 
     public static string ToJava(string pattern, bool isPostgres)
     {
-        var (java, literal, isQuoted) = (new StringBuilder(), "", false);
+        var java = new StringBuilder();
+        var literal = "";
+        var isQuoted = false;
         for (var at = 0; at < pattern.Length; at++)
         {
             if (pattern[at] == (isPostgres ? '"' : '\''))
@@ -37,7 +39,8 @@ internal static class DatePatterns
             java.Append(field is not null && (java.Length == 0 || java[^1] != field[0]) ? field
                 : throw Refused($"the date pattern \"{pattern}\"",
                     "Flink takes names and weeks from the JVM's locale. Use the padded numbers of the other fields."));
-            (literal, at) = ("", at + name.Length - 1);
+            literal = "";
+            at = at + name.Length - 1;
         }
         return java.Append(Escaped(literal)).ToString();
 

@@ -28,7 +28,8 @@ internal sealed class DeletionFields(Relation relation)
     /// </summary>
     public string Read(int index, int scale)
     {
-        var (column, key) = (relation.AllColumns[index], FlinkScript.KeyColumn);
+        var column = relation.AllColumns[index];
+        var key = FlinkScript.KeyColumn;
         if (!relation.Key!.Contains(index))
             return $"CAST(NULL AS {Type(column.Type, scale)})";
         if (relation.Encoding != Encoding.Json

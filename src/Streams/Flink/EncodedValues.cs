@@ -60,7 +60,8 @@ internal static class EncodedValues
         }
         if (type is not { Kind: TypeKind.Numeric, Precision: { } precision } || !hasBinaryDecimals)
             return null;
-        var (scale, text) = (type.Scale ?? 0, $"REPLACE(TO_BASE64({field}), '=', '')");
+        var scale = type.Scale ?? 0;
+        var text = $"REPLACE(TO_BASE64({field}), '=', '')";
         if (precision > MaxBinaryDigits || (scale > 6 && precision + scale >= MaxDigits - 1))
             throw Refused($"a binary decimal of {precision} digits, in column \"{column.Name}\",",
                 "Set the connector's decimal.handling.mode to string.");

@@ -18,7 +18,8 @@ public sealed partial class FlinkScript
         var interval = EventTimes.IntervalOf(node);
         if (interval is null && node is { IsAppendOnly: true, Kind: not (JoinKind.Inner or JoinKind.Semi) })
             throw NoTime("an outer interval join or NOT EXISTS");
-        var (width, all) = (node.Left.Columns.Count, needs.Concat(node.Condition.Columns).ToList());
+        var width = node.Left.Columns.Count;
+        var all = needs.Concat(node.Condition.Columns).ToList();
         var left = StepOf(node.Left, all.Where(i => i < width), TimingOf(node.Interval?.LeftColumn));
         var right = StepOf(
             node.Right, all.Where(i => i >= width).Select(i => i - width), TimingOf(node.Interval?.RightColumn));
@@ -44,7 +45,9 @@ public sealed partial class FlinkScript
     /// </summary>
     private Step AsOfJoin(JoinNode node, List<int> needs, Timing timing)
     {
-        var (width, time, all) = (node.Left.Columns.Count, node.AsOf!.Time, needs.Concat(node.Residual.Columns));
+        var width = node.Left.Columns.Count;
+        var time = node.AsOf!.Time;
+        var all = needs.Concat(node.Residual.Columns);
         var offset = time is null ? (long?)null
             : EventTimes.Offset(node.Left, time) ?? throw NoTime("FOR SYSTEM_TIME AS OF");
         var column = time is not null ? ColumnOf(time)

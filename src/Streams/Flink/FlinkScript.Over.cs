@@ -1,5 +1,6 @@
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Rewriting;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 using static Millrace.Streams.Flink.FlinkText;
@@ -8,28 +9,33 @@ namespace Millrace.Streams.Flink;
 
 public sealed partial class FlinkScript
 {
-    private Step Over(OverNode node, List<int> needs, Timing timing) =>
-        EventTimes.IsByTime(node) ? OverTime(node, needs, timing)
-        : node.IsAppendOnly ? throw (node.Frame.OrderBy.Count > 1
-            ? Refused("OVER with a second sort key after the event time") : NoTime("OVER"))
-        : StepOf(SelfJoin(node, needs), needs);
+    private Step Over(OverNode node, List<int> needs, Timing timing) => node switch
+    {
+        _ when EventTimes.IsByTime(node) => OverTime(node, needs, timing),
+        { IsAppendOnly: false } => StepOf(SelfJoin(node, needs), needs),
+        { Frame.OrderBy.Count: > 1 } => throw Refused("OVER with a second sort key after the event time"),
+        _ => throw NoTime("OVER"),
+    };
 
     /// <summary>Flink takes one frame in a SELECT, so each frame is a step.</summary>
     private Step OverTime(OverNode node, List<int> needs, Timing timing)
     {
-        var (frame, width) = (node.Frame, node.Input.Columns.Count);
+        var frame = node.Frame;
+        var width = node.Input.Columns.Count;
         var calls = needs.Where(i => i >= width).ToDictionary(i => i, i => node.Calls[i - width]);
         var input = StepOf(node.Input,
             needs.Where(i => i < width).Concat(ColumnsOf(frame.PartitionBy))
                 .Concat(calls.Values.SelectMany(call => call.Columns)),
             timing with { Column = ColumnOf(frame.OrderBy[0].Expr), IsExact = true });
-        var (step, partition) = (input, PartitionBy(frame.PartitionBy.Select(key => input.Key(key).Text)));
+        var step = input;
+        var partition = PartitionBy(frame.PartitionBy.Select(key => input.Key(key).Text));
         if (calls.Values.Any(call => call.Name == "rank"))
             step = Select(input.Columns.Keys, i => input[i], input.Name,
                 ["t", $"COUNT(*) OVER ({partition}ORDER BY t RANGE {Interval(0)} PRECEDING) AS peers"]);
         foreach (var group in calls.GroupBy(it => ExtentOf(it.Value, frame)))
         {
-            var (over, below) = ($" OVER ({partition}ORDER BY t{group.Key})", step);
+            var over = $" OVER ({partition}ORDER BY t{group.Key})";
+            var below = step;
             step = Select(below.Columns.Keys.Concat(group.Select(it => it.Key)),
                 i => below.Columns.TryGetValue(i, out var known) ? known : Windowed(calls[i], input, over),
                 below.Name, calls.Values.Any(call => call.Name == "rank") ? ["t", "peers"] : ["t"]);
@@ -42,8 +48,8 @@ public sealed partial class FlinkScript
         "rank" or "dense_rank" => " RANGE UNBOUNDED PRECEDING",
         "row_number" => " ROWS UNBOUNDED PRECEDING",
         "lag" => $" ROWS {call.Constant.Long} PRECEDING",
-        _ => $" {(frame.IsRows ? "ROWS" : "RANGE")} " + (frame.Preceding is not { } distance ? "UNBOUNDED"
-            : frame.IsRows ? $"{distance}" : Interval(distance)) + " PRECEDING",
+        _ when frame.IsRows => $" ROWS {(frame.Preceding is { } rows ? $"{rows}" : "UNBOUNDED")} PRECEDING",
+        _ => $" RANGE {(frame.Preceding is { } distance ? Interval(distance) : "UNBOUNDED")} PRECEDING",
     };
 
     private static FlinkTerm Windowed(AggregateCall call, Step input, string over)
@@ -73,26 +79,32 @@ public sealed partial class FlinkScript
     /// </summary>
     private static PlanNode SelfJoin(OverNode node, List<int> needs)
     {
-        var (frame, input, width) = (node.Frame, node.Input, node.Input.Columns.Count);
+        var frame = node.Frame;
+        var input = node.Input;
+        var width = node.Input.Columns.Count;
         var kept = needs.Where(i => i < width).Select(input.Reference).ToList();
         List<SortKey> order = [.. frame.OrderBy, .. TieBreakers(node.Calls.Select(it => it.Argument).Concat(kept))];
         var rows = new TopNode(input, frame.PartitionBy, order, MaxRank, onClose: false);
         if (node.Calls is [{ Name: "row_number" }])
             return rows;
-        var (own, other) = (rows.Reference(width), Other(rows.Reference(width)));
+        var own = rows.Reference(width);
+        var other = Other(rows.Reference(width));
         var isPeer = Functions.And(frame.OrderBy.Select(key => IsSame(key.Expr, Other(key.Expr))));
         var isLag = node.Calls.All(call => call.Name is "lag" or "row_number");
         var rowsBefore = isLag ? node.Calls.Max(call => call.Constant.Long) : frame.IsRows ? frame.Preceding : null;
         var isEarlier = Functions.Call("<=", other, own);
-        var isInFrame = rowsBefore is { } count ? Functions.And([isEarlier, Functions.Call(">=", other, Back(count))])
-            : frame.IsRows ? isEarlier
-            : frame.Preceding == 0 ? isPeer
-            : Functions.Call("or", isPeer, Functions.And([isEarlier, IsInRange(frame, width + 1)]));
+        var isInFrame = frame switch
+        {
+            _ when rowsBefore is { } count => Functions.And([isEarlier, Functions.Call(">=", other, Back(count))]),
+            { IsRows: true } => isEarlier,
+            { Preceding: 0 } => isPeer,
+            _ => Functions.Call("or", isPeer, Functions.And([isEarlier, IsInRange(frame, width + 1)])),
+        };
         var join = new JoinNode(JoinKind.Inner, rows, rows,
             Functions.And([.. frame.PartitionBy.Select(key => IsSame(key, Other(key))), isInFrame]));
         List<Expr> groups = [.. kept, own, .. frame.PartitionBy.Where(key => !kept.Exists(key.IsSame))];
         var result = new AggregateNode(join, groups, [.. node.Calls.Select(Aggregated)], onClose: false);
-        return Plans.Project(result,
+        return Rewriter.Default.Project(result,
         [
             .. input.References().Select(
                 column => kept.FindIndex(column.IsSame) is >= 0 and var at ? result.Reference(at) : Expr.True),

@@ -38,7 +38,8 @@ public sealed partial class FlinkScript
     {
         var fields = FieldsOf(relation);
         var terms = needs.ToDictionary(i => i, fields.Read);
-        var (clock, conditions) = ((Clock?)null, fields.IsRow(relation.Key is null ? "'c', 'r'" : "'c', 'r', 'u'"));
+        var clock = (Clock?)null;
+        var conditions = fields.IsRow(relation.Key is null ? "'c', 'r'" : "'c', 'r', 'u'");
         if (timing.Column == Timing.Arrival)
         {
             // Each record advances the watermark past all rows. Flink would drop a time attribute that is a constant.

@@ -1,5 +1,6 @@
 using Millrace.Streams.Expressions;
 using Millrace.Streams.Planning;
+using Millrace.Streams.Rewriting;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 using static Millrace.Streams.Flink.FlinkText;
@@ -71,26 +72,28 @@ public sealed partial class FlinkScript
     private Step Absent(WindowNode node, List<int> needs)
     {
         var width = node.Input.Columns.Count;
-        var rows = Plans.Project(node.Input, [.. node.Input.References(), .. node.PartitionBy]);
+        var rows = Rewriter.Default.Project(node.Input, [.. node.Input.References(), .. node.PartitionBy]);
         var keys = rows.References().Skip(width).ToList();
         var sessions = new WindowNode(rows, WindowKind.Session, node.Time, keys, node.Size, node.Size, GraceOf(node));
         if (!EventTimes.IsNative(sessions))
             throw NoTime("SESSION or ABSENT");
         var ends = new AggregateNode(sessions, [.. keys, sessions.Reference(rows.Columns.Count + 1)], [], true);
-        var (end, last) = (ends.Reference(keys.Count), Before(ends.Reference(keys.Count), node.Size));
+        var end = ends.Reference(keys.Count);
+        var last = Before(ends.Reference(keys.Count), node.Size);
         Expr[] bounds = [last, end, Before(end, Times.Millisecond)];
         var known = node.Input.References().Select(column => column.IsSame(node.Time) ? last
             : node.PartitionBy.ToList().FindIndex(column.IsSame) is >= 0 and var key ? ends.Reference(key) : null)
             .Concat(bounds).ToList();
         if (needs.TrueForAll(i => known[i] is not null))
-            return StepOf(Plans.Project(ends, known.Select(it => it ?? Expr.True)), needs);
+            return StepOf(Rewriter.Default.Project(ends, known.Select(it => it ?? Expr.True)), needs);
         var shift = rows.Columns.Count;
         var join = new JoinNode(JoinKind.Inner, rows, ends, Functions.And(
         [
             .. keys.Select((key, i) => IsSame(key, ends.Reference(i).Shift(shift))),
             Functions.Call("=", node.Time, last.Shift(shift)),
         ]));
-        var all = Plans.Project(join, [.. node.Input.References(), .. bounds.Select(it => it.Shift(shift)), .. keys]);
+        var all = Rewriter.Default.Project(
+            join, [.. node.Input.References(), .. bounds.Select(it => it.Shift(shift)), .. keys]);
         List<int> silence = [width, .. Enumerable.Range(width + bounds.Length, keys.Count)];
         return FirstRows(StepOf(all, needs.Concat(silence), new Timing { Delay = GraceOf(node) }), silence, needs);
     }

@@ -33,8 +33,13 @@ public sealed partial class FlinkScript
     private int _steps;
 
     private FlinkScript(Relation view, FlinkTarget target, Dictionary<string, RecordFields> inputs,
-        Dictionary<(string, int), FlinkTerm> numerics) =>
-        (_view, _target, _inputs, _numerics) = (view, target, inputs, numerics);
+        Dictionary<(string, int), FlinkTerm> numerics)
+    {
+        _view = view;
+        _target = target;
+        _inputs = inputs;
+        _numerics = numerics;
+    }
 
     /// <summary>Returns the lines of the script. It blocks while it reads the schemas of Avro inputs.</summary>
     /// <exception cref="SqlException">Flink lacks something that the view uses, or computes it differently.</exception>
@@ -64,7 +69,8 @@ public sealed partial class FlinkScript
 
     private void Insert()
     {
-        var (root, width) = (_view.Plan!.Root, _view.Columns.Count);
+        var root = _view.Plan!.Root;
+        var width = _view.Columns.Count;
         var columns = _view.Columns.ToList();
         if (_view.HasCopies)
         {

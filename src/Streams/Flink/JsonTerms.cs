@@ -21,7 +21,8 @@ internal static class JsonTerms
             path = (kind == TypeKind.Array ? string.Concat(key.Items.Select(Step))
                 : kind == TypeKind.Text ? Key(key.Text) : $"[{key.Long}]") + path;
         }
-        var (document, whole) = (translate(expr).Text, Quoted($"lax ${path}"));
+        var document = translate(expr).Text;
+        var whole = Quoted($"lax ${path}");
         return OrElse(Scalar(document, path),
             Failure("an object or array is read as text", $"JSON_QUERY({document}, {whole})", "STRING"));
 

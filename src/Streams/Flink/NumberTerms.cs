@@ -17,10 +17,15 @@ internal static class NumberTerms
     private const int MaxSafeScale = 6;
     private const int MaxScale = 30;
 
-    public static FlinkTerm? Of(FlinkCall call) =>
-        !call.Type.IsNumber || !call.Expr.Args.All(arg => arg.Type.IsNumber) ? null
-        : call.Type.Kind == TypeKind.Numeric ? Exact(call)
-        : (call.Type.IsInteger ? Integer(call) : Float(call)) is { } text ? new FlinkTerm(text) : null;
+    public static FlinkTerm? Of(FlinkCall call)
+    {
+        if (!call.Type.IsNumber || !call.Expr.Args.All(arg => arg.Type.IsNumber))
+            return null;
+        if (call.Type.Kind == TypeKind.Numeric)
+            return Exact(call);
+        var text = call.Type.IsInteger ? Integer(call) : Float(call);
+        return text is null ? null : new FlinkTerm(text);
+    }
 
     /// <summary>Rounds a double half to even, as adding 2^52 does. Flink's ROUND rounds half away from zero.</summary>
     public static string Rounded(string value) => $"CASE WHEN ABS({value}) < 4503599627370496E0 THEN SIGN({value})"
@@ -49,7 +54,8 @@ internal static class NumberTerms
         if (least > QuotientScale / 2)
             throw Refused("a division of a quotient, an average or another numeric with over 10 fractional digits",
                 "Round it first, or cast it to double precision.");
-        var (top, bottom) = (LeadingGroup(a), LeadingGroup(b));
+        var top = LeadingGroup(a);
+        var bottom = LeadingGroup(b);
         var weight = $"{top.Weight} - {bottom.Weight} - CASE WHEN {top.Value} <= {bottom.Value} THEN 1 ELSE 0 END";
         var type = $"DECIMAL({MaxDigits}, {QuotientScale})";
         var quotients = Enumerable.Range(0, 6).Select(i => Math.Max(least, QuotientScale - (4 * i))).Distinct()
@@ -101,7 +107,8 @@ internal static class NumberTerms
 
     private static FlinkTerm? Exact(FlinkCall call)
     {
-        var (a, scale) = (call[0], call.Args.Max(arg => arg.Scale));
+        var a = call[0];
+        var scale = call.Args.Max(arg => arg.Scale);
         var both = new FlinkTerm("", scale, call.Args.Any(arg => arg.IsVarying));
         return (call.Name, call.Args.Length) switch
         {
@@ -130,7 +137,9 @@ internal static class NumberTerms
             return $"({call[0]} * {call[1]})";
         if (scale > MaxScale)
             throw Refused($"a product with more than {MaxScale} fractional digits", "Round its factors first.");
-        var (left, right, digits) = (Digits(call.Expr.Args[0]), Digits(call.Expr.Args[1]), MaxDigits - 1 - scale);
+        var left = Digits(call.Expr.Args[0]);
+        var right = Digits(call.Expr.Args[1]);
+        var digits = MaxDigits - 1 - scale;
         left = left < right ? Math.Min(left, digits / 2) : digits - Math.Min(right, digits / 2);
         return $"({Fitted(call[0], left + call[0].Scale, call[0].Scale)} * "
             + $"{Fitted(call[1], digits - left + call[1].Scale, call[1].Scale)})";

@@ -14,7 +14,8 @@ internal static class PatternTerms
     {
         if (call.Args.Length < 2 || call.Text(1) is not { } pattern)
             return null;
-        var (text, count) = (call[0].Text, call.Args.Length);
+        var text = call[0].Text;
+        var count = call.Args.Length;
         return call.Name switch
         {
             "like" or "ilike" when (count == 2 ? @"\" : call.Text(2)) is { Length: <= 1 } escape => call.Name == "like"
@@ -44,8 +45,13 @@ internal static class PatternTerms
         {
             var isEscaped = $"{pattern[at]}" == escape && at + 1 < pattern.Length;
             var next = pattern[isEscaped ? ++at : at];
-            regex.Append(!isEscaped && next is '%' or '_' ? next == '%' ? ".*" : "."
-                : char.IsAscii(next) && !char.IsAsciiLetterOrDigit(next) ? $@"\x{(int)next:x2}" : $"{next}");
+            regex.Append(next switch
+            {
+                '%' when !isEscaped => ".*",
+                '_' when !isEscaped => ".",
+                _ when char.IsAscii(next) && !char.IsAsciiLetterOrDigit(next) => $@"\x{(int)next:x2}",
+                _ => $"{next}",
+            });
         }
         return $"REGEXP({text}, {Quoted($@"{regex}\z")})";
     }
@@ -53,7 +59,8 @@ internal static class PatternTerms
     /// <summary>Translates a pattern. Syntax that Java lacks is refused, since Flink would find no match.</summary>
     private static string Checked(string pattern, out int groups)
     {
-        (groups, var java) = (0, new StringBuilder(Flags));
+        groups = 0;
+        var java = new StringBuilder(Flags);
         for (var (at, isInClass) = (0, false); at < pattern.Length; at++)
         {
             var start = at;

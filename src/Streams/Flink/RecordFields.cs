@@ -20,12 +20,15 @@ internal sealed class RecordFields
     private readonly Func<int, FlinkTerm> _numericOfView;
     private readonly Schema? _schema;
     private readonly SortedDictionary<int, string> _fields = [], _metadata = [];
-    private bool _hasKey, _hasSchema, _hasSourceTime;
+    private bool _hasKey;
+    private bool _hasSchema;
+    private bool _hasSourceTime;
 
     /// <param name="numericOfView">The scale of a view's numeric, such as a sum, which follows from its query.</param>
     public RecordFields(Relation relation, string? registry, Func<int, FlinkTerm> numericOfView)
     {
-        (_relation, _numericOfView) = (relation, numericOfView);
+        _relation = relation;
+        _numericOfView = numericOfView;
         if (relation.EmbedsSchemas)
             throw Refused($"the format json-with-schema of \"{relation.Name}\"");
         Format = relation.Encoding switch
@@ -128,7 +131,8 @@ internal sealed class RecordFields
             : _relation.Plan is not null ? _numericOfView(index).With(text)
             : throw Refused($"the numeric column \"{name}\" without a precision",
                 "Declare it as numeric(precision, scale).");
-        var (declared, inner) = (FieldType(type, value.Scale), Type(type, value.Scale));
+        var declared = FieldType(type, value.Scale);
+        var inner = Type(type, value.Scale);
         return (declared, declared == inner ? value : value.With($"CAST({text} AS {inner})"));
     }
 

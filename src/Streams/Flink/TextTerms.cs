@@ -6,11 +6,14 @@ namespace Millrace.Streams.Flink;
 /// <summary>The functions of text and bytes.</summary>
 internal static class TextTerms
 {
-    public static string? Of(FlinkCall call) => call.Args.Length == 0 ? null
-        : call.TypeOf(0).Kind == TypeKind.Bytea ? Bytes(call)
-        : call.Name == "chr" ? $"CASE WHEN {call[0]} BETWEEN 1 AND 255 THEN CHR({call[0]}) "
-            + $"ELSE {Failure("chr() takes only codes up to 255 on Flink", call[0].Text, "STRING")} END"
-        : call.TypeOf(0).Kind == TypeKind.Text ? Plain(call) ?? Parts(call) ?? PatternTerms.Of(call) : null;
+    public static string? Of(FlinkCall call) => call.Args.Length == 0 ? null : call.TypeOf(0).Kind switch
+    {
+        TypeKind.Bytea => Bytes(call),
+        _ when call.Name == "chr" => $"CASE WHEN {call[0]} BETWEEN 1 AND 255 THEN CHR({call[0]}) "
+            + $"ELSE {Failure("chr() takes only codes up to 255 on Flink", call[0].Text, "STRING")} END",
+        TypeKind.Text => Plain(call) ?? Parts(call) ?? PatternTerms.Of(call),
+        _ => null,
+    };
 
     private static string? Bytes(FlinkCall call) => call.Name switch
     {
@@ -41,7 +44,8 @@ internal static class TextTerms
     /// <summary>Flink counts a position below 1 from the end, and pads by UTF-16 units.</summary>
     private static string? Parts(FlinkCall call)
     {
-        var (text, n) = (call[0].Text, call.Args.ElementAtOrDefault(1).Text);
+        var text = call[0].Text;
+        var n = call.Args.ElementAtOrDefault(1).Text;
         var length = $"CHAR_LENGTH({text})";
         var hasDelimiter = call.Args.Length > 1 && call.Text(1) is { Length: > 0 };
         return (call.Name, call.Args.Length) switch

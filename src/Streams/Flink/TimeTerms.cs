@@ -83,7 +83,9 @@ internal static class TimeTerms
             return null;
         if (call.Args.Length == 1)
             return call.Type.Kind == TypeKind.Interval ? $"(- {call[0]})" : null;
-        var (a, b, sign) = (call[0].Text, call[1].Text, call.Name);
+        var a = call[0].Text;
+        var b = call[1].Text;
+        var sign = call.Name;
         return (call.TypeOf(0).Kind, call.TypeOf(1).Kind) switch
         {
             (TypeKind.Date, TypeKind.Date) =>

@@ -14,7 +14,8 @@ internal sealed class EventModes(Relation relation)
 {
     private readonly Dictionary<string, Schema> _times = [];
     private readonly Dictionary<int, Schema> _decimals = [];
-    private SourceModes? _declared = relation.Modes, _current;
+    private SourceModes? _declared = relation.Modes;
+    private SourceModes? _current;
     private bool _isCurrent;
 
     /// <summary>binary.handling.mode; null if the connector is not known.</summary>

@@ -57,7 +57,8 @@ internal sealed partial class JsonRow
             return 0;
         if (found < 0)
             return length + 2;
-        var (index, type) = (fields.Columns[found].Index, fields.Columns[found].Column.Type);
+        var index = fields.Columns[found].Index;
+        var type = fields.Columns[found].Column.Type;
         var text = json.Slice(1, length);
         if (_schemas[found] is not null
             || (fields.Placeholders is not null && fields.IsPlaceholder(Value.OfUtf8(Buffered(text)))))
@@ -74,7 +75,8 @@ internal sealed partial class JsonRow
     /// <summary>Returns the length of the value, or 0 if it needs the general reader.</summary>
     private int Integer(ReadOnlySpan<byte> json, int found, Datum[] row)
     {
-        var (length, value) = (0, 0L);
+        var length = 0;
+        var value = 0L;
         for (; length < json.Length && length < MaxDigits && char.IsAsciiDigit((char)json[length]); length++)
             value = (value * 10) + json[length] - '0';
         if (length == 0 || (length > 1 && json[0] == '0') || json[length..] is not [(byte)',' or (byte)'}', ..]

@@ -21,14 +21,18 @@ internal sealed class RowDecoder
     private readonly RecordValue _value;
     private readonly KeyDecoder _key;
     private readonly (int Index, Eval Value, int[] Inputs)[] _computed;
-    private readonly int[] _required, _keyColumns;
+    private readonly int[] _required;
+    private readonly int[] _keyColumns;
     private readonly int _metadata;
-    private readonly bool _needsKey, _needsHeaders;
+    private readonly bool _needsKey;
+    private readonly bool _needsHeaders;
     private (FieldMatch? Fields, Mismatch? Mismatch) _checked;
 
     public RowDecoder(Relation relation, IEnumerable<int> needs)
     {
-        (_relation, _metadata, _keyColumns) = (relation, relation.Columns.Count, [.. relation.Key ?? []]);
+        _relation = relation;
+        _metadata = relation.Columns.Count;
+        _keyColumns = [.. relation.Key ?? []];
         var declared = relation.Columns.Index().Where(it => needs.Contains(it.Index)).ToList();
         var needed = needs.Concat(declared.SelectMany(it => it.Item.Computed?.Columns ?? [])).ToHashSet();
         var fields = relation.Columns.Index().Where(it => needed.Contains(it.Index) && it.Item.Computed is null)
@@ -36,7 +40,8 @@ internal sealed class RowDecoder
         _computed = [.. declared.Where(it => it.Item.Computed is not null).Select(
             it => (it.Index, it.Item.Computed!.Compile(), it.Item.Computed.Columns.Distinct().ToArray()))];
         _required = [.. fields.Where(it => it.Item.IsNotNull).Select(it => it.Index)];
-        (_needsKey, _needsHeaders) = (needed.Contains(_metadata + 3), needed.Contains(_metadata + 4));
+        _needsKey = needed.Contains(_metadata + 3);
+        _needsHeaders = needed.Contains(_metadata + 4);
         _modes = relation.HasChangeEvents ? new EventModes(relation) : null;
         _fields = new RowFields(relation, fields, _modes);
         if (relation.HasChangeEvents || relation.Kind == ObjectKind.Table)
@@ -67,7 +72,8 @@ internal sealed class RowDecoder
         Array.Clear(row);
         Transaction = null;
         Mismatch = _relation.Kind == ObjectKind.Table && record.HasKey ? _key.Check(record.Key) : null;
-        (row[_metadata], row[_metadata + 1]) = (Datum.Of(partition), Datum.Of(record.Offset));
+        row[_metadata] = Datum.Of(partition);
+        row[_metadata + 1] = Datum.Of(record.Offset);
         try
         {
             row[_metadata + 2] = Datum.Of(Times.Checked((Int128)record.Timestamp * Times.Millisecond));

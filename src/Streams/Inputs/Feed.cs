@@ -22,8 +22,13 @@ internal sealed class Feed : IDisposable
     /// <param name="until">Where a bounded feed ends. Relations that it lacks end where their topics end now.</param>
     public Feed(IEnumerable<Source> sources, OpenReader open, Positions from, Positions? until, TimeProvider time)
     {
-        (_open, _restored, _until, _time, Now) = (open, from, until, time, Times.Of(time.GetUtcNow().UtcDateTime));
-        (Inputs, Watermarks) = ([.. sources.Select(source => new Input(this, source))], new(from.Watermarks));
+        _open = open;
+        _restored = from;
+        _until = until;
+        _time = time;
+        Now = Times.Of(time.GetUtcNow().UtcDateTime);
+        Inputs = [.. sources.Select(source => new Input(this, source))];
+        Watermarks = new(from.Watermarks);
         foreach (var input in Inputs)
         {
             var name = input.Relation.Name;
@@ -133,7 +138,8 @@ internal sealed class Feed : IDisposable
         var idle = new List<string>();
         foreach (var input in Inputs.Where(input => input is { IsDescribed: true, Relation.Watermark: not null }))
         {
-            var (relation, all) = (input.Relation, input.Partitions.Values);
+            var relation = input.Relation;
+            var all = input.Partitions.Values;
             var active = all.Where(it => relation.IdleTimeout == 0 || it.Position < it.End
                 || input.Clock - it.ActiveAt < relation.IdleTimeout).ToList();
             var time = active.Count > 0 ? active.Min(it => it.MaxTime) : all.Max(it => (long?)it.MaxTime)

@@ -117,7 +117,9 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         Clock += fetched.IsFailing ? 0 : Math.Clamp(feed.Now - _takenAt, 0, MaxFetchTime);
         _decoder.Refresh();
         var isFirst = !IsDescribed;
-        (IsDescribed, TopicId, _takenAt) = (true, fetched.TopicId, feed.Now);
+        IsDescribed = true;
+        TopicId = fetched.TopicId;
+        _takenAt = feed.Now;
         foreach (var (index, end) in fetched.Ends)
         {
             if (!Partitions.TryGetValue(index, out var partition))
@@ -130,7 +132,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
                     ActiveAt = Clock,
                     FirstEnd = isFirst ? end : 0,
                 };
-            (_partition, partition.End) = (partition, end);
+            _partition = partition;
+            partition.End = end;
             foreach (var data in fetched.Data.Where(data => data.Partition == index))
                 SkipTo(data.Range.Next).Next = data.Walk(this);
             SkipTo(fetched.Next[index]);
@@ -185,7 +188,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
 
     public void Boundary(long nextOffset)
     {
-        (_partition.Boundary, _partition.IsInTransaction) = (nextOffset, false);
+        _partition.Boundary = nextOffset;
+        _partition.IsInTransaction = false;
         ReleaseFree(_partition, nextOffset);
     }
 
@@ -210,7 +214,10 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
             feed.Warn($"topic {Relation.Topic} has a truncation and several partitions, so rows from just before or "
                 + "after it may be wrong; use one partition for a table that is truncated");
         if (held.Kind == ChangeKind.Put && _time >= 0 && !held.Row[_time].IsNull)
-            (partition.MaxTime, partition.ActiveAt) = (Math.Max(partition.MaxTime, held.Row[_time].Long), Clock);
+        {
+            partition.MaxTime = Math.Max(partition.MaxTime, held.Row[_time].Long);
+            partition.ActiveAt = Clock;
+        }
         if (held.Kind != ChangeKind.None)
             source.Apply(held.Kind, held.Row);
         _check.Add(held, isNew: held.Offset >= partition.FirstEnd);
@@ -250,7 +257,8 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         feed.Drop(
             new DroppedRecord("deleted", $"the records before offset {offset} were deleted before they were read"));
         source.MarkStale(null, $"records of topic {Relation.Topic} were deleted before they were read");
-        (feed.Current, _partition.Next) = (null, offset);
+        feed.Current = null;
+        _partition.Next = offset;
         return _partition;
     }
 }

@@ -42,7 +42,8 @@ internal static class Topics
         var settings = new Dictionary<string, string> { ["max.message.bytes"] = "100000000" };
         if (isCompacted)
         {
-            (settings["cleanup.policy"], settings["segment.bytes"]) = ("compact", $"{64 << 20}");
+            settings["cleanup.policy"] = "compact";
+            settings["segment.bytes"] = $"{64 << 20}";
             settings["delete.retention.ms"] = $"{(long)TombstoneLife.TotalMilliseconds}";
         }
         if (isEncrypted)

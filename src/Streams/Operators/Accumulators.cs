@@ -10,7 +10,10 @@ namespace Millrace.Streams.Operators;
 /// </summary>
 internal sealed class Accumulators
 {
-    private readonly (AggregateCall Call, Method Method, int Slot)[] _calls;
+    // The slots of a sum, from its first.
+    private const int CountSlot = 0, SumSlot = 1, PositiveInfinitiesSlot = 2, NegativeInfinitiesSlot = 3;
+
+    private readonly Accumulator[] _calls;
 
     /// <summary>
     /// Over a stream, the DISTINCT calls with one argument share an entry per value, with a bit for each call that has
@@ -19,13 +22,17 @@ internal sealed class Accumulators
     private readonly int[][] _distinct;
     private readonly StateTable _values;
     private readonly Cursor _cursor;
-    private readonly RowWriter _key = new(), _value = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
     private readonly bool _isAppendOnly;
 
     /// <param name="reserved">The slots at the start that belong to the operator.</param>
     public Accumulators(IEnumerable<AggregateCall> calls, bool isAppendOnly, StateTable values, int reserved)
     {
-        (_values, _cursor, _isAppendOnly, Width) = (values, new Cursor(values), isAppendOnly, reserved);
+        _values = values;
+        _cursor = new Cursor(values);
+        _isAppendOnly = isAppendOnly;
+        Width = reserved;
         _calls = [.. calls.Select(call =>
         {
             var (method, slots) = call.Name switch
@@ -39,7 +46,7 @@ internal sealed class Accumulators
                 _ => (Method.None, 0),
             };
             Width += slots;
-            return (call, method, Width - slots);
+            return new Accumulator(call, method, Width - slots);
         })];
         var shared = _calls.Index().Where(it => IsShared(it.Item.Call, it.Item.Method)).ToList();
         _distinct = [.. shared.GroupBy(it => shared.FindIndex(first => first.Item.Call.Argument.IsSame(
@@ -86,8 +93,8 @@ internal sealed class Accumulators
         {
             var (call, method, slot) = _calls[i];
             var value = inputs[(2 * i) + 1];
-            if (method == Method.None || !inputs[2 * i].IsTrue || (value.IsNull && call.Name != "array_agg")
-                || IsShared(call, method))
+            var isCounted = inputs[2 * i].IsTrue && (!value.IsNull || call.Name == "array_agg");
+            if (method == Method.None || !isCounted || IsShared(call, method))
                 continue;
             if (method is Method.Min or Method.Max)
                 AddExtreme(ref state[slot], group, i, value, count);
@@ -111,12 +118,11 @@ internal sealed class Accumulators
         var count = state[slot].Long;
         if (method == Method.Count || count == 0)
             return method == Method.Count ? Datum.Of(count) : default;
-        var (sum, divisor) = (state[slot + 1], call.Name == "avg" ? count : 1);
+        var sum = state[slot + SumSlot];
+        var divisor = call.Name == "avg" ? count : 1;
         if (method is Method.Float or Method.Exact)
         {
-            var total = method == Method.Float ? sum.Double : sum.Numeric.ToDouble()
-                + (state[slot + 2].IsTrue ? double.PositiveInfinity : 0)
-                + (state[slot + 3].IsTrue ? double.NegativeInfinity : 0);
+            var total = method == Method.Float ? sum.Double : ExactTotal(state.AsSpan(slot));
             return Casts.Fit(Datum.Of(total / divisor), call.Type);
         }
         sum = call.Name == "avg" ? Numeric.Divide(sum, Datum.OfScaled(count, 0)) : sum;
@@ -132,24 +138,30 @@ internal sealed class Accumulators
             _cursor.DeleteAll(group);
     }
 
+    private static double ExactTotal(ReadOnlySpan<Datum> slots) => slots[SumSlot].Numeric.ToDouble()
+        + (slots[PositiveInfinitiesSlot].IsTrue ? double.PositiveInfinity : 0)
+        + (slots[NegativeInfinitiesSlot].IsTrue ? double.NegativeInfinity : 0);
+
     private static void AddToSum(Span<Datum> slots, Method method, Datum value, long count)
     {
-        slots[0] = Datum.Of(slots[0].Long + count);
+        slots[CountSlot] = Datum.Of(slots[CountSlot].Long + count);
         if (method == Method.Float)
-            slots[1] = Datum.Of(slots[1].Double + (value.Double * count));
+            slots[SumSlot] = Datum.Of(slots[SumSlot].Double + (value.Double * count));
         if (method is Method.Count or Method.Float)
             return;
         if (method == Method.Exact && !double.IsFinite(value.Double))
         {
             // NaN counts as both infinities, whose sum it is.
-            slots[2] = Datum.Of(slots[2].Long + (value.Double < 0 ? 0 : count));
-            slots[3] = Datum.Of(slots[3].Long + (value.Double > 0 ? 0 : count));
+            slots[PositiveInfinitiesSlot] =
+                Datum.Of(slots[PositiveInfinitiesSlot].Long + (value.Double < 0 ? 0 : count));
+            slots[NegativeInfinitiesSlot] =
+                Datum.Of(slots[NegativeInfinitiesSlot].Long + (value.Double > 0 ? 0 : count));
             value = Datum.Of(0.0);
         }
         var number = method == Method.Integer ? Datum.OfScaled(value.Long, 0)
             : method == Method.Exact ? Datum.Of(Numeric.Of(value.Double)) : value;
         number = count == 1 ? number : Numeric.Multiply(number, Datum.OfScaled(count, 0));
-        slots[1] = slots[1].IsNull ? number : Numeric.Add(slots[1], number);
+        slots[SumSlot] = slots[SumSlot].IsNull ? number : Numeric.Add(slots[SumSlot], number);
     }
 
     private bool IsShared(AggregateCall call, Method method) =>
@@ -157,11 +169,15 @@ internal sealed class Accumulators
 
     private void AddDistinct(Datum[] state, ReadOnlySpan<byte> group, ReadOnlySpan<Datum> inputs, int[] set)
     {
-        var (bits, value) = (0L, default(Datum));
+        var bits = 0L;
+        var value = default(Datum);
         for (var i = 0; i < set.Length; i++)
         {
             if (inputs[2 * set[i]].IsTrue && !inputs[(2 * set[i]) + 1].IsNull)
-                (bits, value) = (bits | (1L << i), inputs[(2 * set[i]) + 1]);
+            {
+                bits = bits | (1L << i);
+                value = inputs[(2 * set[i]) + 1];
+            }
         }
         if (bits == 0)
             return;
@@ -206,7 +222,8 @@ internal sealed class Accumulators
             if (!_cursor.Seek(Prefix(group, index).Span).MoveNext())
                 return;
             var reader = new RowReader(isMax ? _cursor.Value : _cursor.Suffix);
-            _ = isMax ? reader.Long() : 0;
+            if (isMax)
+                reader.Long();
             best = reader.Value();
         }
     }
@@ -227,4 +244,7 @@ internal sealed class Accumulators
         return items.Count == 0 ? default
             : call.Name == "array_agg" ? Datum.Of(items.ToArray()) : Functions.Join(call.Constant, items.ToArray());
     }
+
+    /// <param name="Slot">The first of its slots in a group's state.</param>
+    private readonly record struct Accumulator(AggregateCall Call, Method Method, int Slot);
 }

@@ -15,30 +15,37 @@ internal sealed class Aggregate : Operator
     private readonly AggregateNode _node;
     private readonly OperatorContext _context;
     private readonly Push _next;
-    private readonly int[] _keyColumns, _resultColumns;
+    private readonly int[] _keyColumns;
+    private readonly int[] _resultColumns;
     private readonly Eval[] _inputs;
-    private readonly Datum[] _values, _output;
+    private readonly Datum[] _values;
+    private readonly Datum[] _output;
     private readonly Accumulators _accumulators;
     private readonly StateTable _groups;
     private readonly Cursor _cursor;
     private readonly Dictionary<byte[], Group>.AlternateLookup<ReadOnlySpan<byte>> _touched =
         new Dictionary<byte[], Group>(BytesComparer.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
 
-    private readonly RowWriter _key = new(), _state = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _state = new();
     private readonly TimeBound? _bound;
     private long _closed;
     private int _pending;
 
     public Aggregate(AggregateNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next) = (node, context, next);
+        _node = node;
+        _context = context;
+        _next = next;
         _groups = context.NewTable(node, DeclareGroups);
         _keyColumns = [.. WindowFirst(Enumerable.Range(0, node.Groups.Count), node.Window)];
         _resultColumns = [.. needed.Where(column => column >= node.Groups.Count)];
         var calls = _resultColumns.Select(column => node.Calls[column - node.Groups.Count]).ToList();
         var inputs = _keyColumns.Select(column => node.Groups[column]).Concat(Accumulators.Inputs(calls)).ToList();
-        (_inputs, Needs) = (Compile(inputs), inputs.SelectMany(input => input.Columns));
-        (_values, _output) = (new Datum[inputs.Count], new Datum[node.Columns.Count]);
+        _inputs = Compile(inputs);
+        Needs = inputs.SelectMany(input => input.Columns);
+        _values = new Datum[inputs.Count];
+        _output = new Datum[node.Columns.Count];
         var values = context.NewTable(node, DeclareValues);
         _accumulators = new Accumulators(calls, node.Input.IsAppendOnly, values, reserved: 1);
         _cursor = new Cursor(_groups);
@@ -50,9 +57,7 @@ internal sealed class Aggregate : Operator
 
     public void Push(Datum[] row, long count)
     {
-        if (!_context.Evaluate(_inputs, row, _values, _node.Input, count) || (_bound is not null
-            && (_node.EmitsOnClose || !_values[0].IsNull) && !_context.Admit(
-                _values[0], _closed, _node.Input, row, count)))
+        if (!_context.Evaluate(_inputs, row, _values, _node.Input, count) || !IsInOpenWindow(row, count))
             return;
         var key = _key.Reset().Values(_values.AsSpan(0, _keyColumns.Length)).Span;
         var state = Touch(key).State;
@@ -83,6 +88,14 @@ internal sealed class Aggregate : Operator
         new("groups", [.. PartsOf(_node.Columns, _keyColumns)], ["rows", .. _accumulators.Slots], Version: 1);
 
     private TableLayout DeclareValues() => _accumulators.DeclareValues(PartsOf(_node.Columns, _keyColumns));
+
+    /// <summary>A row without a window is kept, unless results wait for their window to close.</summary>
+    private bool IsInOpenWindow(Datum[] row, long count)
+    {
+        if (_bound is null || (_values[0].IsNull && !_node.EmitsOnClose))
+            return true;
+        return _context.Admit(_values[0], _closed, _node.Input, row, count);
+    }
 
     private Group Touch(ReadOnlySpan<byte> key)
     {

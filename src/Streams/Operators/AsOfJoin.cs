@@ -19,12 +19,21 @@ internal sealed class AsOfJoin : Operator
     private readonly JoinNode _node;
     private readonly OperatorContext _context;
     private readonly Push _next;
-    private readonly int[] _left, _right;
-    private readonly Eval[] _leftInputs, _rightKeys, _residual;
-    private readonly Datum[] _leftValues, _rightValues, _both, _holds = new Datum[1];
-    private readonly StateTable _waiting, _versions, _timers;
+    private readonly int[] _left;
+    private readonly int[] _right;
+    private readonly Eval[] _leftInputs;
+    private readonly Eval[] _rightKeys;
+    private readonly Eval[] _residual;
+    private readonly Datum[] _leftValues;
+    private readonly Datum[] _rightValues;
+    private readonly Datum[] _both;
+    private readonly Datum[] _holds = new Datum[1];
+    private readonly StateTable _waiting;
+    private readonly StateTable _versions;
+    private readonly StateTable _timers;
     private readonly Cursor _cursor;
-    private readonly RowWriter _key = new(), _value = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
     private readonly TimeBound? _bound;
     private readonly bool _isLookup;
     private long _closed;
@@ -32,16 +41,25 @@ internal sealed class AsOfJoin : Operator
 
     public AsOfJoin(JoinNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next, _bound) = (node, context, next, node.AsOfBound);
-        var (width, time) = (node.Left.Columns.Count, node.AsOf!.Time);
+        _node = node;
+        _context = context;
+        _next = next;
+        _bound = node.AsOfBound;
+        var width = node.Left.Columns.Count;
+        var time = node.AsOf!.Time;
         var stored = needed.Concat(node.Residual.Columns).Distinct().Order().ToList();
-        (_left, _right) = ([.. stored.Where(it => it < width)], [.. stored.Where(it => it >= width)]);
+        _left = [.. stored.Where(it => it < width)];
+        _right = [.. stored.Where(it => it >= width)];
         Expr[] inputs = [time ?? Expr.True, .. node.LeftKeys];
         LeftNeeds = _left.Concat(inputs.SelectMany(input => input.Columns));
         RightNeeds = _right.Select(it => it - width).Concat(node.RightKeys.SelectMany(key => key.Columns));
-        (_leftInputs, _rightKeys, _residual) = (Compile(inputs), Compile(node.RightKeys), Compile([node.Residual]));
-        (_leftValues, _rightValues) = (new Datum[inputs.Length], new Datum[_rightKeys.Length]);
-        (_both, _isLookup) = (new Datum[node.Columns.Count], time is null);
+        _leftInputs = Compile(inputs);
+        _rightKeys = Compile(node.RightKeys);
+        _residual = Compile([node.Residual]);
+        _leftValues = new Datum[inputs.Length];
+        _rightValues = new Datum[_rightKeys.Length];
+        _both = new Datum[node.Columns.Count];
+        _isLookup = time is null;
         _waiting = _isLookup ? context.NewScratch() : context.NewTable(node, () => new(
             "rows that wait for their version", [.. PartsOf(inputs), .. PartsOf(node.Columns, _left)], ["copies"],
             Version: 1));
@@ -50,7 +68,8 @@ internal sealed class AsOfJoin : Operator
             Version: 1));
         _timers = context.NewTable(
             node, () => new("timers of versions", ["time", .. PartsOf(node.RightKeys)], [], Version: 1));
-        (_cursor, _closed) = (new Cursor(_versions), context.Now(_bound));
+        _cursor = new Cursor(_versions);
+        _closed = context.Now(_bound);
     }
 
     public IEnumerable<int> LeftNeeds { get; }

@@ -102,7 +102,9 @@ internal sealed class Dataflow
 
     private void BuildStateless(PlanNode node, int[] needed, Push next)
     {
-        var (input, context, output) = (node.Input, _context, new Datum[node.Columns.Count]);
+        var input = node.Input;
+        var context = _context;
+        var output = new Datum[node.Columns.Count];
         Expr[] exprs = node switch
         {
             ProjectNode it => [.. needed.Select(column => it.Exprs[column])],
@@ -110,7 +112,8 @@ internal sealed class Dataflow
             UnnestNode it => [it.Array],
             _ => [((WindowNode)node).CheckedTime],
         };
-        var (evals, values) = (Array.ConvertAll(exprs, expr => expr.Compile()), new Datum[exprs.Length]);
+        var evals = Array.ConvertAll(exprs, expr => expr.Compile());
+        var values = new Datum[exprs.Length];
         int[] passed = node is ProjectNode ? [] : [.. needed.Where(column => column < input.Columns.Count)];
         Push emit = node switch
         {
@@ -152,7 +155,8 @@ internal sealed class Dataflow
 
         void Window(Datum[] row, long count)
         {
-            var (window, time) = ((WindowNode)node, values[0].Long);
+            var window = (WindowNode)node;
+            var time = values[0].Long;
             if (!context.Admit(values[0], long.MinValue, input, row, count))
                 return;
             foreach (var column in passed)

@@ -17,7 +17,8 @@ internal sealed class Frames
     private readonly Accumulators _accumulators;
     private readonly StateTable _frame;
     private readonly Cursor _cursor;
-    private readonly RowWriter _key = new(), _value = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
     private readonly Datum[] _leaving;
 
     public Frames(OverNode node, OperatorContext context)
@@ -44,7 +45,8 @@ internal sealed class Frames
 
     public void BeginPeers(Datum[] state, ReadOnlySpan<byte> partition)
     {
-        (state[Rank], state[DenseRank]) = (Datum.Of(state[RowNumber].Long + 1), Datum.Of(state[DenseRank].Long + 1));
+        state[Rank] = Datum.Of(state[RowNumber].Long + 1);
+        state[DenseRank] = Datum.Of(state[DenseRank].Long + 1);
         if (_node.Frame is { IsRows: false, Preceding: 0 })
             Evict(state, partition, default, evictsAll: true);
     }

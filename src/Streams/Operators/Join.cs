@@ -17,18 +17,27 @@ internal sealed class Join : Operator
     private readonly JoinNode _node;
     private readonly OperatorContext _context;
     private readonly Push _next;
-    private readonly Side _left, _right;
+    private readonly Side _left;
+    private readonly Side _right;
     private readonly Eval[] _residual;
-    private readonly Datum[] _both, _alone, _holds = new Datum[1];
+    private readonly Datum[] _both;
+    private readonly Datum[] _alone;
+    private readonly Datum[] _holds = new Datum[1];
     private readonly PlanNode _bothColumns;
-    private readonly RowWriter _key = new(), _other = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _other = new();
     private readonly bool _defers;
     private long _closed;
 
     public Join(JoinNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next, _residual) = (node, context, next, Compile([node.Residual]));
-        var (width, kind, interval) = (node.Left.Columns.Count, node.Kind, node.Interval);
+        _node = node;
+        _context = context;
+        _next = next;
+        _residual = Compile([node.Residual]);
+        var width = node.Left.Columns.Count;
+        var kind = node.Kind;
+        var interval = node.Interval;
         var stored = needed.Concat(node.Residual.Columns).Distinct().Order().ToList();
         _left = new Side(node.Left, 0, [.. stored.Where(it => it < width)], node.LeftKeys, interval?.LeftColumn)
         {
@@ -48,7 +57,8 @@ internal sealed class Join : Operator
                 Reach = (interval?.Lower ?? 0, interval?.Upper ?? 0),
             };
         _bothColumns = new ValuesNode([.. node.Left.Columns, .. node.Right.Columns], []);
-        (_both, _alone) = (new Datum[_bothColumns.Columns.Count], new Datum[_bothColumns.Columns.Count]);
+        _both = new Datum[_bothColumns.Columns.Count];
+        _alone = new Datum[_bothColumns.Columns.Count];
         _defers = node.IsAppendOnly && kind is not (JoinKind.Inner or JoinKind.Semi);
         _closed = context.Now(interval?.Bound);
     }
@@ -106,7 +116,9 @@ internal sealed class Join : Operator
     /// </summary>
     private long Probe(Side side, Side other, long time, long count)
     {
-        var (matches, cursor, length) = (0L, other.Cursor, _key.Length);
+        var matches = 0L;
+        var cursor = other.Cursor;
+        var length = _key.Length;
         cursor.Seek(side.Time is null ? _key.Span : _key.Long(time + side.Reach.From).Span, length);
         while (cursor.MoveNext())
         {
@@ -116,7 +128,8 @@ internal sealed class Join : Operator
                 break;
             reader.Columns(_both, other.Stored);
             var value = new RowReader(cursor.Value);
-            var (copies, before) = (value.Long(), other.IsTracked ? value.Long() : 0);
+            var copies = value.Long();
+            var before = other.IsTracked ? value.Long() : 0;
             if (!_context.Evaluate(_residual, _both, _holds, _bothColumns, count) || !_holds[0].IsTrue)
                 continue;
             matches += copies;

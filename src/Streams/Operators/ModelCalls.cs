@@ -82,7 +82,8 @@ internal sealed class ModelCalls(ModelNode node, int[] needed, OperatorContext c
                 continue;
             }
             var reader = new RowReader(stored);
-            var (_, isRefused) = (reader.Long(), reader.Long() == 1);
+            _ = reader.Long();
+            var isRefused = reader.Long() == 1;
             predictions[instance] = new Prediction(reader.Value(), isRefused);
         }
         foreach (var batch in missing.Chunk(node.Endpoint.BatchSize))

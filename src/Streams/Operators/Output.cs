@@ -15,17 +15,21 @@ internal readonly record struct Change(Datum[]? Before, Datum[]? After, long Cop
 /// </summary>
 internal sealed class Output
 {
-    private readonly int[] _key, _columns;
+    private readonly int[] _key;
+    private readonly int[] _columns;
     private readonly bool _isAppendOnly;
     private readonly StateTable _changes;
     private readonly StateTable? _copies;
-    private readonly RowWriter _entry = new(), _value = new();
+    private readonly RowWriter _entry = new();
+    private readonly RowWriter _value = new();
     private long _appended;
 
     public Output(QueryPlan plan, OperatorContext context)
     {
-        (_isAppendOnly, _changes) = (plan.Root.IsAppendOnly, context.NewScratch());
-        (_key, _columns) = (plan.Key ?? [], [.. Enumerable.Range(0, plan.Columns.Count)]);
+        _isAppendOnly = plan.Root.IsAppendOnly;
+        _changes = context.NewScratch();
+        _key = plan.Key ?? [];
+        _columns = [.. Enumerable.Range(0, plan.Columns.Count)];
         if (plan.Key is null && !_isAppendOnly)
             _copies = context.NewTable(plan.Root, () => new(
                 "published rows", [.. TableLayout.PartsOf(plan.Columns, _columns)], ["copies"], Version: 1));
@@ -42,7 +46,10 @@ internal sealed class Output
                 Appended(new Change(null, row, 0));
             return;
         }
-        _ = _isAppendOnly ? _entry.Reset().Long(_appended++) : _entry.Reset().Columns(row, _key);
+        if (_isAppendOnly)
+            _entry.Reset().Long(_appended++);
+        else
+            _entry.Reset().Columns(row, _key);
         _value.Reset().Long(_entry.Length);
         _changes.Add(_entry.Columns(row, _columns).Span, count, _value.Span);
     }
@@ -50,7 +57,8 @@ internal sealed class Output
     /// <summary>Returns and forgets the epoch's changes.</summary>
     public IEnumerable<Change> Drain()
     {
-        var (before, after) = (new Datum[_columns.Length], new Datum[_columns.Length]);
+        var before = new Datum[_columns.Length];
+        var after = new Datum[_columns.Length];
         var cursor = new Cursor(_changes).Seek([]);
         for (var hasMore = cursor.MoveNext(); hasMore;)
         {
@@ -82,7 +90,8 @@ internal sealed class Output
     private long Read(Cursor cursor, Datum[] before, Datum[] after)
     {
         var value = new RowReader(cursor.Value);
-        var (count, length) = (value.Long(), (int)value.Long());
+        var count = value.Long();
+        var length = (int)value.Long();
         new RowReader(cursor.Key[length..]).Values(count < 0 ? before : after);
         _entry.Reset().Raw(cursor.Key[..length]);
         return count;

@@ -16,32 +16,46 @@ internal sealed class Over : Operator
     private readonly OverNode _node;
     private readonly OperatorContext _context;
     private readonly Push _next;
-    private readonly int[] _stored, _emitted;
+    private readonly int[] _stored;
+    private readonly int[] _emitted;
     private readonly Eval[] _inputs;
-    private readonly Datum[] _values, _output;
+    private readonly Datum[] _values;
+    private readonly Datum[] _output;
     private readonly Frames _frames;
 
     /// <summary>With a watermark, the state of each partition; otherwise the rows that were emitted for it.</summary>
     private readonly StateTable _partitions;
-    private readonly StateTable _rows, _touched, _difference;
-    private readonly Cursor _cursor, _peers;
-    private readonly RowWriter _key = new(), _value = new();
+    private readonly StateTable _rows;
+    private readonly StateTable _touched;
+    private readonly StateTable _difference;
+    private readonly Cursor _cursor;
+    private readonly Cursor _peers;
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
     private long _closed;
 
     public Over(OverNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next) = (node, context, next);
+        _node = node;
+        _context = context;
+        _next = next;
         _rows = context.NewTable(node, DeclareRows);
         _partitions = context.NewTable(node, DeclarePartitions);
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
         _emitted = [.. _stored, .. Enumerable.Range(node.Input.Columns.Count, node.Calls.Count)];
-        var (partition, order) = (node.Frame.PartitionBy, node.Frame.OrderBy.Select(key => key.Expr).ToList());
+        var partition = node.Frame.PartitionBy;
+        var order = node.Frame.OrderBy.Select(key => key.Expr).ToList();
         Expr[] inputs = [.. partition, .. order, order.FirstOrDefault(Expr.True), .. Accumulators.Inputs(node.Calls)];
-        (_inputs, Needs) = (Compile(inputs), _stored.Concat(inputs.SelectMany(input => input.Columns)));
-        (_values, _output) = (new Datum[inputs.Length], new Datum[node.Columns.Count]);
+        _inputs = Compile(inputs);
+        Needs = _stored.Concat(inputs.SelectMany(input => input.Columns));
+        _values = new Datum[inputs.Length];
+        _output = new Datum[node.Columns.Count];
         _frames = new Frames(node, context);
-        (_touched, _difference) = (context.NewScratch(), context.NewScratch());
-        (_cursor, _peers, _closed) = (new Cursor(_rows), new Cursor(_rows), context.Now(node.Bound));
+        _touched = context.NewScratch();
+        _difference = context.NewScratch();
+        _cursor = new Cursor(_rows);
+        _peers = new Cursor(_rows);
+        _closed = context.Now(node.Bound);
     }
 
     public IEnumerable<int> Needs { get; }
@@ -54,7 +68,8 @@ internal sealed class Over : Operator
         if (!_context.Evaluate(_inputs, row, _values, _node.Input, count)
             || (_node.Bound is not null && !_context.Admit(Inputs[0], _closed, _node.Input, row, count)))
             return;
-        var (width, order) = (_node.Frame.PartitionBy.Count, _node.Frame.OrderBy);
+        var width = _node.Frame.PartitionBy.Count;
+        var order = _node.Frame.OrderBy;
         _value.Reset().Long((_node.Bound is null ? _key.Reset() : _key.Reset().Value(Inputs[0])).Length)
             .Long(_key.Values(_values.AsSpan(0, width)).Length);
         if (_node.Bound is null)

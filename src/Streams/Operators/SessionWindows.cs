@@ -17,24 +17,32 @@ internal sealed class SessionWindows : Operator
     private readonly Push _next;
     private readonly int[] _stored;
     private readonly Eval[] _inputs;
-    private readonly Datum[] _values, _output;
-    private readonly StateTable _rows, _timers;
+    private readonly Datum[] _values;
+    private readonly Datum[] _output;
+    private readonly StateTable _rows;
+    private readonly StateTable _timers;
     private readonly Cursor _cursor;
-    private readonly RowWriter _key = new(), _timer = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _timer = new();
     private long _closed;
 
     public SessionWindows(WindowNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next) = (node, context, next);
+        _node = node;
+        _context = context;
+        _next = next;
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
         Expr[] inputs = [.. node.PartitionBy, node.CheckedTime];
         _rows = context.NewTable(node, () => new(
             "rows of sessions", [.. PartsOf(inputs), .. PartsOf(node.Columns, _stored)], ["copies"], Version: 1));
         _timers = context.NewTable(
             node, () => new("timers of sessions", ["end", .. PartsOf(node.PartitionBy)], [], Version: 1));
-        (_inputs, Needs) = (Compile(inputs), _stored.Concat(inputs.SelectMany(input => input.Columns)));
-        (_values, _output) = (new Datum[inputs.Length], new Datum[node.Columns.Count]);
-        (_cursor, _closed) = (new Cursor(_rows), context.Now(node.Bound));
+        _inputs = Compile(inputs);
+        Needs = _stored.Concat(inputs.SelectMany(input => input.Columns));
+        _values = new Datum[inputs.Length];
+        _output = new Datum[node.Columns.Count];
+        _cursor = new Cursor(_rows);
+        _closed = context.Now(node.Bound);
     }
 
     public IEnumerable<int> Needs { get; }
@@ -74,10 +82,17 @@ internal sealed class SessionWindows : Operator
     {
         if (!_cursor.Seek(key).MoveNext())
             return false;
-        var (start, last, settled, isAbsent) = (Time, Time, Time, _node.Kind == WindowKind.Absent);
+        var start = Time;
+        var last = Time;
+        var settled = Time;
+        var isAbsent = _node.Kind == WindowKind.Absent;
         while (_cursor.MoveNext() && Time is var time && time <= last + _node.Size)
-            (last, settled) = (time, time < _closed ? time : settled);
-        var (end, isReported) = (last + _node.Size, false);
+        {
+            last = time;
+            settled = time < _closed ? time : settled;
+        }
+        var end = last + _node.Size;
+        var isReported = false;
         if (end >= _closed)
             SetTimer(key, end);
 
@@ -99,6 +114,10 @@ internal sealed class SessionWindows : Operator
     }
 
     /// <summary>Sets window_start, window_end and window_time.</summary>
-    internal static void SetWindow(Datum[] row, long start, long end) =>
-        (row[^3], row[^2], row[^1]) = (Datum.Of(start), Datum.Of(end), Datum.Of(end - Times.Millisecond));
+    internal static void SetWindow(Datum[] row, long start, long end)
+    {
+        row[^3] = Datum.Of(start);
+        row[^2] = Datum.Of(end);
+        row[^1] = Datum.Of(end - Times.Millisecond);
+    }
 }

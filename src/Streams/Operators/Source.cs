@@ -31,10 +31,12 @@ internal sealed class Source
 
     /// <summary>The rows that a change of key has deleted, by their old key, until their new key is inserted.</summary>
     private readonly StateTable? _moving;
-    private readonly RowWriter _key = new(), _value = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
     private readonly Datum[] _before;
     private readonly int[]? _keyColumns;
-    private readonly int _time, _recordTime;
+    private readonly int _time;
+    private readonly int _recordTime;
     private Push? _next;
     private int[] _stored = [];
 

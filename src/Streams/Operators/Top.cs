@@ -17,13 +17,15 @@ internal sealed class Top : Operator
     private readonly Push _next;
     private readonly int[] _stored;
     private readonly Eval[] _inputs;
-    private readonly Datum[] _values, _output;
+    private readonly Datum[] _values;
+    private readonly Datum[] _output;
     private readonly StateTable _rows;
     private readonly Cursor _cursor;
     private readonly Dictionary<byte[], List<Entry>>.AlternateLookup<ReadOnlySpan<byte>> _touched =
         new Dictionary<byte[], List<Entry>>(BytesComparer.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
 
-    private readonly RowWriter _key = new(), _value = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
     private readonly TimeBound? _bound;
     private readonly bool _hasNumbers;
     private long _closed;
@@ -34,13 +36,18 @@ internal sealed class Top : Operator
 
     public Top(TopNode node, int[] needed, OperatorContext context, Push next)
     {
-        (_node, _context, _next) = (node, context, next);
+        _node = node;
+        _context = context;
+        _next = next;
         _rows = context.NewTable(node, DeclareRows);
         _stored = [.. needed.Where(column => column < node.Input.Columns.Count)];
         _hasNumbers = _stored.Length < needed.Length;
         Expr[] inputs = [.. WindowFirst(node.PartitionBy, node.Window), .. node.OrderBy.Select(key => key.Expr)];
-        (_inputs, Needs) = (Compile(inputs), _stored.Concat(inputs.SelectMany(input => input.Columns)));
-        (_values, _output, _cursor) = (new Datum[inputs.Length], new Datum[node.Columns.Count], new Cursor(_rows));
+        _inputs = Compile(inputs);
+        Needs = _stored.Concat(inputs.SelectMany(input => input.Columns));
+        _values = new Datum[inputs.Length];
+        _output = new Datum[node.Columns.Count];
+        _cursor = new Cursor(_rows);
         _bound = node.Window < 0 ? null : node.Input.BoundOf(inputs[0]);
         _closed = context.Now(_bound);
     }
@@ -49,16 +56,17 @@ internal sealed class Top : Operator
 
     public void Push(Datum[] row, long count)
     {
-        if (_node.Limit == 0 || !_context.Evaluate(_inputs, row, _values, _node.Input, count) || (_bound is not null
-            && (_node.EmitsOnClose || !_values[0].IsNull) && !_context.Admit(
-                _values[0], _closed, _node.Input, row, count)))
+        if (_node.Limit == 0)
+            return;
+        if (!_context.Evaluate(_inputs, row, _values, _node.Input, count) || !IsInOpenWindow(row, count))
             return;
         var partition = _key.Reset().Values(_values.AsSpan(0, _node.PartitionBy.Count)).Span;
         if (!_touched.TryGetValue(partition, out var before))
         {
             _touched[partition] = before = First(partition);
             var weight = Weight(partition.Length) + before.Sum(entry => Weight(entry.Key.Length));
-            (_pending, _largest) = (_pending + weight, Math.Max(_largest, weight));
+            _pending = _pending + weight;
+            _largest = Math.Max(_largest, weight);
         }
         var length = partition.Length;
         for (var i = 0; i < _node.OrderBy.Count; i++)
@@ -82,7 +90,9 @@ internal sealed class Top : Operator
         while (_bound is not null && _cursor.Seek([]).MoveNext() && IsBefore(_cursor.Key, _closed))
         {
             var value = new RowReader(_cursor.Value);
-            var (_, _, length) = (value.Long(), value.Long(), (int)value.Long());
+            _ = value.Long();
+            _ = value.Long();
+            var length = (int)value.Long();
             var partition = _cursor.Key[..length].ToArray();
             if (_node.EmitsOnClose)
                 EmitDifference([], First(partition));
@@ -98,6 +108,14 @@ internal sealed class Top : Operator
         ],
         ["copies", "start of the row", "end of the partition"], Version: 1);
 
+    /// <summary>A row without a window is kept, unless results wait for their window to close.</summary>
+    private bool IsInOpenWindow(Datum[] row, long count)
+    {
+        if (_bound is null || (_values[0].IsNull && !_node.EmitsOnClose))
+            return true;
+        return _context.Admit(_values[0], _closed, _node.Input, row, count);
+    }
+
     private void WritePartitions()
     {
         foreach (var (partition, before) in _touched.Dictionary)
@@ -109,7 +127,8 @@ internal sealed class Top : Operator
                 EmitDifference(before, after);
         }
         _touched.Dictionary.Clear();
-        (_pending, _largest) = (0, 0);
+        _pending = 0;
+        _largest = 0;
     }
 
     /// <summary>Reads a partition's first rows, and leaves the cursor at the last of them.</summary>
@@ -119,7 +138,8 @@ internal sealed class Top : Operator
         for (_cursor.Seek(partition); first.Count < _node.Limit && _cursor.MoveNext();)
         {
             var value = new RowReader(_cursor.Value);
-            var (copies, entry) = (value.Long(), new Entry(_cursor.Key.ToArray(), (int)value.Long()));
+            var copies = value.Long();
+            var entry = new Entry(_cursor.Key.ToArray(), (int)value.Long());
             for (; copies > 0 && first.Count < _node.Limit; copies--)
                 first.Add(entry);
         }
@@ -134,7 +154,8 @@ internal sealed class Top : Operator
                 : BytesComparer.Instance.Compare(before[i].Key, after[j].Key);
             if (order == 0)
             {
-                (i, j) = (i + 1, j + 1);
+                i = i + 1;
+                j = j + 1;
                 continue;
             }
 

@@ -50,9 +50,10 @@ public static class Explain
             + (it.Kind == WindowKind.Hop ? $" every {Times.FormatInterval(it.Slide)}" : "") + By(it.PartitionBy),
         TopNode it => $"Top {it.Limit} ordered by {List(it.OrderBy)}{By(it.PartitionBy)}",
         OverNode it => $"Over {List(it.Calls)} ordered by {List(it.Frame.OrderBy)}{By(it.Frame.PartitionBy)}",
-        JoinNode it => $"{it.Kind} "
-            + (it.AsOf is { } asOf ? asOf.Time is null ? "lookup " : "as-of " : it.Interval is null ? "" : "interval ")
-            + $"join on {it.Condition}",
+        JoinNode { AsOf.Time: not null } it => $"{it.Kind} as-of join on {it.Condition}",
+        JoinNode { AsOf: not null } it => $"{it.Kind} lookup join on {it.Condition}",
+        JoinNode { Interval: not null } it => $"{it.Kind} interval join on {it.Condition}",
+        JoinNode it => $"{it.Kind} join on {it.Condition}",
         _ => node.GetType().Name.Replace("Node", "", StringComparison.Ordinal),
     };
 

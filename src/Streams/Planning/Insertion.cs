@@ -1,4 +1,3 @@
-using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Planning;
@@ -7,25 +6,6 @@ namespace Millrace.Streams.Planning;
 /// <param name="Columns">The target's column for each column of the plan.</param>
 internal sealed record Insertion(Relation Target, IReadOnlyList<int> Columns, QueryPlan Plan)
 {
-    /// <exception cref="SqlException">The statement is invalid.</exception>
-    public static Insertion Of(InsertStatement insert, BindContext context)
-    {
-        var name = insert.Target;
-        var target = context.Find(name)
-            ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", $"{name}", context.Names(), name.At);
-        if (target is not { Kind: ObjectKind.Stream or ObjectKind.Table, Topic: not null })
-            throw new SqlException(SqlState.WrongObjectType, $"\"{target.Name}\" is not a stream or a table", name.At);
-        if (target.IsDebezium)
-            throw SqlException.Unsupported("INSERT into a Debezium topic", name.At, "Write to its database.");
-        if (target.HasEngineTopic)
-            throw SqlException.Unsupported($"INSERT into the engine's own topic {target.Topic}", name.At);
-        var columns = ColumnsOf(insert, target, context);
-        var plan = Binder.PlanInsert(insert.Query, insert.Emit, columns.ConvertAll(i => target.Columns[i]), context);
-        return !insert.IsContinuous || plan.Root.IsAppendOnly ? new Insertion(target, columns, plan)
-            : throw SqlException.Unsupported("a continuous INSERT of rows that can be updated", insert.Emit.At,
-                "Use CREATE MATERIALIZED VIEW, or a window with EMIT ON WINDOW CLOSE.");
-    }
-
     /// <summary>Returns a row of the target with the values of a row of the plan.</summary>
     /// <param name="row">Receives the values. Its other columns stay NULL, so it can be used again.</param>
     public Datum[] Place(Datum[] values, Datum[] row)
@@ -33,16 +13,5 @@ internal sealed record Insertion(Relation Target, IReadOnlyList<int> Columns, Qu
         for (var i = 0; i < Columns.Count; i++)
             row[Columns[i]] = values[i];
         return row;
-    }
-
-    private static List<int> ColumnsOf(InsertStatement insert, Relation target, BindContext context)
-    {
-        var stored = target.Columns.Index().Where(it => it.Item.Computed is null).Select(it => it.Index).ToList();
-        if (insert.Columns.Count == 0)
-            return insert.Query is ValuesQuery values ? [.. stored.Take(values.Rows[0].Count)] : stored;
-        var named = insert.Columns.Select(name => new Term(TermKind.Name, name.Text, name.At))
-            .Select(term => stored[Binder.Bind(term, stored.Select(i => target.Columns[i]), context).Index]).ToList();
-        return named.Distinct().Count() == named.Count ? named : throw new SqlException(
-            SqlState.DuplicateColumn, "a column is specified more than once", insert.Columns[^1].At);
     }
 }

@@ -25,8 +25,11 @@ public sealed class JoinNode : PlanNode
     internal JoinNode(JoinKind kind, PlanNode left, PlanNode right, Expr condition, AsOf? asOf = null)
         : base(left, right)
     {
-        (Kind, Condition, AsOf) = (kind, condition, asOf);
-        var (width, rest) = (left.Columns.Count, new List<Expr>());
+        Kind = kind;
+        Condition = condition;
+        AsOf = asOf;
+        var width = left.Columns.Count;
+        var rest = new List<Expr>();
         foreach (var conjunct in condition.Conjuncts)
         {
             if (conjunct.Is("=") && Sides(conjunct) is var (a, b, _))
@@ -81,10 +84,15 @@ public sealed class JoinNode : PlanNode
     /// </summary>
     private (Expr Left, Expr Right, bool IsSwapped)? Sides(Expr comparison)
     {
-        var sides = Array.ConvertAll(comparison.Args,
-            arg => arg.Columns.Aggregate(0, (side, column) => side | (column < Left.Columns.Count ? 1 : 2)));
-        return sides is [1, 2] ? (comparison.Args[0], comparison.Args[1], false)
-            : sides is [2, 1] ? (comparison.Args[1], comparison.Args[0], true) : null;
+        if (comparison.Args is not [var first, var second])
+            return null;
+        if (ReadsOnlyLeft(first) && ReadsOnlyRight(second))
+            return (first, second, false);
+        return ReadsOnlyRight(first) && ReadsOnlyLeft(second) ? (second, first, true) : null;
+
+        bool ReadsOnlyLeft(Expr expr) => expr.Columns.Any() && Left.Provides(expr);
+
+        bool ReadsOnlyRight(Expr expr) => expr.Columns.Any() && expr.Columns.All(it => it >= Left.Columns.Count);
     }
 
     private JoinInterval? FindInterval()
@@ -97,7 +105,8 @@ public sealed class JoinNode : PlanNode
                 || Left.Columns[left].Time is null || Right.Columns[right].Time is null)
                 continue;
             var (lower, upper) = limits.GetValueOrDefault((left, right), (long.MinValue, long.MaxValue));
-            var (difference, isLess) = (rightOffset - leftOffset, comparison.Name.Contains('<') != isSwapped);
+            var difference = rightOffset - leftOffset;
+            var isLess = comparison.Name.Contains('<') != isSwapped;
             limits[(left, right)] = (comparison.Name == "=" || !isLess ? Math.Max(lower, difference) : lower,
                 comparison.Name == "=" || isLess ? Math.Min(upper, difference) : upper);
         }
@@ -107,19 +116,25 @@ public sealed class JoinNode : PlanNode
             .FirstOrDefault();
     }
 
-    private IEnumerable<Column> Timed(PlanNode side, bool isLeft) => side.Columns.Select((column, i) => column with
+    private IEnumerable<Column> Timed(PlanNode side, bool isLeft) =>
+        side.Columns.Select((column, i) => column with { Time = isLeft ? TimeOfLeft(i) : TimeOfRight(i) });
+
+    private TimeBound? TimeOfLeft(int column) => AsOf switch
     {
-        Time = AsOf is { Time: null } ? isLeft ? column.Time : null
-            : AsOf is { Time: var time } ? isLeft && Shifted(time) == (i, 0) ? AsOfBound : null
-            : Interval is { } it && i == (isLeft ? it.LeftColumn : it.RightColumn)
-                ? it.Bound.Delayed(isLeft ? it.LeftLife : it.RightLife) : null,
-    });
+        { Time: null } => Left.Columns[column].Time,
+        { Time: var time } => Shifted(time) == (column, 0) ? AsOfBound : null,
+        _ => column == Interval?.LeftColumn ? Interval.Bound.Delayed(Interval.LeftLife) : null,
+    };
+
+    private TimeBound? TimeOfRight(int column) =>
+        column == Interval?.RightColumn ? Interval.Bound.Delayed(Interval.RightLife) : null;
 
     private IEnumerable<int[]> FindKeys()
     {
         if (!HasRight || AsOf is not null)
             return HasRight && AsOf!.Versions.Key is null ? [] : Left.Keys;
-        var (width, pairs) = (Left.Columns.Count, LeftKeys.Zip(RightKeys).ToList());
+        var width = Left.Columns.Count;
+        var pairs = LeftKeys.Zip(RightKeys).ToList();
         var right = Right.Keys.Select(key => Array.ConvertAll(key, column => column + width)).ToList();
         IEnumerable<int[]> keys =
         [

@@ -15,9 +15,13 @@ public sealed record ModelEndpoint(string Url, int BatchSize)
 /// <summary>Each input row followed by a model's prediction for it.</summary>
 public sealed class ModelNode : PlanNode
 {
-    internal ModelNode(PlanNode input, ModelEndpoint endpoint, Expr instance) : base(input) =>
-        (Endpoint, Instance, Keys, Columns) =
-            (endpoint, instance, input.Keys, [.. input.Columns, new Column("predict", SqlType.Json)]);
+    internal ModelNode(PlanNode input, ModelEndpoint endpoint, Expr instance) : base(input)
+    {
+        Endpoint = endpoint;
+        Instance = instance;
+        Keys = input.Keys;
+        Columns = [.. input.Columns, new Column("predict", SqlType.Json)];
+    }
 
     public ModelEndpoint Endpoint { get; }
 

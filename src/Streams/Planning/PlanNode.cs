@@ -32,6 +32,11 @@ public abstract class PlanNode(params PlanNode[] inputs)
 
     internal IEnumerable<Expr> References() => Enumerable.Range(0, Columns.Count).Select(Reference);
 
+    internal IEnumerable<string> Names => Columns.Select(column => column.Name);
+
+    /// <summary>Whether an expression over a row that begins with this node's columns reads no others.</summary>
+    internal bool Provides(Expr expr) => expr.Columns.All(column => column < Columns.Count);
+
     /// <summary>Returns the column and the offset if an expression is a column plus or minus a constant interval.
     /// </summary>
     internal static (int Column, long Offset)? Shifted(Expr time) => time switch
@@ -65,7 +70,8 @@ public sealed class ScanNode : PlanNode
 {
     internal ScanNode(Relation relation, bool hasTime)
     {
-        (Relation, IsAppendOnly) = (relation, relation.Key is null);
+        Relation = relation;
+        IsAppendOnly = relation.Key is null;
         Keys = relation.Key is null || relation.HasCopies ? [] : [[.. relation.Key]];
         Columns = [.. relation.AllColumns.Select((column, i) => new Column(column.Name, column.Type)
         {
@@ -78,8 +84,12 @@ public sealed class ScanNode : PlanNode
 
 public sealed class ValuesNode : PlanNode
 {
-    internal ValuesNode(IEnumerable<Column> columns, IReadOnlyList<Expr[]> rows) =>
-        (Columns, Rows, Keys) = ([.. columns], rows, rows.Count <= 1 ? [[]] : []);
+    internal ValuesNode(IEnumerable<Column> columns, IReadOnlyList<Expr[]> rows)
+    {
+        Columns = [.. columns];
+        Rows = rows;
+        Keys = rows.Count <= 1 ? [[]] : [];
+    }
 
     public IReadOnlyList<Expr[]> Rows { get; }
 }
@@ -95,13 +105,22 @@ public sealed class ProjectNode : PlanNode
     }
 
     public IReadOnlyList<Expr> Exprs { get; }
+
+    /// <summary>Turns an expression over this node's columns into one over those of its input.</summary>
+    internal Expr OverInput(Expr expr) => expr.Rewrite(it => it.Kind == ExprKind.Column ? Exprs[it.Index] : null);
 }
 
 public sealed class FilterNode : PlanNode
 {
-    internal FilterNode(PlanNode input, Expr condition) : base(input) => (Condition, Keys) = (condition, input.Keys);
+    internal FilterNode(PlanNode input, Expr condition) : base(input)
+    {
+        Condition = condition;
+        Keys = input.Keys;
+    }
 
     public Expr Condition { get; }
+
+    internal IEnumerable<Expr> Conditions => Condition.Conjuncts;
 }
 
 /// <summary>UNION ALL.</summary>
@@ -116,8 +135,11 @@ public sealed class UnionNode : PlanNode
 /// <summary>Each input row once for every element of an array, which is the last column.</summary>
 public sealed class UnnestNode : PlanNode
 {
-    internal UnnestNode(PlanNode input, Expr array) : base(input) =>
-        (Array, Columns) = (array, [.. input.Columns, new Column("unnest", array.Type.Element!)]);
+    internal UnnestNode(PlanNode input, Expr array) : base(input)
+    {
+        Array = array;
+        Columns = [.. input.Columns, new Column("unnest", array.Type.Element!)];
+    }
 
     public Expr Array { get; }
 }
@@ -128,7 +150,9 @@ public sealed class AggregateNode : PlanNode
     internal AggregateNode(PlanNode input, IReadOnlyList<Expr> groups, IReadOnlyList<AggregateCall> calls, bool onClose)
         : base(input)
     {
-        (Groups, Calls, Window) = (groups, calls, input.WindowAmong(groups));
+        Groups = groups;
+        Calls = calls;
+        Window = input.WindowAmong(groups);
         EmitsOnClose = onClose && Window >= 0;
         IsAppendOnly = EmitsOnClose || (calls.Count == 0 && input.IsAppendOnly);
         Keys = [[.. Enumerable.Range(0, groups.Count)]];
@@ -171,7 +195,11 @@ public sealed class WindowNode : PlanNode
         PlanNode input, WindowKind kind, Expr time, IReadOnlyList<Expr> partitionBy, long size, long slide, long grace)
         : base(input)
     {
-        (Kind, Time, PartitionBy, Size, Slide) = (kind, time, partitionBy, size, slide);
+        Kind = kind;
+        Time = time;
+        PartitionBy = partitionBy;
+        Size = size;
+        Slide = slide;
         Bound = input.BoundOf(time)?.Delayed(grace);
         var isFixed = kind is WindowKind.Tumble or WindowKind.Hop;
         var end = Bound is null ? null : Bound.Delayed(isFixed ? -1 : 0) with { IsWindow = true };
@@ -203,11 +231,6 @@ public sealed class WindowNode : PlanNode
         time => Datum.Of(Times.Checked(Times.Checked(time.Long - Size) + (2 * Size)) - Size)));
 }
 
-public sealed record SortKey(Expr Expr, bool IsDescending, bool NullsFirst)
-{
-    public override string ToString() => $"{Expr}{(IsDescending ? " DESC" : "")}";
-}
-
 /// <summary>The first rows of each partition, with their row number as the last column.</summary>
 public sealed class TopNode : PlanNode
 {
@@ -215,7 +238,10 @@ public sealed class TopNode : PlanNode
         PlanNode input, IReadOnlyList<Expr> partitionBy, IReadOnlyList<SortKey> orderBy, long limit, bool onClose)
         : base(input)
     {
-        (PartitionBy, OrderBy, Limit, Window) = (partitionBy, orderBy, limit, input.WindowAmong(partitionBy));
+        PartitionBy = partitionBy;
+        OrderBy = orderBy;
+        Limit = limit;
+        Window = input.WindowAmong(partitionBy);
         IsAppendOnly = EmitsOnClose = onClose && Window >= 0;
         Columns =
         [
@@ -239,17 +265,15 @@ public sealed class TopNode : PlanNode
     public bool EmitsOnClose { get; }
 }
 
-/// <summary>The rows of a partition that a window function sees. It ends at the current row or its last peer.</summary>
-/// <param name="Preceding">A number of rows, or a distance in the one sort key; null for UNBOUNDED.</param>
-public sealed record Frame(IReadOnlyList<Expr> PartitionBy, IReadOnlyList<SortKey> OrderBy, bool IsRows,
-    long? Preceding);
-
 /// <summary>Each input row followed by the results of window functions.</summary>
 public sealed class OverNode : PlanNode
 {
     internal OverNode(PlanNode input, Frame frame, IReadOnlyList<AggregateCall> calls, bool onClose) : base(input)
     {
-        (Frame, Calls, OnClose, Keys) = (frame, calls, onClose, input.Keys);
+        Frame = frame;
+        Calls = calls;
+        OnClose = onClose;
+        Keys = input.Keys;
         var time = frame.OrderBy is [{ IsDescending: false } first, ..] && input.IsAppendOnly ? first.Expr : null;
         Bound = time is null ? null : input.BoundOf(time);
         IsAppendOnly = Bound is not null;

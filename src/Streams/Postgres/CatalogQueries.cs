@@ -67,11 +67,21 @@ internal static partial class CatalogQueries
         if (!text.Contains("pg_", StringComparison.Ordinal))
             return text;
         var spaced = Spaces().Replace(text, " ").TrimStart();
-        return Array.Find(Known, it => spaced.StartsWith(it.Start, StringComparison.Ordinal)).Rewrite is { } rewrite
-            ? rewrite(text)
-            : !spaced.StartsWith("SELECT ", StringComparison.Ordinal) ? text
-            : Qualifiers().Replace(text, found => found.Groups["operator"].Success ? found.Groups["operator"].Value
-                : found.Groups["class"].Success ? "0" : found.Value[0] is '\'' or '"' ? found.Value : "");
+        if (Array.Find(Known, it => spaced.StartsWith(it.Start, StringComparison.Ordinal)).Rewrite is { } rewrite)
+            return rewrite(text);
+        var isSelect = spaced.StartsWith("SELECT ", StringComparison.Ordinal);
+        return isSelect ? Qualifiers().Replace(text, Unqualified) : text;
+    }
+
+    /// <summary>What replaces a match of <see cref="Qualifiers"/>.</summary>
+    private static string Unqualified(Match found)
+    {
+        if (found.Groups["operator"].Success)
+            return found.Groups["operator"].Value;
+        if (found.Groups["class"].Success)
+            return "0";
+        var isQuoted = found.Value[0] is '\'' or '"';
+        return isQuoted ? found.Value : "";
     }
 
     /// <summary>A query without rows that has the columns of the given one.</summary>

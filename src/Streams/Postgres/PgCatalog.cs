@@ -71,7 +71,8 @@ internal sealed class PgCatalog
 
     private static Datum NamesIn(Datum qualified)
     {
-        var (lexer, names) = (new Lexer(qualified.Text), new List<Datum>());
+        var lexer = new Lexer(qualified.Text);
+        var names = new List<Datum>();
         while (lexer.Next() is { Kind: TokenKind.Word or TokenKind.QuotedName } name)
         {
             names.Add(Datum.Of(name.Text));

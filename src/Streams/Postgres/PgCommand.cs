@@ -43,7 +43,8 @@ public sealed record PgCommand(Statement Statement, int? Offset)
     {
         try
         {
-            var (lexer, isComplete) = (new Lexer(text), true);
+            var lexer = new Lexer(text);
+            var isComplete = true;
             while (lexer.Next() is { Kind: not TokenKind.End } token)
                 isComplete = token is { Kind: TokenKind.Symbol, Text: ";" };
             return isComplete;
@@ -65,8 +66,13 @@ public sealed record PgCommand(Statement Statement, int? Offset)
 
         public PgCommand Read()
         {
-            var statement = Accept("copy") ? Copy() : Accept("declare") ? Declare()
-                : Accept("fetch") ? Fetch() : Inner(Last);
+            var statement = this switch
+            {
+                _ when Accept("copy") => Copy(),
+                _ when Accept("declare") => Declare(),
+                _ when Accept("fetch") => Fetch(),
+                _ => Inner(Last),
+            };
             return _index == Last ? new PgCommand(statement, _offset) : throw Unexpected();
         }
 
@@ -97,7 +103,8 @@ public sealed record PgCommand(Statement Statement, int? Offset)
         private Statement Inner(int end, string prefix = "")
         {
             var from = _index < end ? Current.At.Offset : throw Unexpected();
-            (_offset, _index) = (from - prefix.Length, end);
+            _offset = from - prefix.Length;
+            _index = end;
             try
             {
                 return Parser.Parse(prefix + text[from..tokens[end - 1].EndOffset]) is [var only] ? only
@@ -122,7 +129,8 @@ public sealed record PgCommand(Statement Statement, int? Offset)
             var isQuery = Accept("(");
             var query = isQuery ? Query(to - 1) : Query(to, "TABLE ");
             Expect(isQuery ? [")", "to", "stdout"] : ["to", "stdout"]);
-            var (isCsv, hasHeader) = (false, false);
+            var isCsv = false;
+            var hasHeader = false;
             while (_index < Last)
             {
                 if (Accept("csv"))

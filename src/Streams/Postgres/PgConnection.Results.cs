@@ -8,9 +8,15 @@ namespace Millrace.Streams.Postgres;
 
 public sealed partial class PgConnection
 {
-    private static string CopyField(string? text, bool isCsv) => text is null ? isCsv ? "" : @"\N"
-        : !isCsv ? text.Replace(@"\", @"\\").Replace("\n", @"\n").Replace("\r", @"\r").Replace("\t", @"\t")
-        : text is "" or @"\." || text.AsSpan().ContainsAny(",\"\r\n") ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
+    private static string CopyField(string? text, bool isCsv)
+    {
+        if (text is null)
+            return isCsv ? "" : @"\N";
+        if (!isCsv)
+            return text.Replace(@"\", @"\\").Replace("\n", @"\n").Replace("\r", @"\r").Replace("\t", @"\t");
+        var needsQuotes = text is "" or @"\." || text.AsSpan().ContainsAny(",\"\r\n");
+        return needsQuotes ? $"\"{text.Replace("\"", "\"\"")}\"" : text;
+    }
 
     private async Task<SqlDescription> DescriptionOfAsync(Statement? statement, List<SqlType> given)
     {
@@ -187,7 +193,9 @@ public sealed partial class PgConnection
     private async Task<(long Count, bool IsDone)> SendAsync(
         Portal portal, Action<Datum[]> write, long maxRows, bool isPaged = false, TimeSpan? timeout = null)
     {
-        var (count, started, isEndless) = (0L, Stopwatch.GetTimestamp(), portal.Result!.IsEndless);
+        var count = 0L;
+        var started = Stopwatch.GetTimestamp();
+        var isEndless = portal.Result!.IsEndless;
         for (var hasWaited = false; ; hasWaited = true)
         {
             for (; portal.HasRow && count < maxRows; count++)

@@ -124,7 +124,8 @@ public sealed partial class PgConnection
 
     private Task EndTransactionAsync()
     {
-        (_isInTransaction, _changes) = (false, 0);
+        _isInTransaction = false;
+        _changes = 0;
         _settings.EndTransaction();
         return ClosePortalsAsync(portal => !portal.Holds);
     }

@@ -26,7 +26,9 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
     private readonly PgCatalog _catalog = new();
     private readonly Lock _lock = new();
     private CancellationTokenSource? _running;
-    private bool _isCancelled, _isIdle, _isSkipping;
+    private bool _isCancelled;
+    private bool _isIdle;
+    private bool _isSkipping;
 
     /// <summary>The statement to which the place of an error refers.</summary>
     private Prepared? _current;
@@ -104,7 +106,11 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         if (_isSkipping && message.Type != 'S')
             return;
         lock (_lock)
-            (_isCancelled, _isIdle, _current) = (_isCancelled && !_isIdle, false, null);
+        {
+            _isCancelled = _isCancelled && !_isIdle;
+            _isIdle = false;
+            _current = null;
+        }
         try
         {
             await (message.Type switch
@@ -150,7 +156,8 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
         WriteNotices();
         _settings.Report(wire);
         wire.Begin('Z').Byte(_isInTransaction ? 'T' : 'I').End();
-        (_isSkipping, _isIdle) = (false, true);
+        _isSkipping = false;
+        _isIdle = true;
         await FlushAsync();
     }
 
@@ -196,7 +203,9 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private async Task ParseAsync(PgMessage message)
     {
-        var (name, text, given) = (NameIn(message), message.Text(), message.List(message.Int));
+        var name = NameIn(message);
+        var text = message.Text();
+        var given = message.List(message.Int);
         message.End();
         _statements.Remove("");
         if (_statements.ContainsKey(name))
@@ -224,8 +233,10 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private async Task BindAsync(PgMessage message)
     {
-        var (name, prepared) = (NameIn(message), StatementOf(NameIn(message)));
-        var (formats, values) = (message.List(() => IsBinary(message)), message.List(message.Value));
+        var name = NameIn(message);
+        var prepared = StatementOf(NameIn(message));
+        var formats = message.List(() => IsBinary(message));
+        var values = message.List(message.Value);
         var results = message.List(() => IsBinary(message));
         message.End();
         var types = prepared.Description!.Parameters;
@@ -265,7 +276,8 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private Task ExecuteAsync(PgMessage message)
     {
-        var (portal, maxRows) = (PortalOf(NameIn(message)), message.Int());
+        var portal = PortalOf(NameIn(message));
+        var maxRows = message.Int();
         message.End();
         return RunAsync(portal, maxRows > 0 ? maxRows : long.MaxValue);
     }
@@ -282,7 +294,8 @@ public sealed partial class PgConnection(PgStream wire, SqlSession session, stri
 
     private static (bool IsStatement, string Name) Target(PgMessage message)
     {
-        var (kind, name) = ((char)message.Byte(), NameIn(message));
+        var kind = (char)message.Byte();
+        var name = NameIn(message);
         message.End();
         return kind is 'S' or 'P' ? (kind == 'S', name) : throw PgMessage.Violation("invalid message subtype");
     }

@@ -17,7 +17,8 @@ public sealed class PgStream(Stream stream)
 
     private readonly byte[] _header = new byte[5];
     private byte[] _output = new byte[1024];
-    private int _length, _start;
+    private int _length;
+    private int _start;
 
     /// <summary>Whether a write has failed, so that the client may have a part of a message.</summary>
     public bool IsBroken { get; private set; }
@@ -60,7 +61,8 @@ public sealed class PgStream(Stream stream)
         IsBroken = true;
         if (_length > 0)
             await stream.WriteAsync(_output.AsMemory(0, _length), cancellation);
-        (_length, IsBroken) = (0, false);
+        _length = 0;
+        IsBroken = false;
         if (_output.Length > 2 * FlushBytes)
             _output = new byte[2 * FlushBytes];
     }

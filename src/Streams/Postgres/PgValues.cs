@@ -105,7 +105,8 @@ internal static class PgValues
     {
         var afterPoint = (value.Scale + DigitsPerGroup - 1) / DigitsPerGroup;
         var rest = BigInteger.Abs(value.Unscaled) * Numeric.Power((afterPoint * DigitsPerGroup) - value.Scale);
-        var (groups, weight) = (new Stack<int>(), rest.IsZero ? 0 : -afterPoint - 1);
+        var groups = new Stack<int>();
+        var weight = rest.IsZero ? 0 : -afterPoint - 1;
         for (; !rest.IsZero; weight++)
         {
             (rest, var group) = BigInteger.DivRem(rest, GroupBase);
@@ -142,7 +143,9 @@ internal static class PgValues
 
     private static Datum ReadArray(PgMessage from, PgType wire, SqlType element)
     {
-        var (dimensions, _, oid) = (from.Int(), from.Int(), from.Int());
+        var dimensions = from.Int();
+        _ = from.Int();
+        var oid = from.Int();
         if (dimensions > 1)
             throw SqlException.Unsupported("a parameter that is an array of several dimensions");
         var (count, lowerBound) = dimensions == 1 ? (from.Int(), from.Int()) : (dimensions, 1);
@@ -156,7 +159,10 @@ internal static class PgValues
 
     private static Datum ReadNumeric(PgMessage from)
     {
-        var (count, weight, sign, scale) = (from.Short(), (short)from.Short(), from.Short(), from.Short());
+        var count = from.Short();
+        var weight = (short)from.Short();
+        var sign = from.Short();
+        var scale = from.Short();
         const int MaxGroups = Numeric.MaxDigits / DigitsPerGroup;
         if (sign is not (0 or Negative) || count > 2 * MaxGroups || Math.Abs((int)weight) >= MaxGroups
             || scale > Numeric.MaxDigits)

@@ -57,7 +57,8 @@ internal sealed class Portal(Prepared prepared, IReadOnlyList<SqlParameter> para
     {
         _batches ??= Result!.Batches.GetAsyncEnumerator(Cancellation.Token);
         var hasMore = await _batches.MoveNextAsync();
-        (_rows, _next) = (hasMore ? _batches.Current.Rows : [], 0);
+        _rows = hasMore ? _batches.Current.Rows : [];
+        _next = 0;
         return hasMore;
     }
 

@@ -21,8 +21,11 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
     /// <summary>Up to this limit only the first rows are kept while the input is read.</summary>
     private const int MaxTop = 10_000;
 
-    private readonly RowWriter _key = new(), _value = new();
-    private long _skipped, _returned, _arrived;
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
+    private long _skipped;
+    private long _returned;
+    private long _arrived;
 
     private bool IsStreamed => plan.Root.IsAppendOnly && plan.OrderBy.Count == 0;
 
@@ -68,7 +71,9 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
         var isStreamed = IsStreamed;
         return (row, count) =>
         {
-            _ = isStreamed ? _key.Reset().Long(_arrived++) : _key.Reset();
+            _key.Reset();
+            if (isStreamed)
+                _key.Long(_arrived++);
             foreach (var (key, value) in order)
                 _key.Sorted(value(row), key.IsDescending, key.NullsFirst);
             _value.Reset().Long(_key.Length);
@@ -79,7 +84,8 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
 
     private IEnumerable<SqlBatch> Drain(StateTable result)
     {
-        var (rows, bytes) = (new List<Datum[]>(), 0L);
+        var rows = new List<Datum[]>();
+        var bytes = 0L;
         for (var cursor = new Cursor(result).Seek([]); _returned < plan.Limit && cursor.MoveNext();)
         {
             var (row, copies) = Read(cursor);
@@ -92,7 +98,8 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
                 if ((bytes += cursor.Key.Length) < SqlBatch.MaxBytes && rows.Count < SqlBatch.MaxRows)
                     continue;
                 yield return new SqlBatch(rows);
-                (rows, bytes) = ([], 0);
+                rows = [];
+                bytes = 0;
             }
         }
         result.Clear();

@@ -30,7 +30,9 @@ internal sealed class Execution : IDisposable
     public Execution(QueryPlan plan, StateStore store, Dictionary<string, long> watermarks, IQueryLog log,
         Action<Change>? appended, CancellationToken cancellation, Predict? model = null)
     {
-        (_plan, _log, _context) = (plan, log, new OperatorContext(store, log.Drop, cancellation) { Model = model });
+        _plan = plan;
+        _log = log;
+        _context = new OperatorContext(store, log.Drop, cancellation) { Model = model };
         SetWatermarks(watermarks);
         _output = new Output(plan, _context) { Appended = appended };
         _dataflow = new Dataflow(plan.Root, _context, _output.Push);

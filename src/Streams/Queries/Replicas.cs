@@ -41,7 +41,8 @@ internal sealed class Replicas(SqlHost host, RequestRouter server) : IDisposable
         {
             replica.UsedAt = host.Time.GetTimestamp();
             await CatchUpAsync(replica, view, ends, log, cancellation);
-            var (key, count) = (new RowWriter(), 0L);
+            var key = new RowWriter();
+            var count = 0L;
             for (var rows = replica.Source!.Rows(key.Values(prefix).Span); rows.MoveNext();)
             {
                 cancellation.ThrowIfCancellationRequested();
@@ -117,7 +118,9 @@ internal sealed class Replicas(SqlHost host, RequestRouter server) : IDisposable
         public void Clear()
         {
             Store?.Dispose();
-            (Store, Source, Positions) = (null, null, new());
+            Store = null;
+            Source = null;
+            Positions = new();
         }
     }
 }

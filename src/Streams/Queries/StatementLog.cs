@@ -8,7 +8,8 @@ internal sealed class StatementLog(Action<string> notice) : IQueryLog
 {
     private const int MaxListed = 3;
 
-    private long _count, _nextReport = 10;
+    private long _count;
+    private long _nextReport = 10;
 
     /// <summary>Names the input record that is being processed.</summary>
     public Func<(InputPartition Partition, long Offset)?> Current { get; set; } = () => null;

@@ -56,7 +56,9 @@ internal sealed class Subscription(
             // The snapshot of an updating result is one epoch.
             if (feed.IsBounded && !feed.IsDone && !plan.Root.IsAppendOnly)
                 continue;
-            var (positions, rows, bytes) = (feed.Positions(), new List<Datum[]>(), 0L);
+            var positions = feed.Positions();
+            var rows = new List<Datum[]>();
+            var bytes = 0L;
             var epoch = positions.Offsets.Values.Sum(offsets => offsets.Values.Sum());
             foreach (var change in execution.Drain().Where(_ => !feed.IsBounded || statement.HasSnapshot))
             {
@@ -65,7 +67,9 @@ internal sealed class Subscription(
                 if (bytes < SqlBatch.MaxBytes && rows.Count < SqlBatch.MaxRows)
                     continue;
                 yield return new SqlBatch(rows);
-                (rows, bytes, reported) = ([], 0, -1);
+                rows = [];
+                bytes = 0;
+                reported = -1;
             }
             if (feed.IsBounded && !feed.IsDone && !statement.HasSnapshot)
                 continue;
@@ -98,7 +102,9 @@ internal sealed class Subscription(
     private Datum[] Row(long epoch, Datum operation, Datum[]? values = null)
     {
         var row = new Datum[_width];
-        (row[0], row[1], row[_start - 1]) = (Datum.Of(epoch), Datum.Of(operation.IsNull), operation);
+        row[0] = Datum.Of(epoch);
+        row[1] = Datum.Of(operation.IsNull);
+        row[_start - 1] = operation;
         values?.AsSpan(0, plan.Columns.Count).CopyTo(row.AsSpan(_start));
         return row;
     }

@@ -25,7 +25,8 @@ internal sealed class ViewRunner : IDisposable
     /// <param name="changed">Called when the status has changed.</param>
     public ViewRunner(ViewServices services, Catalog catalog, CatalogEntry entry, Action changed)
     {
-        (_of, _changed) = ((services, catalog, entry), changed);
+        _of = (services, catalog, entry);
+        _changed = changed;
         _status = new QueryStatus(entry.Name, entry.Id, QueryState.Starting);
         Stopped = Topics.Blocking(() =>
         {
@@ -72,7 +73,8 @@ internal sealed class ViewRunner : IDisposable
         }
         catch (Exception e)
         {
-            var (isRetriable, log) = (e is ClusterException or IOException or InvalidDataException, services.Host.Log);
+            var isRetriable = e is ClusterException or IOException or InvalidDataException;
+            var log = services.Host.Log;
             if (_status is { State: QueryState.Running, Epochs: > 1 })
                 _restarts = 0;
             Report(_status with

@@ -58,7 +58,8 @@ internal sealed class Page(int table, long id, byte[] low)
     /// <summary>Returns the index of a key, or the complement of the index at which it belongs.</summary>
     public int Find(ReadOnlySpan<byte> key)
     {
-        var (low, high) = (0, Count - 1);
+        var low = 0;
+        var high = Count - 1;
         while (low <= high)
         {
             var middle = (low + high) >> 1;
@@ -82,7 +83,9 @@ internal sealed class Page(int table, long id, byte[] low)
         WriteLength(value.Length);
         key.CopyTo(Data.AsSpan(_end));
         value.CopyTo(Data.AsSpan(_end + key.Length));
-        (_end, Count, Used) = (_end + key.Length + value.Length, Count + 1, Used + size);
+        _end = _end + key.Length + value.Length;
+        Count = Count + 1;
+        Used = Used + size;
     }
 
     public void Remove(int index)
@@ -105,7 +108,8 @@ internal sealed class Page(int table, long id, byte[] low)
     /// <summary>Returns the entries in order. The bytes are valid until the thread's next call.</summary>
     public ReadOnlySpan<byte> Pack()
     {
-        var (packed, length) = (Used <= Size ? Scratch : new byte[Used], 0);
+        var packed = Used <= Size ? Scratch : new byte[Used];
+        var length = 0;
         for (var i = 0; i < Count; i++)
         {
             var (at, key, value) = Entry(OffsetOf(i));

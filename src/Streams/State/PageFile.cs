@@ -33,7 +33,8 @@ internal sealed class PageFile : IDisposable
 
     public PageFile(string path, bool isTemporary, MasterKeys? keys)
     {
-        (_path, _keys) = (path, keys);
+        _path = path;
+        _keys = keys;
         if (!OperatingSystem.IsWindows())
             Directory.CreateDirectory(Path.GetDirectoryName(path)!,
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
@@ -76,7 +77,8 @@ internal sealed class PageFile : IDisposable
     /// <summary>Returns the pages of the logged tables, without their entries.</summary>
     public List<Page> ReadIndex()
     {
-        var (pages, all) = (new List<Page>(), Prepare($"SELECT id, header FROM pages WHERE id > {LabelId}"));
+        var pages = new List<Page>();
+        var all = Prepare($"SELECT id, header FROM pages WHERE id > {LabelId}");
         while (raw.sqlite3_step(all) == raw.SQLITE_ROW)
         {
             var header = Open(raw.sqlite3_column_blob(all, 1)).ToArray();

@@ -71,7 +71,8 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
         foreach (var page in File.ReadIndex().OrderBy(page => page.Low, BytesComparer.Instance))
         {
             Table(page.Table).Attach(page);
-            (_nextPage, Bytes) = (Math.Max(_nextPage, page.Id), Bytes + page.Used);
+            _nextPage = Math.Max(_nextPage, page.Id);
+            Bytes = Bytes + page.Used;
         }
         return label;
     }
@@ -175,6 +176,7 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
     {
         if (page.IsDirty)
             File.Write(page);
-        (page.IsStored, page.IsDirty) = (true, false);
+        page.IsStored = true;
+        page.IsDirty = false;
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Millrace.Protocol;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.State;
@@ -65,7 +66,8 @@ internal sealed class StateTable(StateStore store, int id)
         while (_pages.Count > 1)
             RemovePage(_pages.Count - 1);
         var first = PageAt(PageOf([]));
-        var (length, used) = (first.Data!.Length, first.Used);
+        var length = first.Data!.Length;
+        var used = first.Used;
         first.Used = 0;
         first.Load([]);
         store.Changed(first, length, used);
@@ -89,7 +91,8 @@ internal sealed class StateTable(StateStore store, int id)
         if (_last < _pages.Count && Begins(_last, head, key)
             && !(_last + 1 < _pages.Count && Begins(_last + 1, head, key)))
             return _last;
-        var (low, high) = (0, _pages.Count - 1);
+        var low = 0;
+        var high = _pages.Count - 1;
         while (low < high)
         {
             var middle = (low + high + 1) >> 1;
@@ -115,10 +118,12 @@ internal sealed class StateTable(StateStore store, int id)
 
     private void Put(Page page, int index, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
+        Invariant.That(!key.Overlaps(page.Data) && !value.Overlaps(page.Data));
         if (index >= 0 && value.SequenceEqual(page.Value(index)))
             return;
         store.Log(id, key, value, isDeleted: false);
-        var (length, used) = (page.Data!.Length, page.Used);
+        var length = page.Data!.Length;
+        var used = page.Used;
         if (index >= 0 && page.Value(index).Length == value.Length)
         {
             value.CopyTo(page.Value(index));
@@ -150,6 +155,7 @@ internal sealed class StateTable(StateStore store, int id)
         var isInNext = from == page.Count || index > from;
         page.Move(from, next);
         (isInNext ? next : page).Insert(isInNext ? index - from : index, key, value);
+        Invariant.That(page.Count > 0 && next.Count > 0);
         store.Changed(next, Page.Size, 0);
         AddPage(_last + 1, next);
     }
@@ -160,12 +166,14 @@ internal sealed class StateTable(StateStore store, int id)
             return;
         store.Log(id, key, default, isDeleted: true);
         Version++;
-        var (length, used) = (page.Data!.Length, page.Used);
+        var length = page.Data!.Length;
+        var used = page.Used;
         page.Remove(index);
         if (_last > 0 && page.Used < Page.Size / 4 && _pages[_last - 1] is { Data: not null, Used: > 0 } before
             && before.Used + page.Used < Page.Size * 3 / 4)
         {
-            var (lengthBefore, usedBefore) = (before.Data.Length, before.Used);
+            var lengthBefore = before.Data.Length;
+            var usedBefore = before.Used;
             page.Move(0, before);
             store.Changed(before, lengthBefore, usedBefore);
         }
@@ -176,12 +184,14 @@ internal sealed class StateTable(StateStore store, int id)
 
     private void AddPage(int index, Page page)
     {
+        Invariant.That((index == 0) == (page.Low.Length == 0));
         _pages.Insert(index, page);
         _heads.Insert(index, HeadOf(page.Low));
     }
 
     private void RemovePage(int index)
     {
+        Invariant.That(index > 0);
         store.Free(_pages[index]);
         _pages.RemoveAt(index);
         _heads.RemoveAt(index);
@@ -192,7 +202,8 @@ internal sealed class StateTable(StateStore store, int id)
 /// </summary>
 internal sealed class Cursor(StateTable table)
 {
-    private readonly RowWriter _prefix = new(), _key = new();
+    private readonly RowWriter _prefix = new();
+    private readonly RowWriter _key = new();
     private Page? _page;
     private (int Page, int Entry, int Version) _at;
 
@@ -227,7 +238,8 @@ internal sealed class Cursor(StateTable table)
         }
         else
         {
-            var (isStart, index) = (_page is null, table.PageOf(Key));
+            var isStart = _page is null;
+            var index = table.PageOf(Key);
             var found = (_page = table.PageAt(index)).Find(Key);
             _at = (index, found < 0 ? ~found : isStart ? found : found + 1, table.Version);
         }
@@ -236,7 +248,8 @@ internal sealed class Cursor(StateTable table)
             if (_at.Page + 1 >= table.PageCount)
                 return false;
             table.Evict();
-            (_page, _at.Entry) = (table.PageAt(++_at.Page), 0);
+            _page = table.PageAt(++_at.Page);
+            _at.Entry = 0;
         }
         var key = _page.Key(_at.Entry);
         if (!key.StartsWith(_prefix.Span))

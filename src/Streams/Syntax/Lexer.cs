@@ -60,7 +60,10 @@ internal sealed class Lexer(string text)
         for (; _counted.Offset < _at; _counted.Offset++)
         {
             if (text.AsSpan(_counted.Offset) is ['\n', ..] or ['\r', not '\n', ..])
-                (_counted.Line, _counted.Start) = (_counted.Line + 1, _counted.Offset + 1);
+            {
+                _counted.Line = _counted.Line + 1;
+                _counted.Start = _counted.Offset + 1;
+            }
         }
         return new Position(_at, _counted.Line, _at - _counted.Start + 1);
     }
@@ -95,7 +98,8 @@ internal sealed class Lexer(string text)
             if (_at >= text.Length)
                 throw Unterminated("/* comment", at);
             var step = (Peek(), Peek(1)) switch { ('/', '*') => 1, ('*', '/') => -1, _ => 0 };
-            (depth, _at) = (depth + step, _at + 1 + Math.Abs(step));
+            depth = depth + step;
+            _at = _at + 1 + Math.Abs(step);
         }
         while (depth > 0);
     }
@@ -129,7 +133,8 @@ internal sealed class Lexer(string text)
 
     private string Quoted(Position at, bool hasEscapes)
     {
-        var (quote, value) = (text[_at++], new StringBuilder());
+        var quote = text[_at++];
+        var value = new StringBuilder();
         while (_at < text.Length)
         {
             var c = text[_at++];

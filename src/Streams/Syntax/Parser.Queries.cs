@@ -14,7 +14,8 @@ public sealed partial class Parser
             Refuse("recursive", "WITH RECURSIVE");
             with = Separated(() =>
             {
-                var (name, columns) = (ParseName(), ParseNames());
+                var name = ParseName();
+                var columns = ParseNames();
                 Expect("as");
                 return new NamedQuery(name, columns, InParentheses(ParseQuery));
             });
@@ -90,8 +91,26 @@ public sealed partial class Parser
     private Term ParseGroupKey() => ((Is("rollup") || Is("cube")) && Is("(", 1)) || (Is("grouping") && Is("sets", 1))
         ? throw SqlException.Unsupported("grouping by ROLLUP, CUBE or GROUPING SETS", Current.At) : ParseTerm();
 
-    private string? ParseAlias() => Is("as") && Is("of", 1) ? null : Accept("as") ? ParseLabel().Text
-        : IsName && !(Is("grace") && Is("period", 1)) ? ParseName().Text : null;
+    private string? ParseAlias()
+    {
+        if (Is("as") && Is("of", 1))
+            return null;
+        if (Accept("as"))
+            return ParseLabel().Text;
+        var isGracePeriod = Is("grace") && Is("period", 1);
+        return IsName && !isGracePeriod ? ParseName().Text : null;
+    }
+
+    private JoinKind? AcceptJoinKind()
+    {
+        if (Accept("left"))
+            return JoinKind.Left;
+        if (Accept("right"))
+            return JoinKind.Right;
+        if (Accept("full"))
+            return JoinKind.Full;
+        return Accept("inner") || Is("join") ? JoinKind.Inner : null;
+    }
 
     private FromItem ParseFrom()
     {
@@ -112,8 +131,7 @@ public sealed partial class Parser
                 left = new FromJoin(at, JoinKind.Inner, left, ParseFromItem());
                 continue;
             }
-            JoinKind? kind = Accept("left") ? JoinKind.Left : Accept("right") ? JoinKind.Right
-                : Accept("full") ? JoinKind.Full : Accept("inner") || Is("join") ? JoinKind.Inner : null;
+            var kind = AcceptJoinKind();
             if (kind is null)
                 return left;
             _ = kind != JoinKind.Inner && Accept("outer");

@@ -57,7 +57,8 @@ public sealed partial class Parser
             Expect("as", "flink", "sql");
             return new ExportView(name, ParseWith());
         }
-        var (query, emit) = (ParseQuery(), ParseEmit());
+        var query = ParseQuery();
+        var emit = ParseEmit();
         return emit.OnClose is null && emit.Grace is null
             ? new SelectStatement(query) : new SubscribeStatement(query, emit);
     }
@@ -70,9 +71,15 @@ public sealed partial class Parser
         return words;
     }
 
-    private ObjectKind? AcceptKind() => Accept("stream") ? ObjectKind.Stream : Accept("table") ? ObjectKind.Table
-        : Accept("view") ? ObjectKind.View : Accept("materialized", "view") ? ObjectKind.MaterializedView
-        : Accept("sink") ? ObjectKind.Sink : Accept("source") ? ObjectKind.Source : null;
+    private ObjectKind? AcceptKind()
+    {
+        foreach (var kind in Enum.GetValues<ObjectKind>().Where(kind => kind != ObjectKind.Query))
+        {
+            if (Accept(kind.Keywords().ToLowerInvariant().Split(' ')))
+                return kind;
+        }
+        return null;
+    }
 
     private ObjectKind ParseKind(string verb)
     {
@@ -100,8 +107,10 @@ public sealed partial class Parser
 
     private CreateStatement ParseCreate()
     {
-        var (orReplace, kind) = (Accept("or", "replace"), ParseKind("CREATE"));
-        var (ifNotExists, name) = (Accept("if", "not", "exists"), ParseRelationName());
+        var orReplace = Accept("or", "replace");
+        var kind = ParseKind("CREATE");
+        var ifNotExists = Accept("if", "not", "exists");
+        var name = ParseRelationName();
         CreateStatement statement;
         if (kind is ObjectKind.Sink or ObjectKind.Source)
         {
@@ -118,7 +127,8 @@ public sealed partial class Parser
         }
         else
         {
-            var (columns, options) = (ParseNames(), ParseWith());
+            var columns = ParseNames();
+            var options = ParseWith();
             statement = Accept("as")
                 ? new CreateView(kind == ObjectKind.View ? kind : ObjectKind.MaterializedView, name, columns,
                     ParseQuery(), ParseEmit())

@@ -13,16 +13,25 @@ public sealed partial class Parser
     /// <summary>Parses an expression whose operators bind more strongly than the given precedence.</summary>
     private Term ParseTerm(int weaker) => Nested(() =>
     {
-        var at = Current.At;
-        var left = Accept("not") ? Term.Call("not", at, ParseTerm(And))
-            : Accept("+") ? ParseTerm(Sign)
-            : !Accept("-") ? ParsePrimary()
-            : ParseTerm(Sign) is var operand && operand.Kind == TermKind.Number && operand.Text[0] != '-'
-                ? operand with { Text = "-" + operand.Text, At = at } : Term.Call("-", at, operand);
+        var left = ParsePrefix();
         while (Precedence() is var precedence && precedence > weaker)
             left = ParseInfix(left, precedence);
         return left;
     });
+
+    private Term ParsePrefix()
+    {
+        var at = Current.At;
+        if (Accept("not"))
+            return Term.Call("not", at, ParseTerm(And));
+        if (Accept("+"))
+            return ParseTerm(Sign);
+        if (!Accept("-"))
+            return ParsePrimary();
+        var operand = ParseTerm(Sign);
+        var isUnsignedNumber = operand.Kind == TermKind.Number && operand.Text[0] != '-';
+        return isUnsignedNumber ? operand with { Text = "-" + operand.Text, At = at } : Term.Call("-", at, operand);
+    }
 
     private int Precedence() => Current.Kind is not (TokenKind.Word or TokenKind.Symbol) ? 0 : Current.Text switch
     {
@@ -105,12 +114,17 @@ public sealed partial class Parser
         ? new Term(TermKind.Subquery, "in", at, left) { Query = ParseQuery() }
         : Term.Call("any", at, left, ParseTerm()));
 
-    private Term ParseIs(Term left, Position at) =>
-        Accept("null") || Accept("unknown") ? Shorthands.IsNull(at, left, isNegated: false)
-        : Accept("true") ? Term.Call("is true", at, left)
-        : Accept("false") ? Term.Call("is false", at, left)
-        : Accept("distinct", "from") ? Term.Call("is distinct from", at, left, ParseTerm(IsTest))
-        : throw Unexpected();
+    private Term ParseIs(Term left, Position at)
+    {
+        if (Accept("null") || Accept("unknown"))
+            return Shorthands.IsNull(at, left, isNegated: false);
+        if (Accept("true"))
+            return Term.Call("is true", at, left);
+        if (Accept("false"))
+            return Term.Call("is false", at, left);
+        return Accept("distinct", "from") ? Term.Call("is distinct from", at, left, ParseTerm(IsTest))
+            : throw Unexpected();
+    }
 
     private Term ParsePrimary()
     {
@@ -227,7 +241,8 @@ public sealed partial class Parser
     /// <summary>Returns conditions and results in turn, and then the result of ELSE.</summary>
     private Term ParseCase(Position at)
     {
-        var (subject, args) = (Is("when") ? null : ParseTerm(), new List<Term>());
+        var subject = Is("when") ? null : ParseTerm();
+        var args = new List<Term>();
         Expect("when");
         do
         {
@@ -269,12 +284,14 @@ public sealed partial class Parser
 
     private WindowSpec ParseWindow()
     {
-        var (partition, order) = (Accept("partition", "by") ? Separated(ParseTerm) : [], ParseOrderBy());
+        var partition = Accept("partition", "by") ? Separated(ParseTerm) : [];
+        var order = ParseOrderBy();
         Refuse("groups", "a GROUPS frame");
         var isRows = Accept("rows");
         if (!isRows && !Accept("range"))
             return new WindowSpec(partition, order, false, null, order.Count == 0);
-        var (at, isBetween) = (Current.At, Accept("between"));
+        var at = Current.At;
+        var isBetween = Accept("between");
         var preceding = Is("unbounded") ? null : Is("current") ? new Term(TermKind.String, "0", at) : ParseTerm(And);
         Refuse("following", "a frame that starts after the current row");
         if (!Accept("current", "row"))
@@ -289,7 +306,8 @@ public sealed partial class Parser
 
     private List<OrderTerm> ParseOrderBy() => !Accept("order", "by") ? [] : Separated(() =>
     {
-        var (term, isDescending) = (ParseTerm(), !Accept("asc") && Accept("desc"));
+        var term = ParseTerm();
+        var isDescending = !Accept("asc") && Accept("desc");
         return new OrderTerm(
             term, isDescending, Accept("nulls", "first") || (!Accept("nulls", "last") && isDescending));
     });

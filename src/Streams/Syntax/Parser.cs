@@ -48,7 +48,8 @@ public sealed partial class Parser
     /// <exception cref="SqlException">The text has an error or exceeds a limit.</exception>
     public static IReadOnlyList<Statement> Parse(string text)
     {
-        var (parser, statements) = (new Parser(text), new List<Statement>());
+        var parser = new Parser(text);
+        var statements = new List<Statement>();
         while (parser.Current.Kind != TokenKind.End)
         {
             if (parser.Accept(";"))

@@ -39,16 +39,25 @@ public readonly struct Datum
     private readonly long _bits;
     private readonly object? _reference;
 
-    private Datum(long bits, object reference) => (_bits, _reference) = (bits, reference);
+    private Datum(long bits, object reference)
+    {
+        _bits = bits;
+        _reference = reference;
+    }
 
     public bool IsNull => _reference is null;
 
     /// <summary>Whether a boolean is true, and so neither false nor NULL.</summary>
     public bool IsTrue => _bits != 0;
 
-    public DatumKind Kind => _reference is null ? DatumKind.Null : _reference is Tag tag ? tag.Kind
-        : _reference.GetType() == typeof(byte[]) ? DatumKind.Bytes
-        : _reference is Numeric ? DatumKind.Numeric : DatumKind.List;
+    public DatumKind Kind => _reference switch
+    {
+        null => DatumKind.Null,
+        Tag tag => tag.Kind,
+        _ when _reference.GetType() == typeof(byte[]) => DatumKind.Bytes,
+        Numeric _ => DatumKind.Numeric,
+        _ => DatumKind.List,
+    };
 
     public long Long => _bits;
 

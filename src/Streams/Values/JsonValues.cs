@@ -251,7 +251,8 @@ public static class JsonValues
     private static void WriteDecimal(long unscaled, int scale, JsonOutput output)
     {
         Span<byte> text = stackalloc byte[64];
-        var (at, rest) = (text.Length, unscaled < 0 ? unchecked((ulong)-unscaled) : (ulong)unscaled);
+        var at = text.Length;
+        var rest = unscaled < 0 ? unchecked((ulong)-unscaled) : (ulong)unscaled;
         for (var digits = 0; rest > 0 || digits <= scale; digits++, rest /= 10)
         {
             if (digits == scale && scale > 0)

@@ -23,7 +23,8 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
 
     public static bool TryParse(ReadOnlySpan<char> text, out Numeric value)
     {
-        (value, var exponent) = (default, 0);
+        value = default;
+        var exponent = 0;
         if (text.IndexOfAny('e', 'E') is >= 0 and var e)
         {
             if (!int.TryParse(text[(e + 1)..], NumberStyles.AllowLeadingSign, null, out exponent))
@@ -64,7 +65,8 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
         if (left.IsInline(out var scale) && right.IsInline(out var other) && scale == other
             && ((Int128)left.Long + right.Long) is var sum && sum == (long)sum)
             return Datum.OfScaled((long)sum, scale);
-        var (a, b) = (left.Numeric, right.Numeric);
+        var a = left.Numeric;
+        var b = right.Numeric;
         scale = Math.Max(a.Scale, b.Scale);
         return Datum.Of(new Numeric(a.Round(scale).Unscaled + b.Round(scale).Unscaled, scale));
     }
@@ -74,7 +76,8 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
         if (left.IsInline(out var scale) && right.IsInline(out var other)
             && ((Int128)left.Long * right.Long) is var product && product == (long)product)
             return Datum.OfScaled((long)product, scale + other);
-        var (a, b) = (left.Numeric, right.Numeric);
+        var a = left.Numeric;
+        var b = right.Numeric;
         return Checked(new(a.Unscaled * b.Unscaled, a.Scale + b.Scale));
     }
 
@@ -83,8 +86,10 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
     /// <summary>Divides with PostgreSQL's scale, which it derives from groups of four digits.</summary>
     public static Datum Divide(Datum left, Datum right)
     {
-        var (a, b) = (left.Numeric, NonZero(right));
-        var (top, bottom) = (a.LeadingGroup(), b.LeadingGroup());
+        var a = left.Numeric;
+        var b = NonZero(right);
+        var top = a.LeadingGroup();
+        var bottom = b.LeadingGroup();
         var weight = top.Weight - bottom.Weight - (top.Value <= bottom.Value ? 1 : 0);
         var scale = Math.Min(Math.Max(DivisionDigits - (4 * weight), Math.Max(a.Scale, b.Scale)), MaxDigits);
         return Checked(new(Quotient(a.Unscaled * Power(scale + b.Scale), b.Unscaled * Power(a.Scale)), scale));
@@ -92,7 +97,8 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
 
     public static Datum Remainder(Datum left, Datum right)
     {
-        var (a, b) = (left.Numeric, NonZero(right));
+        var a = left.Numeric;
+        var b = NonZero(right);
         var scale = Math.Max(a.Scale, b.Scale);
         return Datum.Of(new Numeric(a.Round(scale).Unscaled % b.Round(scale).Unscaled, scale));
     }

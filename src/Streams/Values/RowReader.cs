@@ -57,7 +57,8 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
 
     private static ReadOnlySpan<byte> Unescape(ReadOnlySpan<byte> text)
     {
-        var (plain, length) = (new byte[text.Length], 0);
+        var plain = new byte[text.Length];
+        var length = 0;
         for (var i = 0; i < text.Length; i++)
             plain[length++] = text[i] == Escape ? (byte)(text[++i] - 1) : text[i];
         return plain.AsSpan(0, length);
@@ -78,7 +79,8 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
         var exponent = (int)Long(mask);
         var digits = Take(Rest.IndexOf(mask) + 1)[..^1];
         var scale = (int)Long();
-        var (length, sign) = (exponent + scale, mask == 0 ? 1 : -1);
+        var length = exponent + scale;
+        var sign = mask == 0 ? 1 : -1;
         if (length <= MaxLongDigits)
         {
             var small = 0L;

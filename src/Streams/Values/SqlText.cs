@@ -59,9 +59,14 @@ public static class SqlText
     {
         if (type.Kind is TypeKind.Date or TypeKind.Timestamp or TypeKind.TimestampTz)
         {
-            return !Times.TryParseTimestamp(utf8, out var micros, out var offset) ? default : Datum.Of(
-                type.Kind == TypeKind.Date ? Times.Floor(micros, Times.Day) / Times.Day
-                : Times.Checked(type.Kind == TypeKind.Timestamp ? micros : micros - offset));
+            if (!Times.TryParseTimestamp(utf8, out var micros, out var offset))
+                return default;
+            return Datum.Of(type.Kind switch
+            {
+                TypeKind.Date => Times.Floor(micros, Times.Day) / Times.Day,
+                TypeKind.Timestamp => Times.Checked(micros),
+                _ => Times.Checked(micros - offset),
+            });
         }
         if (type.IsInteger && long.TryParse(utf8, NumberStyles.AllowLeadingSign, null, out var integer))
             return Datum.Of(integer);
@@ -99,8 +104,11 @@ public static class SqlText
 
     private static Datum ParseArray(string text, SqlType element)
     {
-        var (items, item) = (new List<Datum>(), new StringBuilder());
-        var (isQuoted, wasQuoted, depth) = (false, false, 0);
+        var items = new List<Datum>();
+        var item = new StringBuilder();
+        var isQuoted = false;
+        var wasQuoted = false;
+        var depth = 0;
         for (var i = 0; i <= text.Length && text.Trim().Length > 0; i++)
         {
             if (i == text.Length || (text[i] == ',' && !isQuoted && depth == 0))
@@ -110,10 +118,12 @@ public static class SqlText
                     throw SqlException.Unsupported($"an array of several dimensions as {element}[]",
                         hint: $"Use the type {element}[][].");
                 items.Add(!wasQuoted && one.ToUpperInvariant() == "NULL" ? default : Parse(one, element));
-                (item.Length, wasQuoted) = (0, false);
+                item.Length = 0;
+                wasQuoted = false;
                 continue;
             }
-            depth += isQuoted ? 0 : text[i] == '{' ? 1 : text[i] == '}' ? -1 : 0;
+            if (!isQuoted && text[i] is '{' or '}')
+                depth += text[i] == '{' ? 1 : -1;
             isQuoted ^= text[i] == '"';
             if (text[i] == '\\' && i + 1 < text.Length)
                 item.Append(depth > 0 ? "\\" : "").Append(text[++i]);

@@ -29,7 +29,8 @@ public static class Times
     /// <param name="offset">The offset from UTC in microseconds, which is not applied.</param>
     public static bool TryParseTimestamp(ReadOnlySpan<byte> text, out long micros, out long offset)
     {
-        (micros, offset) = (0, 0);
+        micros = 0;
+        offset = 0;
         if (!Number(ref text, 4, 4, out var year) || !Skip(ref text, '-') || !Number(ref text, 1, 2, out var month)
             || !Skip(ref text, '-') || !Number(ref text, 1, 2, out var day) || year < 1 || month is < 1 or > 12
             || day < 1 || day > DateTime.DaysInMonth(year, month))
@@ -63,7 +64,8 @@ public static class Times
         var rest = text.AsSpan().Trim();
         if (rest is ['P', _, ..])
             rest = FromIso(text.Trim());
-        (micros, var total) = (0, 0m);
+        micros = 0;
+        var total = 0m;
         do
         {
             var number = rest[..(rest.IndexOfAnyExcept("+-.:0123456789") is >= 0 and var end ? end : rest.Length)];
@@ -80,8 +82,13 @@ public static class Times
             rest = rest[word.Length..].TrimStart();
 
             // A number without a unit is seconds at the end, and days before a time of day.
-            var length = !word.IsEmpty ? UnitOf(word.ToString()) : rest.IsEmpty ? Second
-                : rest.Contains(':') && !rest.Contains(' ') ? Day : null;
+            var length = word switch
+            {
+                [_, ..] => UnitOf(word.ToString()),
+                _ when rest.IsEmpty => Second,
+                _ when rest.Contains(':') && !rest.Contains(' ') => Day,
+                _ => null,
+            };
             if (!decimal.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var count)
                 || Math.Abs(count) > 1e15m || length is not { } unit)
                 return false;
@@ -134,7 +141,10 @@ public static class Times
     {
         var (days, rest) = Math.DivRem(micros, Day);
         var clock = (rest < 0 ? "-" : "") + FormatTime(Math.Abs(rest));
-        return days == 0 ? clock : $"{days} day{(days == 1 ? "" : "s")}{(rest == 0 ? "" : " " + clock)}";
+        if (days == 0)
+            return clock;
+        var wholeDays = days == 1 ? "1 day" : $"{days} days";
+        return rest == 0 ? wholeDays : $"{wholeDays} {clock}";
     }
 
     /// <summary>A number without a unit is years before the T of ISO 8601, and hours after it.</summary>
@@ -153,7 +163,8 @@ public static class Times
 
     private static bool Clock(ref ReadOnlySpan<byte> text, out long micros)
     {
-        (micros, var seconds) = (0, 0);
+        micros = 0;
+        var seconds = 0;
         if (!Number(ref text, 1, 6, out var hours) || !Skip(ref text, ':') || !Number(ref text, 1, 2, out var minutes)
             || (Skip(ref text, ':') && !Number(ref text, 1, 2, out seconds)))
             return false;
@@ -176,7 +187,8 @@ public static class Times
 
     private static bool Number(ref ReadOnlySpan<byte> text, int minDigits, int maxDigits, out int value)
     {
-        (value, var count) = (0, 0);
+        value = 0;
+        var count = 0;
         for (; count < maxDigits && count < text.Length && char.IsAsciiDigit((char)text[count]); count++)
             value = (value * 10) + text[count] - '0';
         text = text[count..];

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Formats;
 using Millrace.Streams.Operators;

@@ -1,6 +1,6 @@
 using Millrace.Integration.Connect;
+using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
-using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 

@@ -1,3 +1,4 @@
+using Millrace.Streams.Binding;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Planning;
@@ -7,7 +8,8 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
-public sealed partial class SqlSession
+/// <summary>SHOW, DESCRIBE and EXPLAIN.</summary>
+internal sealed class ShowStatements(SessionContext session)
 {
     private static readonly Dictionary<string, ObjectKind[]> Listings = new()
     {
@@ -42,7 +44,7 @@ public sealed partial class SqlSession
     public static bool IsListing(string words) => Listings.ContainsKey(words);
 
     /// <summary>The columns of a statement that is not a query; null if it returns no rows.</summary>
-    private static List<Column>? ColumnsOf(Statement statement) => statement switch
+    public static List<Column>? ColumnsOf(Statement statement) => statement switch
     {
         ShowStatement { What.Text: "queries" } => [.. QueryColumns.Select(it => new Column(it.Name, it.Type))],
         ShowStatement => TextColumns("name", "kind", "topic", "owner"),
@@ -53,44 +55,37 @@ public sealed partial class SqlSession
         _ => null,
     };
 
-    private static List<Column> TextColumns(params string[] names) =>
-        [.. names.Select(name => new Column(name, SqlType.Text))];
-
-    private static SqlResult TextRows(string command, Statement statement, IEnumerable<string?[]> rows) =>
+    public static SqlResult TextRows(string command, Statement statement, IEnumerable<string?[]> rows) =>
         SqlResult.Of(command, ColumnsOf(statement)!, rows.Select(row => Array.ConvertAll(row, Datum.Of)));
 
-    private async Task<SqlResult> ShowAsync(ShowStatement statement, CancellationToken cancellation)
+    public async Task<SqlResult> ShowAsync(ShowStatement statement, CancellationToken cancellation)
     {
         var (what, at) = statement.What;
         if (!Listings.TryGetValue(what, out var kinds))
             throw SqlException.Unknown(SqlState.UndefinedObject, "listing", what, Listings.Keys, at);
         if (what == "queries")
-            return SqlResult.Of("SHOW", ColumnsOf(statement)!, (await QueriesAsync(cancellation))
+            return SqlResult.Of("SHOW", ColumnsOf(statement)!, (await session.Health.QueriesAsync(cancellation))
                 .Select(status => Array.ConvertAll(QueryColumns, it => it.Value(status))));
-        var objects = (await ObjectsAsync(cancellation)).Where(it => kinds.Contains(it.Entry.Kind)).ToList();
-        var catalog = await engine.CatalogAsync(cancellation);
+        var objects =
+            (await session.Permissions.ObjectsAsync(cancellation)).Where(it => kinds.Contains(it.Entry.Kind)).ToList();
+        var catalog = await session.Engine.CatalogAsync(cancellation);
         foreach (var (entry, _) in objects.Where(it => it.Entry.Kind is ObjectKind.Sink or ObjectKind.Source))
         {
-            if (engine.Host.ConnectorStateOf(entry.Name) is { } state and not "RUNNING")
-                Notice($"connector {entry.Name} is {state}; see: millrace connector status {entry.Name}");
+            if (session.Engine.Host.ConnectorStateOf(entry.Name) is { } state and not "RUNNING")
+                session.Notice($"connector {entry.Name} is {state}; see: millrace connector status {entry.Name}");
             if (entry.Input is { } name && catalog.Entries.TryGetValue(name, out var input)
-                && IsInDoubt(catalog.RelationOf(input), catalog))
-                Notice($"the target of sink {entry.Name} may be out of date, as \"{name}\" is; see SHOW QUERIES");
+                && session.Health.IsInDoubt(catalog.RelationOf(input), catalog))
+                session.Notice(
+                    $"the target of sink {entry.Name} may be out of date, as \"{name}\" is; see SHOW QUERIES");
         }
-        return TextRows("SHOW", statement, objects.Select(
-            it => new[] { it.Entry.Name, Words(it.Entry.Kind).ToLowerInvariant(), it.Relation.Topic, it.Entry.Owner }));
+        return TextRows("SHOW", statement, objects.Select(it =>
+            new[] { it.Entry.Name, it.Entry.Kind.Keywords().ToLowerInvariant(), it.Relation.Topic, it.Entry.Owner }));
     }
 
-    private async Task<Relation> DescribableAsync(Name name, Catalog catalog, CancellationToken cancellation) =>
-        await MayAsync(TopicOperation.Describe, catalog.Require(name), catalog, cancellation)
-            ? catalog.RelationOf(catalog.Require(name))
-            : throw new SqlException(
-                SqlState.InsufficientPrivilege, $"\"{name}\" needs the permission Describe on its topics", name.At);
-
-    private async Task<SqlResult> DescribeAsync(
+    public async Task<SqlResult> DescribeAsync(
         DescribeStatement statement, Catalog catalog, CancellationToken cancellation)
     {
-        var relation = await DescribableAsync(statement.Name, catalog, cancellation);
+        var relation = await session.Permissions.DescribableAsync(statement.Name, catalog, cancellation);
         return TextRows("SHOW", statement, statement.ShowsDefinition ? [[catalog.Require(statement.Name).Sql]]
             : relation.Columns.Select(
                 (column, i) => new[] { column.Name, $"{column.Type}", string.Join(", ", Constraints(column, i)) }));
@@ -107,12 +102,17 @@ public sealed partial class SqlSession
 
     /// <summary>Explains a query as a continuous one. The bare name of a materialized view stands for its own query.
     /// </summary>
-    private async Task<SqlResult> ExplainAsync(
+    public async Task<SqlResult> ExplainAsync(
         ExplainStatement statement, Catalog catalog, BindContext context, CancellationToken cancellation)
     {
-        var stored = statement.Name is { } name ? (await DescribableAsync(name, catalog, cancellation)).Plan : null;
+        var stored = statement.Name is { } name
+            ? (await session.Permissions.DescribableAsync(name, catalog, cancellation)).Plan : null;
         var plan = stored ?? Binder.Plan(statement.Query, statement.Emit, context);
-        await RequireAsync(TopicOperation.Describe, stored is null ? plan.Inputs : [], cancellation);
+        if (stored is null)
+            await session.Permissions.RequireAsync(TopicOperation.Describe, plan.Inputs, cancellation);
         return TextRows("EXPLAIN", statement, Explain.Lines(plan).Select(line => new[] { line }));
     }
+
+    private static List<Column> TextColumns(params string[] names) =>
+        [.. names.Select(name => new Column(name, SqlType.Text))];
 }

@@ -1,41 +1,25 @@
 using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Rewriting;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
-namespace Millrace.Streams.Planning;
+namespace Millrace.Streams.Binding;
 
-/// <summary>A parameter of a statement.</summary>
-/// <param name="Type">Unknown to infer it; the value is then text, which is parsed as that type.</param>
-/// <param name="Value">Null while the statement is only described.</param>
-public sealed record SqlParameter(SqlType Type, Datum? Value);
-
-/// <summary>What a query can refer to.</summary>
-/// <param name="Find">Returns the relation with a name, or null.</param>
-/// <param name="Names">The names to suggest for one that does not exist.</param>
-public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<string>> Names)
-{
-    /// <summary>Whether the query runs once, over what its topics hold now.</summary>
-    public bool IsBatch { get; init; }
-
-    public IReadOnlyList<SqlParameter> Parameters { get; init; } = [];
-
-    /// <summary>Receives the zero-based index and the inferred type of each parameter that has none.</summary>
-    public Action<int, SqlType>? Inferred { get; init; }
-
-    /// <summary>Binds the functions of the session, such as now() and current_user; null for any other.</summary>
-    public Func<string, Expr[], Expr?>? Function { get; init; }
-}
-
-/// <summary>Resolves names and types, and turns a query into a plan. One instance binds one query.</summary>
+/// <summary>
+/// Resolves names and types, and builds the nodes that a query states. The <see cref="Rewriter"/> decides what replaces
+/// them. One instance binds one query.
+/// </summary>
 public sealed partial class Binder
 {
     private readonly BindContext _context;
+    private readonly Rewriter _rewriter = Rewriter.Default;
     private readonly bool _expandsViews;
     private readonly List<string> _uses = [];
     private readonly List<Relation> _scanned = [];
     private readonly List<Scope> _outer = [];
     private Definitions? _with;
-    private (bool OnClose, long Grace, bool IsChanges) _emit;
+    private Emission _emit;
     private int _depth;
     private int _terms;
     private int _relations;
@@ -43,7 +27,8 @@ public sealed partial class Binder
 
     private Binder(BindContext context, bool expandsViews)
     {
-        (_context, _expandsViews) = (context, expandsViews);
+        _context = context;
+        _expandsViews = expandsViews;
         Functions.BeginRow();
     }
 
@@ -107,9 +92,12 @@ public sealed partial class Binder
     private bool MustExpandViews()
     {
         var views = _scanned.FindAll(relation => relation is { Plan: not null, IsExternal: false });
-        return !_context.IsBatch && views.Any(view =>
-            (_wantsTime && view.Plan!.Columns.Any(column => column.Time is not null))
-            || _scanned.Any(other => other.Name != view.Name && other.Origins.Intersect(view.Origins).Any()));
+        return !_context.IsBatch && views.Exists(view => NeedsWatermarkOf(view) || SharesOriginWithOtherInput(view));
+
+        bool NeedsWatermarkOf(Relation view) => _wantsTime && view.Plan!.Columns.Any(column => column.Time is not null);
+
+        bool SharesOriginWithOtherInput(Relation view) =>
+            _scanned.Exists(other => other.Name != view.Name && other.Origins.Intersect(view.Origins).Any());
     }
 
     private QueryPlan Plan(Query query, Emit emit)
@@ -136,9 +124,12 @@ public sealed partial class Binder
         return plan with { Uses = [.. _uses.Distinct()] };
     }
 
-    private void SetEmit(Emit emit) => _emit =
-        (emit.OnClose == true, emit.Grace is null ? 0 : Constant(emit.Grace, SqlType.Interval, 0)!.Value,
-            emit.OnClose == false);
+    private void SetEmit(Emit emit) => _emit = new Emission(
+        OnClose: emit.OnClose == true,
+        IsChanges: emit.OnClose == false,
+        Grace: emit.Grace is null ? 0 : Constant(emit.Grace, SqlType.Interval, 0)!.Value);
+
+    private Computation Compute(PlanNode input, IEnumerable<Expr> exprs) => new(input, exprs, _rewriter, _emit.OnClose);
 
     private T Nested<T>(Position at, Func<T> bind)
     {
@@ -162,8 +153,7 @@ public sealed partial class Binder
         if (plan.Offset > 0)
             node = new FilterNode(node, Functions.Call(
                 ">", node.Reference(node.Columns.Count - 1), Expr.Literal(Datum.Of(plan.Offset), SqlType.BigInt)));
-        return node.Columns.Count == plan.Columns.Count ? node
-            : Plans.Project(node, node.References().Take(plan.Columns.Count));
+        return _rewriter.FirstColumns(node, plan.Columns.Count);
     }
 
     private QueryPlan BindOrdered(Query query) => Nested(query.At, () =>
@@ -199,21 +189,22 @@ public sealed partial class Binder
             side is ProjectNode { Exprs: var exprs } && exprs[i] is { Kind: ExprKind.Literal, Value.IsNull: true }
                 ? Expr.Literal(default, SqlType.Unknown) : it).ToList());
         var types = values[0].Zip(values[1], (a, b) => Coercions.CommonType([a.Type, b.Type], "UNION")).ToList();
-        var names = sides[0].Columns.Select(column => column.Name);
-        var node = new UnionNode(Plans.Project(sides[0], values[0].Zip(types, Coercions.Cast), names),
-            Plans.Project(sides[1], values[1].Zip(types, Coercions.Cast), names));
+        var names = sides[0].Names;
+        var node = new UnionNode(_rewriter.Project(sides[0], values[0].Zip(types, Coercions.Cast), names),
+            _rewriter.Project(sides[1], values[1].Zip(types, Coercions.Cast), names));
         return union.IsAll ? node : Distinct(node);
     }
 
     private PlanNode Distinct(PlanNode input)
     {
         var node = new AggregateNode(input, [.. input.References().Select(Coercions.AsKey)], [], _emit.OnClose);
-        return Plans.Project(node, node.References(), input.Columns.Select(column => column.Name));
+        return _rewriter.Project(node, node.References(), input.Names);
     }
 
     private ValuesNode BindValues(ValuesQuery values, IReadOnlyList<Column>? into)
     {
-        var (scope, width) = (NoTable(), into?.Count ?? values.Rows[0].Count);
+        var scope = NoTable();
+        var width = into?.Count ?? values.Rows[0].Count;
         var rows = values.Rows.Select(row =>
         {
             CheckWidth(row.Count, width, row[0].At);
@@ -234,10 +225,16 @@ public sealed partial class Binder
         if (expr.Descendants.Any(it => it.Kind == ExprKind.Parameter))
             return min;
         var value = expr.Compile()([]);
-        return value.IsNull && mayBeNull ? (long?)null : !value.IsNull && value.Long >= min ? value.Long
-            : throw new SqlException(
+        if (value.IsNull && mayBeNull)
+            return (long?)null;
+        if (value.IsNull || value.Long < min)
+            throw new SqlException(
                 SqlState.InvalidParameter, min == 0 ? "the value must not be negative" : "the value must be positive");
+        return value.Long;
     });
+
+    /// <summary>The EMIT and GRACE PERIOD clauses of the view that is being bound.</summary>
+    private readonly record struct Emission(bool OnClose, bool IsChanges, long Grace);
 
     /// <summary>A WITH query and those that it can see.</summary>
     private sealed record Definitions(NamedQuery Query, Definitions? Earlier);

@@ -1,7 +1,8 @@
 using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Values;
 
-namespace Millrace.Streams.Planning;
+namespace Millrace.Streams.Binding;
 
 /// <summary>How a column of a plan node is named in expressions.</summary>
 internal sealed record ScopeColumn(string? Table, string Name, SqlType Type)

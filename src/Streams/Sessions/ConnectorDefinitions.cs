@@ -5,21 +5,19 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
-public sealed partial class SqlSession
+/// <summary>CREATE SINK and CREATE SOURCE.</summary>
+internal sealed class ConnectorDefinitions(SessionContext session)
 {
-    private ISqlConnectors Connectors(Statement statement) =>
-        caller.Connectors ?? throw SqlException.Unsupported("changing connectors in this session", statement.At);
-
     /// <summary>
     /// Creates a connector whose properties are the options. The catalog keeps the statement without them, since they
     /// have passwords, which the connector's own store protects.
     /// </summary>
-    private async Task<CatalogEntry> DefineConnectorAsync(CreateConnector statement, CatalogEntry entry,
+    public async Task<CatalogEntry> DefineConnectorAsync(CreateConnector statement, CatalogEntry entry,
         Catalog catalog, List<Func<Task>> undo, CancellationToken cancellation)
     {
         var options = new Options(statement.Options, [.. statement.Options.Select(option => option.Name.Text)]);
         var properties = statement.Options.ToDictionary(option => option.Name.Text, option => option.Value);
-        var sql = $"CREATE {Words(statement.Kind)} {SqlType.Quote(entry.Name)}";
+        var sql = $"CREATE {statement.Kind.Keywords()} {SqlType.Quote(entry.Name)}";
         if (statement.From is { } from)
         {
             var input = catalog.RelationOf(catalog.Require(from));
@@ -30,10 +28,11 @@ public sealed partial class SqlSession
                 };
             if (Array.Find(["topics", "topics.regex"], properties.ContainsKey) is { } given)
                 throw options.Invalid(given, "cannot be given, since FROM names the input");
-            await RequireAsync(TopicOperation.Read, [input], cancellation);
-            foreach (var (name, value) in ConnectorDefaults.OfSink(input, properties, Notice))
+            await session.Permissions.RequireAsync(TopicOperation.Read, [input], cancellation);
+            foreach (var (name, value) in ConnectorDefaults.OfSink(input, properties, session.Notice))
                 properties.TryAdd(name, value);
-            (sql, entry) = ($"{sql} FROM {SqlType.Quote(input.Name)}", entry with { Input = input.Name });
+            sql = $"{sql} FROM {SqlType.Quote(input.Name)}";
+            entry = entry with { Input = input.Name };
         }
         else
         {
@@ -42,8 +41,8 @@ public sealed partial class SqlSession
         }
         if (undo.Count == 0)
         {
-            await Connectors(statement).CreateAsync(entry.Name, properties);
-            undo.Add(() => Connectors(statement).DeleteAsync(entry.Name));
+            await session.Permissions.Connectors(statement).CreateAsync(entry.Name, properties);
+            undo.Add(() => session.Permissions.Connectors(statement).DeleteAsync(entry.Name));
         }
         return entry with { Sql = sql };
     }

@@ -1,26 +1,13 @@
 using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
-namespace Millrace.Streams.Planning;
+namespace Millrace.Streams.Binding;
 
 public sealed partial class Binder
 {
     private const int DefaultBatchSize = 100, MaxBatchSize = 10_000;
-
-    /// <summary>Adds a node for each distinct predict(), and replaces the calls by its column.</summary>
-    private static PlanNode AddModels(PlanNode node, List<Expr> exprs)
-    {
-        // The innermost call is first, since one prediction can be the input of another.
-        while (exprs.SelectMany(expr => expr.Descendants).LastOrDefault(it => it.Detail is ModelEndpoint) is { } call)
-        {
-            Forbid(call.Args[0], "the input of predict", ExprKind.Window);
-            node = new ModelNode(node, (ModelEndpoint)call.Detail!, call.Args[0]);
-            for (var i = 0; i < exprs.Count; i++)
-                exprs[i] = exprs[i].Rewrite(expr => expr.IsSame(call) ? node.Reference(node.Columns.Count - 1) : null);
-        }
-        return node;
-    }
 
     /// <summary>A call is bound like a subquery: it needs its own node, and is allowed in the same places.</summary>
     private Expr BindPredict(Term term, Expr[] args)
@@ -39,9 +26,9 @@ public sealed partial class Binder
         return size > MaxBatchSize
             ? throw new SqlException(
                 SqlState.LimitExceeded, $"the batch size must be at most {MaxBatchSize}", term.Args[2].At)
-            : new Expr(ExprKind.Subquery, SqlType.Json, "predict", args[1].Typed())
+            : new Expr(ExprKind.Prediction, SqlType.Json, "predict", args[1].Typed())
             {
-                Detail = new ModelEndpoint(url, (int)size),
+                Detail = new PendingPrediction(new ModelEndpoint(url, (int)size)),
                 At = term.At,
             };
     }

@@ -9,20 +9,24 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
-public sealed partial class SqlSession
+/// <summary>CREATE STREAM and CREATE TABLE over a topic.</summary>
+internal sealed class RelationDefinitions(SessionContext session)
 {
     /// <summary>Completes a CREATE STREAM or CREATE TABLE, and warns of what its rows would get wrong.</summary>
-    private async Task<CatalogEntry> DeclareAsync(
+    public async Task<CatalogEntry> DeclareAsync(
         CreateRelation statement, CatalogEntry entry, Catalog catalog, CancellationToken cancellation)
     {
-        var bare = Definitions.OfOptions(statement) with { Registry = engine.Host.Registry };
-        await RequireAsync(TopicOperation.Read, [bare], cancellation);
+        var bare = Definitions.OfOptions(statement) with { Registry = session.Engine.Host.Registry };
+        await session.Permissions.RequireAsync(TopicOperation.Read, [bare], cancellation);
         var source = catalog.ConnectorOf(bare);
         if (bare.IsDebezium || (bare.Encoding != Encoding.Raw && source is { OnlyFlattens: true }))
             entry = entry with { Modes = source?.Modes };
         if (statement.Columns.All(column => column.Computed is not null))
-            entry = entry with { Columns = await InferredColumns.OfAsync(bare, statement.Name, _router, cancellation) };
-        var relation = catalog.Define(statement, entry) with { Registry = engine.Host.Registry };
+            entry = entry with
+            {
+                Columns = await InferredColumns.OfAsync(bare, statement.Name, session.Router, cancellation),
+            };
+        var relation = catalog.Define(statement, entry) with { Registry = session.Engine.Host.Registry };
         if (source is not null && source.Properties.ContainsKey("topic.prefix")) // It reads a database.
             await WarnOfSettingsAsync(relation, source, cancellation);
         if (relation.Kind == ObjectKind.Table || relation.HasChangeEvents
@@ -37,17 +41,18 @@ public sealed partial class SqlSession
             (column.Type.Kind == TypeKind.Numeric && source.Modes.Decimals == "precise")
             || column.Type.Kind is TypeKind.Time or TypeKind.Timestamp).Select(it => $"\"{it.Name}\"").ToList();
         if (relation.Encoding == Encoding.Json && source.LacksSchemas && encoded.Count > 0)
-            Notice($"connector {source.Name} has value.converter.schemas.enable=false, so the values of "
+            session.Notice($"connector {source.Name} has value.converter.schemas.enable=false, so the values of "
                 + $"{string.Join(", ", encoded)} are read wrongly unless each is declared with the database's "
                 + "precision and scale, as in timestamp(3) or numeric(10, 2)");
         if (relation.Kind != ObjectKind.Table)
             return;
         foreach (var setting in ExactProfile.Differences(source.Properties))
-            Notice($"\"{relation.Name}\" can differ from its source table: in connector {source.Name}, {setting}");
-        var exists = (await _router.PartitionsAsync(relation.Topic!, cancellation)).Count > 0;
-        if (exists ? !await engine.Server.IsCompactedAsync(relation.Topic!, cancellation)
+            session.Notice(
+                $"\"{relation.Name}\" can differ from its source table: in connector {source.Name}, {setting}");
+        var exists = (await session.Router.PartitionsAsync(relation.Topic!, cancellation)).Count > 0;
+        if (exists ? !await session.Engine.Server.IsCompactedAsync(relation.Topic!, cancellation)
             : !ExactProfile.IsOn(source.Properties))
-            Notice($"topic {relation.Topic} is not compacted, so a new view lacks the rows that retention has "
+            session.Notice($"topic {relation.Topic} is not compacted, so a new view lacks the rows that retention has "
                 + "deleted; set cleanup.policy=compact on it");
     }
 
@@ -55,19 +60,20 @@ public sealed partial class SqlSession
     private async Task TryNewestRecordsAsync(Relation relation, CancellationToken cancellation)
     {
         const int Offsets = 4; // A deletion, its tombstone and a transaction's marker may follow the last row.
-        var starts = await _router.OffsetsAsync(relation.Topic!, OffsetSpec.Earliest, cancellation);
-        var ends = await _router.OffsetsAsync(relation.Topic!, OffsetSpec.LastStable, cancellation);
+        var starts = await session.Router.OffsetsAsync(relation.Topic!, OffsetSpec.Earliest, cancellation);
+        var ends = await session.Router.OffsetsAsync(relation.Topic!, OffsetSpec.LastStable, cancellation);
         if (ends.Values.All(end => end == 0))
             return;
         var start = new Positions();
         start.Offsets[relation.Name] =
             ends.ToDictionary(end => end.Key, end => Math.Max(starts.GetValueOrDefault(end.Key), end.Value - Offsets));
-        using var store = engine.Host.TemporaryStore();
+        using var store = session.Engine.Host.TemporaryStore();
         var source = new Source(
             relation with { TransactionTopic = "" }, new OperatorContext(store, _ => { }, cancellation));
         source.Add(Enumerable.Range(0, relation.Columns.Count), (_, _) => { });
         string? problem = null;
-        using var feed = new Feed([source], TopicReader.On(_router), start, new Positions(), engine.Host.Time)
+        var open = TopicReader.On(session.Router);
+        using var feed = new Feed([source], open, start, new Positions(), session.Engine.Host.Time)
         {
             Drop = record => problem = $"a recent record of topic {relation.Topic} cannot be read: {record.Message}",
             Warn = _ => { },
@@ -87,6 +93,6 @@ public sealed partial class SqlSession
             problem = $"the declaration could not be compared with the records: {e.Message}";
         }
         if (problem is not null)
-            Notice(problem);
+            session.Notice(problem);
     }
 }

@@ -15,10 +15,83 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Sessions;
 
-public sealed partial class SqlSession
+/// <summary>EXPORT VIEW, and ALTER VIEW, which hands a view to Flink or back.</summary>
+internal sealed class FlinkStatements(SessionContext session)
 {
     /// <summary>A view has no engine while its topic is emptied, so an interrupted hand-over can be repeated.</summary>
     private const string FlinkEngine = "flink", OwnEngine = "millrace", NoEngine = "none";
+
+    public async Task<SqlResult> ExportAsync(ExportView statement, Catalog catalog, CancellationToken cancellation)
+    {
+        var options = new Options(statement.Options, "bootstrap_servers", "schema_registry_url", "topic", "bounded");
+        var entry = RequireMaterialized(catalog, statement.Name);
+        var view = await session.Permissions.DescribableAsync(statement.Name, catalog, cancellation);
+        await session.Permissions.RequireAsync(TopicOperation.Describe, view.Plan!.Inputs, cancellation);
+        var topic = options.Text("topic") ?? view.Topic!;
+        if (topic == "" || !topic.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
+            || view.Plan.Inputs.Any(input => input.Topic == topic))
+            throw options.Invalid("topic", "must be the name of a topic that is not an input");
+        var servers = options.Text("bootstrap_servers") ?? session.Engine.Host.Advertised switch
+        {
+            null => session.Router.Settings.BootstrapServers,
+            ("0.0.0.0" or "::", var port) => $"localhost:{port}",
+            var (host, port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}",
+        };
+        var target =
+            new FlinkTarget(servers, topic, options.Flag("bounded") ?? false, options.Text("schema_registry_url"));
+        var script = await ScriptOfAsync(view, target, statement.Name);
+        if (topic == view.Topic && entry.Engine != FlinkEngine)
+            session.Notice("the script writes the view's topic; before you run it, hand the view over with "
+                + $"ALTER VIEW {SqlType.Quote(view.Name)} SET (engine = 'flink')");
+        foreach (var table in view.Plan.Inputs.Where(MayHaveUnseenPlaceholders))
+            session.Notice(
+                $"Flink takes the placeholder of an unchanged bytea, array or map of \"{table.Name}\" for data; "
+                + "if the view uses such a column, set REPLICA IDENTITY FULL on the source table");
+        return ShowStatements.TextRows("SHOW", statement, script.Select(line => new[] { line }));
+    }
+
+    /// <summary>
+    /// Engines share no state, so the new one computes the view from the start of its inputs. The topic is emptied
+    /// first, or it would keep rows that the new engine repeats or never retracts.
+    /// </summary>
+    public async Task<SqlResult> AlterAsync(AlterView statement, Catalog catalog, CancellationToken cancellation)
+    {
+        var name = statement.Name;
+        var result = new SqlResult("ALTER VIEW");
+        var options = new Options(statement.Options, "engine", "allow_partial");
+        var target = options.Choice("engine", FlinkEngine, OwnEngine)
+            ?? throw new SqlException(SqlState.InvalidParameter, "option \"engine\" is missing", statement.At);
+        var entry = RequireMaterialized(catalog, name);
+        await session.Permissions.RequireOwnerAsync(entry, catalog, TopicOperation.Delete, cancellation);
+        if ((entry.Engine ?? OwnEngine) == target)
+        {
+            session.Notice($"the engine of \"{name}\" is {target} already, skipping");
+            return result;
+        }
+        var view = catalog.RelationOf(entry);
+        if (target == FlinkEngine)
+            await ScriptOfAsync(view, new FlinkTarget("", view.Topic!, RegistryUrl: ""), name);
+        if (options.Flag("allow_partial") != true)
+            await RequireWholeInputsAsync(view, name, cancellation);
+        await ChangeEngineAsync(entry, entry with { Engine = NoEngine }, name, cancellation);
+        await session.Lifecycle.FenceAsync(entry);
+        if (entry.Engine is not null)
+            await FenceFlinkAsync(view.Topic!, cancellation);
+        await (view.Key is null ? DeleteRecordsAsync(view.Topic!, cancellation)
+            : DeleteRowsAsync(entry, view.Topic!, cancellation));
+        var next = entry with { Engine = FlinkEngine, IsPaused = false };
+        if (target == OwnEngine)
+        {
+            next = next with { Engine = null, Id = CatalogEntry.NewId() };
+            await session.Engine.Server.CreateTopicAsync(
+                next.Changelog, isCompacted: true, cancellation, isEncrypted: next.IsEncrypted);
+        }
+        catalog = await ChangeEngineAsync(entry with { Engine = NoEngine }, next, name, cancellation);
+        await session.Engine.Server.DeleteTopicAsync(entry.Changelog, CancellationToken.None);
+        session.Notice($"\"{name}\" was emptied; its subscribers and sinks get every row again from {target}");
+        await session.Lifecycle.AwaitViewAsync(next, catalog, cancellation);
+        return result;
+    }
 
     private static CatalogEntry RequireMaterialized(Catalog catalog, Name name) =>
         catalog.Require(name) is { Kind: ObjectKind.MaterializedView } entry ? entry
@@ -42,81 +115,11 @@ public sealed partial class SqlSession
     private static bool MayHaveUnseenPlaceholders(Relation input) => input is { IsDebezium: true, Key: not null }
         && input.Columns.Any(column => column.Type.Kind is TypeKind.Bytea or >= TypeKind.Array);
 
-    private async Task<SqlResult> ExportAsync(ExportView statement, Catalog catalog, CancellationToken cancellation)
-    {
-        var options = new Options(statement.Options, "bootstrap_servers", "schema_registry_url", "topic", "bounded");
-        var entry = RequireMaterialized(catalog, statement.Name);
-        var view = await DescribableAsync(statement.Name, catalog, cancellation);
-        await RequireAsync(TopicOperation.Describe, view.Plan!.Inputs, cancellation);
-        var topic = options.Text("topic") ?? view.Topic!;
-        if (topic == "" || !topic.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
-            || view.Plan.Inputs.Any(input => input.Topic == topic))
-            throw options.Invalid("topic", "must be the name of a topic that is not an input");
-        var servers = options.Text("bootstrap_servers") ?? engine.Host.Advertised switch
-        {
-            null => _router.Settings.BootstrapServers,
-            ("0.0.0.0" or "::", var port) => $"localhost:{port}",
-            var (host, port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}",
-        };
-        var target =
-            new FlinkTarget(servers, topic, options.Flag("bounded") ?? false, options.Text("schema_registry_url"));
-        var script = await ScriptOfAsync(view, target, statement.Name);
-        if (topic == view.Topic && entry.Engine != FlinkEngine)
-            Notice("the script writes the view's topic; before you run it, hand the view over with "
-                + $"ALTER VIEW {SqlType.Quote(view.Name)} SET (engine = 'flink')");
-        foreach (var table in view.Plan.Inputs.Where(MayHaveUnseenPlaceholders))
-            Notice($"Flink takes the placeholder of an unchanged bytea, array or map of \"{table.Name}\" for data; "
-                + "if the view uses such a column, set REPLICA IDENTITY FULL on the source table");
-        return TextRows("SHOW", statement, script.Select(line => new[] { line }));
-    }
-
-    /// <summary>
-    /// Engines share no state, so the new one computes the view from the start of its inputs. The topic is emptied
-    /// first, or it would keep rows that the new engine repeats or never retracts.
-    /// </summary>
-    private async Task<SqlResult> AlterAsync(AlterView statement, Catalog catalog, CancellationToken cancellation)
-    {
-        var (name, result) = (statement.Name, new SqlResult("ALTER VIEW"));
-        var options = new Options(statement.Options, "engine", "allow_partial");
-        var target = options.Choice("engine", FlinkEngine, OwnEngine)
-            ?? throw new SqlException(SqlState.InvalidParameter, "option \"engine\" is missing", statement.At);
-        var entry = RequireMaterialized(catalog, name);
-        await RequireOwnerAsync(entry, catalog, TopicOperation.Delete, cancellation);
-        if ((entry.Engine ?? OwnEngine) == target)
-        {
-            Notice($"the engine of \"{name}\" is {target} already, skipping");
-            return result;
-        }
-        var view = catalog.RelationOf(entry);
-        if (target == FlinkEngine)
-            await ScriptOfAsync(view, new FlinkTarget("", view.Topic!, RegistryUrl: ""), name);
-        if (options.Flag("allow_partial") != true)
-            await RequireWholeInputsAsync(view, name, cancellation);
-        await ChangeEngineAsync(entry, entry with { Engine = NoEngine }, name, cancellation);
-        await FenceAsync(entry);
-        if (entry.Engine is not null)
-            await FenceFlinkAsync(view.Topic!, cancellation);
-        await (view.Key is null ? DeleteRecordsAsync(view.Topic!, cancellation)
-            : DeleteRowsAsync(entry, view.Topic!, cancellation));
-        var next = entry with { Engine = FlinkEngine, IsPaused = false };
-        if (target == OwnEngine)
-        {
-            next = next with { Engine = null, Id = CatalogEntry.NewId() };
-            await engine.Server.CreateTopicAsync(
-                next.Changelog, isCompacted: true, cancellation, isEncrypted: next.IsEncrypted);
-        }
-        catalog = await ChangeEngineAsync(entry with { Engine = NoEngine }, next, name, cancellation);
-        await engine.Server.DeleteTopicAsync(entry.Changelog, CancellationToken.None);
-        Notice($"\"{name}\" was emptied; its subscribers and sinks get every row again from {target}");
-        await AwaitViewAsync(next, catalog, cancellation);
-        return result;
-    }
-
     private async Task RequireWholeInputsAsync(Relation view, Name name, CancellationToken cancellation)
     {
         foreach (var input in view.Plan!.Inputs)
         {
-            var starts = await engine.Server.OffsetsAsync(input.Topic!, OffsetSpec.Earliest, cancellation);
+            var starts = await session.Engine.Server.OffsetsAsync(input.Topic!, OffsetSpec.Earliest, cancellation);
             if (starts.Values.Any(start => start > 0))
                 throw new SqlException(SqlState.NotInPrerequisiteState,
                     $"\"{name}\" would be computed again, but topic {input.Topic} has lost its first records", name.At)
@@ -127,9 +130,13 @@ public sealed partial class SqlSession
     }
 
     private Task<Catalog> ChangeEngineAsync(
-        CatalogEntry from, CatalogEntry to, Name name, CancellationToken cancellation) => engine.ChangeAsync(before =>
+        CatalogEntry from, CatalogEntry to, Name name, CancellationToken cancellation) =>
+        session.Engine.ChangeAsync(before => Task.FromResult(WithEngine(before, from, to, name)), cancellation);
+
+    private static Catalog WithEngine(Catalog before, CatalogEntry from, CatalogEntry to, Name name)
     {
-        var (now, after) = (before.Require(name), before.With(from.Name, to));
+        var now = before.Require(name);
+        var after = before.With(from.Name, to);
         if (now.Id != from.Id || now.Engine != from.Engine || now.Previous is not null)
             throw new SqlException(
                 SqlState.NotInPrerequisiteState, $"another statement is changing \"{name}\"", name.At);
@@ -148,13 +155,13 @@ public sealed partial class SqlSession
                     Hint = $"Drop \"{other.Name}\" first, and create it again afterwards.",
                 };
         }
-        return Task.FromResult(after);
-    }, cancellation);
+        return after;
+    }
 
     /// <summary>Aborts the transactions that a job left open, which would block readers until they time out.</summary>
     private async Task FenceFlinkAsync(string topic, CancellationToken cancellation)
     {
-        var responses = await engine.Server.EachAsync(new Request<ListTransactionsResponse>(
+        var responses = await session.Engine.Server.EachAsync(new Request<ListTransactionsResponse>(
             ApiKey.ListTransactions, new ListTransactionsRequest { StateFilters = ["Ongoing"] }, 0,
             listed => listed.ErrorCode), "Transactions", cancellation);
         var ids = responses.SelectMany(it => it.Response.TransactionStates).Select(state => state.TransactionalId);
@@ -163,7 +170,7 @@ public sealed partial class SqlSession
             foreach (var id in ids.Where(id => FlinkScript.IsWriterOf(topic, id)))
             {
                 using var producer = new TransactionalProducer(
-                    engine.Server, new ProducerOptions(id, TimeSpan.FromMinutes(1)), engine.Host.Log);
+                    session.Engine.Server, new ProducerOptions(id, TimeSpan.FromMinutes(1)), session.Engine.Host.Log);
                 producer.Open(cancellation);
             }
         });
@@ -172,15 +179,16 @@ public sealed partial class SqlSession
     /// <summary>Writes a tombstone for every row, in one transaction.</summary>
     private async Task DeleteRowsAsync(CatalogEntry view, string topic, CancellationToken cancellation)
     {
-        using var store = engine.Host.TemporaryStore();
+        using var store = session.Engine.Host.TemporaryStore();
         var keys = store.Scratch();
-        var end = (await engine.Server.AwaitMarkersAsync(topic, cancellation)).GetValueOrDefault(0);
-        await engine.Server.ReadAsync(topic, 0, end,
+        var end = (await session.Engine.Server.AwaitMarkersAsync(topic, cancellation)).GetValueOrDefault(0);
+        await session.Engine.Server.ReadAsync(topic, 0, end,
             (in record) => keys.Put(record.Key, record.HasValue ? "+"u8 : "-"u8), cancellation);
         await Topics.Blocking(() =>
         {
             using var producer = new TransactionalProducer(
-                engine.Server, new ProducerOptions(view.TransactionalId, TimeSpan.FromMinutes(10)), engine.Host.Log);
+                session.Engine.Server, new ProducerOptions(view.TransactionalId, TimeSpan.FromMinutes(10)),
+                    session.Engine.Host.Log);
             producer.Open(cancellation);
             var hasRows = false;
             for (var rows = new Cursor(keys).Seek([]); rows.MoveNext();)
@@ -193,19 +201,19 @@ public sealed partial class SqlSession
             if (hasRows)
                 producer.Commit(cancellation);
         });
-        await engine.Server.AwaitMarkersAsync(topic, cancellation);
+        await session.Engine.Server.AwaitMarkersAsync(topic, cancellation);
     }
 
     private async Task DeleteRecordsAsync(string topic, CancellationToken cancellation)
     {
-        var end = (await engine.Server.AwaitMarkersAsync(topic, cancellation)).GetValueOrDefault(0);
+        var end = (await session.Engine.Server.AwaitMarkersAsync(topic, cancellation)).GetValueOrDefault(0);
         var request = new DeleteRecordsRequest
         {
             Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = end }] }],
             TimeoutMs = RequestRouter.ControllerTimeoutMs,
         };
         var first = new TopicPartition(topic, 0);
-        var done = await engine.Server.LeadersAsync([first], async (leader, _) =>
+        var done = await session.Engine.Server.LeadersAsync([first], async (leader, _) =>
         {
             var response = await leader.CallAsync(new Request<DeleteRecordsResponse>(
                 ApiKey.DeleteRecords, request, 2, _ => ErrorCode.None), cancellation);

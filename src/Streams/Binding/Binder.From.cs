@@ -1,8 +1,9 @@
 using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
 using Millrace.Streams.Syntax;
 using Millrace.Streams.Values;
 
-namespace Millrace.Streams.Planning;
+namespace Millrace.Streams.Binding;
 
 public sealed partial class Binder
 {
@@ -36,7 +37,9 @@ public sealed partial class Binder
     {
         if (++_relations > Limits.Relations)
             throw new SqlException(SqlState.TooComplex, $"the query reads more than {Limits.Relations} relations");
-        var (with, emit, named) = (_with, _emit, _with);
+        var with = _with;
+        var emit = _emit;
+        var named = _with;
         while (named is not null && named.Query.Name.Text != $"{name}")
             named = named.Earlier;
         Scope scope;
@@ -54,7 +57,8 @@ public sealed partial class Binder
             _with = null;
             scope = BindRelation(relation, name.Text);
         }
-        (_with, _emit) = (with, emit);
+        _with = with;
+        _emit = emit;
         return scope;
     }
 
@@ -95,14 +99,18 @@ public sealed partial class Binder
     private Scope BindWindow(FromWindow window, Scope input)
     {
         _wantsTime = true;
-        var (kind, name) =
-            (Enum.Parse<WindowKind>(window.Function.Text, true), window.Function.Text.ToUpperInvariant());
+        var kind = Enum.Parse<WindowKind>(window.Function.Text, true);
+        var name = window.Function.Text.ToUpperInvariant();
         var isFixed = kind is WindowKind.Tumble or WindowKind.Hop;
         if (window.Intervals.Count != (kind == WindowKind.Hop ? 2 : 1) || (isFixed && window.PartitionBy.Count > 0))
             throw new SqlException(SqlState.SyntaxError, $"wrong arguments of {name}", window.At)
             {
-                Hint = $"Write {name}(TABLE t{(isFixed ? "" : " PARTITION BY key")}, DESCRIPTOR(time), "
-                    + (kind == WindowKind.Hop ? "slide, size)." : isFixed ? "size)." : "gap)."),
+                Hint = kind switch
+                {
+                    WindowKind.Tumble => "Write TUMBLE(TABLE t, DESCRIPTOR(time), size).",
+                    WindowKind.Hop => "Write HOP(TABLE t, DESCRIPTOR(time), slide, size).",
+                    _ => $"Write {name}(TABLE t PARTITION BY key, DESCRIPTOR(time), gap).",
+                },
             };
         var time = BindTime(window.Time, input);
         var lengths = window.Intervals.Select(term => Constant(term, SqlType.Interval, 1)!.Value).ToList();
@@ -150,7 +158,8 @@ public sealed partial class Binder
         {
             var unnested = join is { Kind: JoinKind.Inner, Using: [] } ? BindUnnest(left, unnest)
                 : throw SqlException.Unsupported("an outer join or USING with UNNEST");
-            return unnested with { Node = Plans.Filter(unnested.Node, [BindCondition(join.On, unnested, "JOIN")]) };
+            var condition = BindCondition(join.On, unnested, "JOIN");
+            return unnested with { Node = _rewriter.Filter(unnested.Node, [condition]) };
         }
         _wantsTime = true;
         var asOf = join.Kind is JoinKind.Inner or JoinKind.Left ? (join.Right as FromRelation)?.AsOf : null;
@@ -159,24 +168,21 @@ public sealed partial class Binder
             throw new SqlException(
                 SqlState.DuplicateAlias, $"table name \"{twice.Table}\" specified more than once", join.Right.At);
         var both = new Scope(left.Node, [.. left.Columns, .. right.Columns]);
-        var pairs = join.Using.Select(name => new[]
-        {
-            BindName(null, name.Text, name.At, left), BindName(null, name.Text, name.At, right).Shift(
-                left.Columns.Count),
-        }).ToList();
-        Expr[] conditions = [BindCondition(join.On, both, "JOIN"), .. pairs.Select(pair => Functions.Call("=", pair))];
-        var node = asOf is null ? Plans.Join(join.Kind, left.Node, right.Node, conditions)
+        var pairs = join.Using.Select(name => new UsingColumn(
+            BindName(null, name.Text, name.At, left),
+            BindName(null, name.Text, name.At, right).Shift(left.Columns.Count))).ToList();
+        Expr[] conditions = [BindCondition(join.On, both, "JOIN"), .. pairs.Select(pair => pair.Equality)];
+        var node = asOf is null ? _rewriter.Join(join.Kind, left.Node, right.Node, conditions)
             : BindAsOf(join.Kind, left, right.Node, Functions.And(conditions), asOf);
         if (pairs.Count == 0)
             return both with { Node = node };
-        var merged = pairs.ConvertAll(pair => join.Kind == JoinKind.Full ? Functions.Call("coalesce", pair)
-            : pair[join.Kind == JoinKind.Right ? 1 : 0]);
-        return new Scope(Plans.Project(node, [.. merged, .. node.References()]),
+        var merged = pairs.ConvertAll(pair => pair.Merged(join.Kind));
+        return new Scope(_rewriter.Project(node, [.. merged, .. node.References()]),
         [
-            .. merged.Zip(pairs, (value, pair) => new ScopeColumn(null, pair[0].Name, value.Type)),
+            .. merged.Zip(pairs, (value, pair) => new ScopeColumn(null, pair.Left.Name, value.Type)),
             .. both.Columns.Select((it, i) => it with
             {
-                IsMerged = it.IsMerged || pairs.Any(pair => pair[0].Index == i || pair[1].Index == i),
+                IsMerged = it.IsMerged || pairs.Any(pair => pair.Left.Index == i || pair.Right.Index == i),
             }),
         ]);
     }
@@ -200,75 +206,16 @@ public sealed partial class Binder
         return node;
     }
 
-    /// <summary>Filters by a WHERE clause, in which IN and EXISTS with a subquery become semi and anti joins.</summary>
-    /// <param name="correlated">Receives the other conditions unbound, if it is given.</param>
-    private Scope BindWhere(Term? where, Scope scope, List<Term>? correlated = null)
+    /// <summary>A column that JOIN USING names, on both sides.</summary>
+    private sealed record UsingColumn(Expr Left, Expr Right)
     {
-        var parts = Conjuncts(where).ToLookup(
-            term => Negated(term).Term is { Kind: TermKind.Subquery, Text: not "scalar" });
-        correlated?.AddRange(parts[false]);
-        var conditions = (correlated is null ? parts[false] : []).Select(term => Located(term.At,
-            () => BindTerm(term, scope).Expect(SqlType.Boolean, "argument of WHERE"))).ToList();
-        conditions.ForEach(condition => Forbid(condition, "WHERE", ExprKind.Aggregate, ExprKind.Window));
-        var node = Plans.Filter(JoinSubqueries(scope.Node, conditions), conditions);
-        scope = scope with
+        public Expr Equality => Functions.Call("=", Left, Right);
+
+        public Expr Merged(JoinKind kind) => kind switch
         {
-            Node = node.Columns.Count == scope.Columns.Count ? node
-                : Plans.Project(node, node.References().Take(scope.Columns.Count)),
+            JoinKind.Full => Functions.Call("coalesce", Left, Right),
+            JoinKind.Right => Right,
+            _ => Left,
         };
-        return parts[true].Aggregate(scope, (outer, term) => outer with { Node = BindSemiJoin(term, outer) });
-
-        static IEnumerable<Term> Conjuncts(Term? term) => term is null ? []
-            : term is { Kind: TermKind.Call, Text: "and" } ? term.Args.SelectMany(Conjuncts) : [term];
-    }
-
-    private static (Term Term, bool IsNegated) Negated(Term term) =>
-        term is { Kind: TermKind.Call, Text: "not", Args: [var inner] } ? (inner, true) : (term, false);
-
-    private PlanNode BindSemiJoin(Term condition, Scope outer) => Nested(condition.At, () =>
-    {
-        _wantsTime = true;
-        var ((term, isNegated), terms) = (Negated(condition), new List<Term>());
-        var select = term.Query is SelectQuery
-        {
-            From: not null, With: [], GroupBy: [], Having: null, Limit: null, Offset: null, DistinctOn: [],
-        } simple && simple.Items.All(item => item.Term.Args.All(arg => arg.Kind == TermKind.Name)
-            && item.Term.Kind != TermKind.Call && (term.Text == "exists" || item.Term.Kind != TermKind.Star))
-            ? simple : null;
-        _outer.Add(outer);
-        var inner = select is null ? Scope.Of(BindQuery(term.Query!))
-            : BindWhere(select.Where, BindFrom(select.From!), terms);
-        _outer.RemoveAt(_outer.Count - 1);
-        var both =
-            outer with { Columns = [.. outer.Columns.Select(it => it with { IsOuter = true }), .. inner.Columns] };
-        var conditions = terms.ConvertAll(part => BindCondition(part, both, "a subquery's WHERE"));
-        var values = select?.Items.Where(item => item.Term.Kind != TermKind.Star)
-                .Select(item => BindScalar(item.Term, both, "a subquery")).ToList()
-            ?? [.. inner.Node.References().Select(it => it.Shift(outer.Columns.Count))];
-        if (term.Text == "in")
-        {
-            var equal = values.Count == 1 ? Functions.Call("=", BindScalar(term.Args[0], outer, "IN"), values[0])
-                : throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
-
-            // NOT IN is not true if a comparison is NULL, so such a row counts as a match.
-            conditions.Add(isNegated ? Functions.Call("not", Functions.Call("is false", equal)) : equal);
-        }
-        return Plans.Join(isNegated ? JoinKind.Anti : JoinKind.Semi, outer.Node, inner.Node, conditions);
-    });
-
-    /// <summary>Joins the scalar subqueries of some expressions, and replaces them by their columns.</summary>
-    private static PlanNode JoinSubqueries(PlanNode node, List<Expr> exprs)
-    {
-        for (var i = 0; i < exprs.Count; i++)
-        {
-            exprs[i] = exprs[i].Rewrite(expr =>
-            {
-                if (expr is not { Kind: ExprKind.Subquery, Detail: PlanNode subquery })
-                    return null;
-                node = new JoinNode(JoinKind.Left, node, subquery, Expr.True);
-                return node.Reference(node.Columns.Count - 1);
-            });
-        }
-        return AddModels(node, exprs);
     }
 }

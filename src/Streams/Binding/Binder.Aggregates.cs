@@ -1,0 +1,126 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Binding;
+
+public sealed partial class Binder
+{
+    private const int MaxLag = 1000;
+
+    private Expr BindAggregate(Term term, Expr[] args, Scope scope)
+    {
+        var name = term.Text;
+        var filter = BindCondition(term.Filter, scope, "FILTER");
+        var frame = term.Over is null ? null : BindFrame(term, scope);
+        var order = BindSortKeys(OrderOf(term), scope);
+        CheckOperands([.. args, .. frame?.Keys ?? [], .. order.Select(key => key.Expr)], isWindow: frame is not null);
+        var value = args.FirstOrDefault()?.Typed() ?? Expr.True;
+        if (term.IsDistinct && !order.All(key => key.Expr.IsSame(value.AsKey())))
+            throw new SqlException(SqlState.SyntaxError, "with DISTINCT, an aggregate can order only by its argument");
+        if (name == "string_agg" && value.Type.IsPadded)
+            value = value.Cast(SqlType.Text);
+        if (name == "string_agg" && order.Count > 0)
+            filter = Functions.And([.. filter.Conjuncts, Functions.Call("not", Functions.Call("is null", value))]);
+        return (name, args.Length) switch
+        {
+            ("array_agg", 1) when order.Count > 0 => Ordered(name),
+            ("last_value", 1) when frame!.IsRows => value,
+            ("first_value" or "last_value", 1) => Ordered(name == "first_value" ? "min" : "max"),
+            ("count", 0) or ("row_number" or "rank" or "dense_rank", 0) => Make(name, value, SqlType.BigInt),
+            ("lag" or "lead", >= 1 and <= 3) =>
+                Lag(args.Length == 1 ? 1 : Constant(term.Args[1], SqlType.BigInt, 1)!.Value),
+            ("bool_and" or "every" or "bool_or", 1) =>
+                Make(name == "bool_or" ? "max" : "min", value.Expect(SqlType.Boolean, $"argument of {name}")),
+            ("string_agg", 2) when order.Count > 0 && value.Type.Kind == TypeKind.Text
+                && args[1].Kind == ExprKind.Literal =>
+                Functions.Call("array_to_string", Ordered("array_agg"), Functions.Call("concat", args[1])),
+            ("string_agg", 2) => args[1].Typed() is { Kind: ExprKind.Literal, Type.Kind: TypeKind.Text } delimiter
+                ? Make(name, value, constant: delimiter)
+                : throw SqlException.Unsupported("a delimiter that is not a constant text"),
+            ("stddev" or "stddev_samp" or "stddev_pop" or "variance" or "var_samp" or "var_pop", 1)
+                when value.Type.IsNumber && !term.IsDistinct =>
+                Functions.Variance(name, value, (of, arg) => Make(of, arg)),
+            ("count" or "sum" or "avg" or "min" or "max" or "array_agg", 1) =>
+                Make(name, term.IsDistinct ? value.AsKey() : value),
+            ("nth_value" or "ntile" or "percent_rank" or "cume_dist", _) =>
+                throw SqlException.Unsupported($"the window function {name}"),
+            _ => throw Functions.Undefined(name, args),
+        };
+
+        Expr Make(string function, Expr arg, SqlType? type = null, Expr? constant = null)
+        {
+            type ??= AggregateCall.TypeOf(function, arg.Type) ?? throw Functions.Undefined(name, args);
+            var call = new AggregateCall(function, type, arg, filter, term.IsDistinct);
+            return new PendingCall(call with { Constant = constant?.Value ?? default }, frame).ToExpr(term.At);
+        }
+
+        Expr Ordered(string function) => Functions.Unkeyed(Make(function, Functions.Keyed(value, order)));
+
+        Expr Lag(long offset)
+        {
+            var lag = offset <= MaxLag ? Make("lag", value, value.Type, Number(offset))
+                : throw new SqlException(SqlState.LimitExceeded, $"the offset of {name} must be at most {MaxLag}");
+            return args.Length < 3 ? lag : Functions.Call("case",
+                Functions.Call(">", Make("row_number", Expr.True, SqlType.BigInt), Number(offset)), lag, args[2]);
+        }
+    }
+
+    private static void CheckOperands(List<Expr> operands, bool isWindow)
+    {
+        const string Place = "the arguments of an aggregate or a window function";
+        foreach (var operand in operands)
+        {
+            if (isWindow)
+                Clauses.Forbid(operand, Place, ExprKind.Window);
+            else
+                Clauses.RequireScalar(operand, Place);
+        }
+    }
+
+    /// <summary>The order in which a call sees its values, if its result depends on that.</summary>
+    private IReadOnlyList<OrderTerm> OrderOf(Term call)
+    {
+        var collectsWindow = call is
+        { Text: "array_agg" or "string_agg", Over: not null, OrderBy.Count: 0, IsDistinct: false };
+        return collectsWindow || call.Text is "first_value" or "last_value" ? WindowOf(call).OrderBy : call.OrderBy;
+    }
+
+    private List<SortKey> BindSortKeys(IEnumerable<OrderTerm> keys, Scope scope) =>
+        [.. keys.Select(key => SortKeyOf(BindTerm(key.Term, scope), key))];
+
+    private WindowSpec WindowOf(Term call) => call.Over!.Name is not { } name ? call.Over
+        : _windows.FirstOrDefault(it => it.Name == name) ?? throw SqlException.Unknown(
+            SqlState.UndefinedObject, "window", name, _windows.Select(it => it.Name!), call.At);
+
+    private Frame BindFrame(Term call, Scope scope)
+    {
+        _wantsTime = true;
+        var over = WindowOf(call);
+        var isAggregate = AggregateCall.Names.Contains(call.Text);
+        if (!isAggregate && (call.IsDistinct || call.Filter is not null))
+            throw SqlException.Unsupported($"DISTINCT or FILTER with {call.Text}");
+        var usesFrame = isAggregate || call.Text is "first_value" or "last_value";
+        var order = BindSortKeys(usesFrame && over.IsWholePartition ? [] : over.OrderBy, scope);
+
+        // LEAD is LAG in the opposite order.
+        if (call.Text == "lead")
+            order = order.ConvertAll(key => key.Reversed());
+        var partition = over.PartitionBy.Select(key => BindTerm(key, scope).AsKey()).ToList();
+        if (!usesFrame || over.IsWholePartition)
+            return new Frame(partition, order, IsRows: false, Preceding: null);
+        var preceding = over.Preceding is null ? null : Constant(over.Preceding, DistanceType(over, order), 0);
+        return new Frame(partition, order, over.IsRows, preceding);
+    }
+
+    /// <summary>The type of the offset at which a frame starts.</summary>
+    private static SqlType DistanceType(WindowSpec over, List<SortKey> order)
+    {
+        var startsAtCurrentRow = over.Preceding is { Kind: TermKind.String, Text: "0" };
+        if (over.IsRows || startsAtCurrentRow || order is [{ Expr.Type.IsInteger: true }])
+            return SqlType.BigInt;
+        return order is [{ Expr.Type.IsTimestamp: true }] ? SqlType.Interval
+            : throw SqlException.Unsupported("RANGE with an offset, unless one integer or timestamp orders the rows,");
+    }
+}

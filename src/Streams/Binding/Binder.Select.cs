@@ -1,0 +1,136 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Binding;
+
+public sealed partial class Binder
+{
+    private IReadOnlyList<WindowSpec> _windows = [];
+
+    /// <summary>
+    /// Binds every expression over the FROM clause first. Then grouping, HAVING, window functions and subqueries each
+    /// add a node, and replace their parts of the expressions by its columns.
+    /// </summary>
+    private QueryPlan BindSelect(SelectQuery select, Scope? from = null)
+    {
+        from ??= select.From is null ? NoTable() : BindFrom(select.From);
+        var scope = BindWhere(Conjuncts(select.Where), from);
+        var groupBy = select.GroupBy.ToList();
+        scope = BindGroupWindow(groupBy, scope);
+        var outerWindows = _windows;
+        _windows = select.Windows;
+        var items = Clauses.Limited(select.Items.SelectMany(item => BindItem(item, scope)), "columns");
+        Clauses.Limited([.. groupBy, .. select.DistinctOn, .. select.OrderBy.Select(key => key.Term)], "keys");
+        var exprs = items.ConvertAll(item => item.Expr);
+        var order = select.OrderBy.Select(key => (key, Index: Target(key.Term, items, exprs, scope))).ToList();
+        var distinctOn = select.DistinctOn.Select(term => Target(term, items, exprs, scope)).ToList();
+        if (select.IsDistinct && exprs.Count > items.Count)
+            throw new SqlException(
+                SqlState.SyntaxError, "for SELECT DISTINCT, ORDER BY expressions must appear in select list");
+        var groups = groupBy.ConvertAll(term => BindGroupKey(term, items, scope));
+        exprs.Add(select.Having is null ? Expr.True : Located(select.Having.At,
+            () => BindTerm(select.Having, scope).Expect(SqlType.Boolean, "argument of HAVING")));
+        _windows = outerWindows;
+
+        var computation = Compute(scope.Node, exprs);
+        if (groups.Count > 0 || select.Having is not null || exprs.Exists(expr => expr.Has(ExprKind.Aggregate)))
+            computation.Group(groups);
+        Clauses.Forbid(computation.Exprs[^1], "HAVING", ExprKind.Window);
+        computation.AddSubqueriesAndModels();
+        computation.FilterByLast();
+        computation.AddWindowFunctions();
+        var names = computation.Exprs.Select((expr, i) => i < items.Count ? items[i].Name : $"{expr}");
+        var node = _rewriter.Project(computation.Node, computation.Exprs, names);
+        node = select.IsDistinct ? Distinct(node) : node;
+        var keys = order.ConvertAll(it => SortKeyOf(node.Reference(it.Index), it.key));
+        if (distinctOn.Count > 0)
+            node = new TopNode(node, [.. distinctOn.Select(i => node.Reference(i).AsKey())], keys, 1, _emit.OnClose);
+        return new QueryPlan(node, [.. node.Columns.Take(items.Count)]) { OrderBy = keys };
+    }
+
+    private static SortKey SortKeyOf(Expr expr, OrderTerm term) => expr.Type.Kind == TypeKind.Json
+        ? throw SqlException.Unsupported("ordering jsonb values", term.Term.At, "Cast the value to its type.")
+        : new SortKey(expr.AsKey(), term.IsDescending, term.NullsFirst);
+
+    private static string NameOf(Term term) => term.Kind switch
+    {
+        TermKind.Name or TermKind.Member => term.Text,
+        TermKind.Call when char.IsLetter(term.Text[0]) && !term.Text.Contains(' ')
+            && term.Text is not ("and" or "or" or "not" or "in" or "like" or "ilike" or "any") => term.Text,
+        TermKind.Call when term.Text == "[]" => NameOf(term.Args[0]),
+        TermKind.Cast => NameOf(term.Args[0]) is not "?column?" and var name ? name
+            : term.Type!.Kind.ToString().ToLowerInvariant(),
+        TermKind.Subquery when term.Query is SelectQuery { Items: [var only] } => only.Alias ?? NameOf(only.Term),
+        _ => "?column?",
+    };
+
+    private List<Item> BindItem(SelectItem item, Scope scope)
+    {
+        var (term, alias) = item;
+        if (term.Kind != TermKind.Star)
+        {
+            var expr = BindTerm(term, scope).Typed();
+            var isColumn = term.Kind != TermKind.Cast && expr.Kind == ExprKind.Column;
+            return [new Item(alias ?? (isColumn ? expr.Name : NameOf(term)), expr)];
+        }
+        var columns = scope.Star(term.Text, term.At).Select(column => new Item(column.Name, column)).ToList();
+        if (columns.Count > 0)
+            return columns;
+        throw term.Text == "" ? new SqlException(SqlState.SyntaxError, "SELECT * needs a table", term.At)
+            : UnknownTable(term.Text, scope, term.At);
+    }
+
+    /// <summary>Returns the index of an ORDER BY expression, which is added if the select list lacks it.</summary>
+    private int Target(Term term, List<Item> items, List<Expr> exprs, Scope scope)
+    {
+        if (ItemOf(term, items) is { } index)
+            return index;
+        var expr = BindTerm(term, scope).Typed();
+        if (!exprs.Exists(expr.IsSame))
+            exprs.Add(expr);
+        return exprs.FindIndex(expr.IsSame);
+    }
+
+    /// <summary>The item of the select list that a term names by its position or by its name.</summary>
+    private static int? ItemOf(Term term, List<Item> items)
+    {
+        if (term.Kind == TermKind.Number)
+            return int.TryParse(term.Text, out var position) && position >= 1 && position <= items.Count ? position - 1
+                : throw new SqlException(SqlState.UndefinedColumn, $"position {term.Text} is not in select list",
+                    term.At);
+        var first = items.FindIndex(item => term.Kind == TermKind.Name && item.Name == term.Text);
+        if (first < 0)
+            return null;
+        return items.TrueForAll(item => item.Name != term.Text || item.Expr.IsSame(items[first].Expr)) ? first
+            : throw new SqlException(SqlState.AmbiguousColumn, $"\"{term.Text}\" is ambiguous", term.At);
+    }
+
+    private Expr BindGroupKey(Term term, List<Item> items, Scope scope)
+    {
+        var key = (term.Kind == TermKind.Name ? scope.Find(null, term.Text, term.At) : null)
+            ?? (ItemOf(term, items) is { } index ? items[index].Expr : BindTerm(term, scope).Typed());
+        Clauses.RequireScalar(key, "GROUP BY");
+        return key;
+    }
+
+    /// <summary>Turns Flink's older form, GROUP BY SESSION(time, gap), into a window and its two columns.</summary>
+    private Scope BindGroupWindow(List<Term> groupBy, Scope scope)
+    {
+        if (groupBy.Find(term => term is { Kind: TermKind.Call, Text: "tumble" or "hop" or "session", Args: [_, ..] })
+            is not { } call)
+            return scope;
+        groupBy.Remove(call);
+        var name = new Name(call.Text, call.At);
+        scope = BindWindow(new FromWindow(
+            name, new FromRelation(name), call.Text == "session" ? [.. groupBy] : [], call.Args[0], call.Args[1..]),
+                scope);
+        groupBy.AddRange(
+            new Term(TermKind.Name, "window_start", call.At), new Term(TermKind.Name, "window_end", call.At));
+        return scope;
+    }
+
+    /// <summary>A bound item of the select list.</summary>
+    private sealed record Item(string Name, Expr Expr);
+}

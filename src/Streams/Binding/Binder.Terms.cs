@@ -1,0 +1,159 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Binding;
+
+public sealed partial class Binder
+{
+    private static readonly Expr Null = Expr.Literal(default, SqlType.Unknown);
+
+    private static Expr Number(long value) =>
+        Expr.Literal(Datum.Of(value), value == (int)value ? SqlType.Integer : SqlType.BigInt);
+
+    private static SqlException UnknownTable(string table, Scope scope, Position at) =>
+        new(SqlState.UndefinedTable, $"missing FROM-clause entry for table \"{table}\"", at)
+        {
+            Hint = SqlException.Nearest(table, scope.Columns.Select(column => column.Table).OfType<string>()),
+        };
+
+    private Expr BindCondition(Term? term, Scope scope, string place) => term is null ? Expr.True
+        : Located(term.At, () => BindScalar(term, scope, place).Expect(SqlType.Boolean, $"argument of {place}"));
+
+    private Expr BindScalar(Term term, Scope scope, string place)
+    {
+        var expr = BindTerm(term, scope);
+        Clauses.RequireScalar(expr, place);
+        return expr;
+    }
+
+    private Expr BindTerm(Term term, Scope scope) => Nested(term.At, () =>
+    {
+        var expr = ++_terms > Limits.Terms ? null : term.Kind switch
+        {
+            TermKind.Null => Null,
+            TermKind.Boolean => Expr.Literal(Datum.Of(term.Text == "true"), SqlType.Boolean),
+            TermKind.String => Expr.Literal(Datum.Of(term.Text), SqlType.Unknown),
+            TermKind.Number => long.TryParse(term.Text, out var integer) ? Number(integer)
+                : Expr.Literal(SqlText.Parse(term.Text, SqlType.Numeric), SqlType.Numeric),
+            TermKind.Parameter => BindParameter(int.Parse(term.Text, null) - 1),
+            TermKind.Name => BindName(null, term.Text, term.At, scope),
+            TermKind.Member => BindMember(term, scope),
+            TermKind.Cast => BindCast(term, BindTerm(term.Args[0], scope)),
+            TermKind.Subquery => BindSubquery(term, scope),
+            TermKind.Call => BindCall(term, scope),
+            _ => throw new SqlException(SqlState.SyntaxError, "* is allowed only in the select list"),
+        };
+        return expr?.Size <= Limits.Terms ? expr
+            : throw new SqlException(SqlState.TooComplex, $"the statement has more than {Limits.Terms} terms");
+    });
+
+    private Expr BindParameter(int index)
+    {
+        var parameter = _context.Parameters.ElementAtOrDefault(index)
+            ?? throw new SqlException(SqlState.UndefinedParameter, $"there is no parameter ${index + 1}");
+        return parameter.Value is { } value ? Expr.Literal(value, parameter.Type)
+            : new Expr(ExprKind.Parameter, parameter.Type, "")
+            {
+                Index = index,
+                Detail = parameter.Type.Kind == TypeKind.Unknown
+                    ? new UntypedParameter(type => _context.Inferred?.Invoke(index, type)) : null,
+            };
+    }
+
+    private Expr BindName(string? table, string name, Position at, Scope scope)
+    {
+        if (scope.Find(table, name, at) is { } column)
+            return column;
+        if (_outer.Exists(outer => outer.Find(table, name, at) is not null))
+            throw SqlException.Unsupported("a reference to the outer query in this subquery", at,
+                "Use a join, or EXISTS or IN without aggregates.");
+        if (table is not null && !scope.HasTable(table))
+            throw UnknownTable(table, scope, at);
+        if (Remedies.ForColumn(name) is { } remedy)
+            throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at) { Hint = remedy };
+        var known = scope.Columns.Where(it => table is null || it.Table == table).Select(it => it.Name);
+        throw SqlException.Unknown(SqlState.UndefinedColumn, "column", name, known, at);
+    }
+
+    private Expr BindMember(Term term, Scope scope)
+    {
+        if (term.Args[0] is { Kind: TermKind.Name } name
+            && (scope.HasTable(name.Text) || scope.Find(null, name.Text, name.At) is null))
+            return BindName(name.Text, term.Text, term.At, scope);
+        if (term.Args[0] is { Kind: TermKind.Member, Args: [{ Kind: TermKind.Name, Text: "public" }] } table
+            && !scope.HasTable("public") && scope.HasTable(table.Text))
+            return BindName(table.Text, term.Text, term.At, scope);
+        var value = BindTerm(term.Args[0], scope);
+        var fields = value.Type.Fields.Select(field => field.Name).ToList();
+        var index = FieldNames.IndexOf(fields, term.Text);
+        return index < 0 ? throw SqlException.Unknown(SqlState.UndefinedColumn, "field", term.Text, fields, term.At)
+            : Expr.Call("field", value.Type.Fields[index].Type, [value], Functions.Strict(it => it.Items[index]),
+                index);
+    }
+
+    /// <summary>In PostgreSQL, text[] takes a literal of any number of dimensions.</summary>
+    private static SqlType WithDimensionsOf(Expr value, SqlType type)
+    {
+        const int MaxDimensions = 6;
+        if (value is not { Kind: ExprKind.Literal, Type.Kind: TypeKind.Unknown, Value.IsNull: false }
+            || type is not { Kind: TypeKind.Array, Element.Kind: not TypeKind.Array })
+            return type;
+        var dimensions = value.Value.Text.TakeWhile(c => c is '{' or ' ').Count(c => c == '{');
+        for (var i = 1; i < Math.Min(dimensions, MaxDimensions); i++)
+            type = SqlType.ArrayOf(type);
+        return type;
+    }
+
+    private static Expr BindCast(Term term, Expr value)
+    {
+        if (term.Text == "cast")
+            return value.Cast(WithDimensionsOf(value, term.Type!));
+        value = value.Typed();
+        var cast = Expr.Column(0, value.Type, "").Cast(term.Type!).Compile();
+        return Expr.Call(term.Text, term.Type!, [value], Functions.Strict(it =>
+        {
+            try
+            {
+                return cast([it]);
+            }
+            catch (SqlException)
+            {
+                return default;
+            }
+        }));
+    }
+
+    private Expr BindCall(Term term, Scope scope)
+    {
+        if (term.Text.Split('_') is ["tumble" or "hop" or "session", ("start" or "end") and var edge])
+            return scope.Node is WindowNode window && term.Args is [_, .., var size]
+                && Constant(size, SqlType.Interval, 1) != window.Size
+                ? throw new SqlException(SqlState.GroupingError, $"{term.Text} must have the size of the GROUP BY")
+                : BindName(null, $"window_{edge}", term.At, scope);
+        if (term.Text is "jsonb_agg" or "json_agg")
+            return Functions.Call("to_jsonb", BindCall(term with { Text = "array_agg" }, scope));
+        if (term.OrderBy.Count > 0 && term.Text is not ("array_agg" or "string_agg"))
+            throw SqlException.Unsupported($"ORDER BY in a call of {term.Text}");
+        var args = Array.ConvertAll(term.Args, arg => BindTerm(arg, scope));
+        if (term.Over is not null || AggregateCall.Names.Contains(term.Text))
+            return BindAggregate(term, args, scope);
+        if (term.IsDistinct || term.Filter is not null)
+            throw new SqlException(SqlState.WrongObjectType, $"{term.Text} is not an aggregate function");
+        return _context.Function?.Invoke(term.Text, args) ?? term.Text switch
+        {
+            "now" or "current_timestamp" or "localtimestamp" or "current_date" or "proctime" or "random" =>
+                throw SqlException.Unsupported($"{term.Text}() in "
+                    + $"{(_context.IsBatch ? "a query" : "a continuous query")}",
+                    hint: "A result depends only on the records. The column _timestamp has each record's time."),
+            "row_number" or "rank" or "dense_rank" or "lag" or "lead" =>
+                throw new SqlException(
+                    SqlState.WrongObjectType, $"window function {term.Text} requires an OVER clause"),
+            "predict" => BindPredict(term, args),
+            "unnest" =>
+                throw SqlException.Unsupported("UNNEST in the select list", hint: "Write FROM t, UNNEST(array)."),
+            _ => Functions.Call(term.Text, args),
+        };
+    }
+}

@@ -1,0 +1,33 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Binding;
+
+/// <summary>What the clauses of a query may contain.</summary>
+internal static class Clauses
+{
+    /// <summary>Refuses everything that needs a node of its own.</summary>
+    public static void RequireScalar(Expr expr, string place) =>
+        Forbid(expr, place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Subquery, ExprKind.Prediction);
+
+    public static void Forbid(Expr expr, string place, params ExprKind[] kinds)
+    {
+        if (expr.Descendants.FirstOrDefault(it => kinds.Contains(it.Kind)) is not { } found)
+            return;
+        throw found.Kind switch
+        {
+            ExprKind.Aggregate =>
+                new SqlException(SqlState.GroupingError, $"aggregate functions are not allowed in {place}", found.At),
+            ExprKind.Window =>
+                new SqlException(SqlState.WindowingError, $"window functions are not allowed in {place}", found.At),
+            ExprKind.Prediction => SqlException.Unsupported(
+                $"predict in {place}", found.At, "Call it in the select list of a subquery."),
+            _ => SqlException.Unsupported($"a subquery in {place}", found.At),
+        };
+    }
+
+    public static List<T> Limited<T>(IEnumerable<T> items, string what) =>
+        items.Take(Limits.Columns + 1).ToList() is { Count: <= Limits.Columns } list ? list
+            : throw new SqlException(SqlState.LimitExceeded, $"a query can have at most {Limits.Columns} {what}");
+}

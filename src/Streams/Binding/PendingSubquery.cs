@@ -1,0 +1,10 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+
+namespace Millrace.Streams.Binding;
+
+/// <summary>A subquery of at most one row in an expression, until it is joined.</summary>
+internal sealed class PendingSubquery(PlanNode plan) : ExprDetail
+{
+    public PlanNode Plan => plan;
+}

@@ -1,0 +1,28 @@
+using Millrace.Streams.Expressions;
+
+namespace Millrace.Streams.Planning;
+
+/// <summary>The rows of a partition that a window function sees. It ends at the current row or its last peer.</summary>
+/// <param name="Preceding">A number of rows, or a distance in the one sort key; null for UNBOUNDED.</param>
+public sealed record Frame(
+    IReadOnlyList<Expr> PartitionBy, IReadOnlyList<SortKey> OrderBy, bool IsRows, long? Preceding)
+{
+    /// <summary>The partition keys and then the sort keys.</summary>
+    internal IEnumerable<Expr> Keys => PartitionBy.Concat(OrderBy.Select(key => key.Expr));
+
+    /// <summary>The same frame with other <see cref="Keys"/>.</summary>
+    internal Frame WithKeys(Expr[] keys) => this with
+    {
+        PartitionBy = keys[..PartitionBy.Count],
+        OrderBy = [.. OrderBy.Zip(keys[PartitionBy.Count..], (key, expr) => key with { Expr = expr })],
+    };
+
+    /// <summary>Whether two frames differ at most in the expressions of their keys.</summary>
+    internal bool HasShapeOf(Frame other) =>
+        IsRows == other.IsRows && Preceding == other.Preceding
+        && PartitionBy.Count == other.PartitionBy.Count && OrderBy.Count == other.OrderBy.Count
+        && OrderBy.Zip(other.OrderBy).All(pair => pair.First.HasDirectionOf(pair.Second));
+
+    internal bool IsSame(Frame other) =>
+        HasShapeOf(other) && Keys.Zip(other.Keys).All(pair => pair.First.IsSame(pair.Second));
+}

@@ -1,0 +1,63 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+
+namespace Millrace.Streams.Rewriting;
+
+/// <summary>Returns what replaces a node, or null if the rule does not apply to it.</summary>
+/// <param name="node">Its inputs have been rewritten already.</param>
+/// <param name="rewriter">Builds the nodes to which further rules may apply.</param>
+internal delegate PlanNode? Rule(PlanNode node, Rewriter rewriter);
+
+/// <summary>
+/// Applies the first rule that fits to each node as it is built. The binder checks keys and watermarks that only a
+/// rewritten input has, such as those of an interval join, so rewriting cannot wait until the whole query is bound.
+/// A stored view is planned again at each start, and its plan decides the layout of its state. So a rule that changes
+/// the plan of an accepted query must apply only to new views.
+/// </summary>
+internal sealed class Rewriter(IReadOnlyList<Rule> rules)
+{
+    /// <summary>The rules for every query.</summary>
+    public static Rewriter Default { get; } = new(
+    [
+        ProjectRules.MergeWithChoiceOfColumns,
+        FilterRules.RemoveEmpty,
+        FilterRules.Merge,
+        FilterRules.PushBelowProject,
+        FilterRules.PushBelowModel,
+        FilterRules.MergeWithInnerJoin,
+        FilterRules.PushIntoLeftSide,
+        TopRules.FromLimitOnRowNumber,
+        JoinRules.PushConditionsIntoSides,
+    ]);
+
+    public PlanNode Rewrite(PlanNode node)
+    {
+        foreach (var rule in rules)
+        {
+            if (rule(node, this) is { } replacement)
+                return replacement;
+        }
+        return node;
+    }
+
+    /// <param name="names">Null to name each column after its expression.</param>
+    public PlanNode Project(PlanNode input, IEnumerable<Expr> exprs, IEnumerable<string>? names = null)
+    {
+        var list = exprs.ToList();
+        return Rewrite(new ProjectNode(input, list, names ?? list.Select(expr => $"{expr}")));
+    }
+
+    /// <summary>Drops the columns after the first ones, if there are any.</summary>
+    public PlanNode FirstColumns(PlanNode input, int count) =>
+        input.Columns.Count == count ? input : Project(input, input.References().Take(count));
+
+    public PlanNode Filter(PlanNode input, IEnumerable<Expr> conditions) =>
+        Rewrite(new FilterNode(input, Conjunction(conditions)));
+
+    public PlanNode Join(JoinKind kind, PlanNode left, PlanNode right, IEnumerable<Expr> conditions) =>
+        Rewrite(new JoinNode(kind, left, right, Conjunction(conditions)));
+
+    private static Expr Conjunction(IEnumerable<Expr> conditions) =>
+        Functions.And(conditions.SelectMany(condition => condition.Conjuncts));
+}

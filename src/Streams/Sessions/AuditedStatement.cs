@@ -1,0 +1,29 @@
+using Millrace.Streams.Syntax;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>A statement for the audit log. It has none of the text, which may hold secrets and users' data.</summary>
+/// <param name="Action">The kind of statement, such as CREATE MATERIALIZED VIEW.</param>
+/// <param name="Name">The object that it names; empty for a query.</param>
+/// <param name="ChangesCatalog">Whether it defines, drops or controls an object.</param>
+/// <param name="Denial">Why the user may not run it; null if it has succeeded, or a query has started.</param>
+public sealed record AuditedStatement(string Action, string Name, bool ChangesCatalog, string? Denial = null)
+{
+    internal static AuditedStatement Of(Statement statement) => statement switch
+    {
+        CreateStatement it =>
+            new($"CREATE {(it.OrReplace ? "OR REPLACE " : "")}{it.Kind.Keywords()}", it.Name.Text, true),
+        DropStatement it => new($"DROP {it.Kind.Keywords()}{(it.Cascades ? " CASCADE" : "")}", it.Name.Text, true),
+        PauseStatement it => new(it.Pauses ? "PAUSE" : "RESUME", it.Name.Text, true),
+        AlterView it => new("ALTER VIEW", it.Name.Text, true),
+        InsertStatement it => new("INSERT", it.Target.Text, it.IsContinuous),
+        TestStatement => new("TEST", "", false),
+        ExportView it => new("EXPORT VIEW", it.Name.Text, false),
+        DescribeStatement it => new("DESCRIBE", it.Name.Text, false),
+        SubscribeStatement => new("SUBSCRIBE", "", false),
+        ExplainStatement => new("EXPLAIN", "", false),
+        ShowStatement => new("SHOW", "", false),
+        FlushStatement => new("FLUSH", "", false),
+        _ => new("SELECT", "", false),
+    };
+}

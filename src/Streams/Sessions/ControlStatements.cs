@@ -1,0 +1,48 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>PAUSE, RESUME and FLUSH.</summary>
+internal sealed class ControlStatements(SessionContext session)
+{
+    public async Task<SqlResult> PauseAsync(PauseStatement statement, CancellationToken cancellation)
+    {
+        var changed = await session.Engine.ChangeAsync(async catalog =>
+        {
+            var entry = catalog.Require(statement.Name);
+            if (!entry.IsContinuous)
+                throw new SqlException(SqlState.WrongObjectType,
+                    $"\"{entry.Name}\" is not a materialized view or a continuous INSERT", statement.Name.At);
+            await session.Permissions.RequireOwnerAsync(entry, catalog, TopicOperation.Write, cancellation);
+            return catalog.With(entry.Name, entry with { IsPaused = statement.Pauses });
+        }, cancellation);
+        if (statement.Pauses)
+            await session.Lifecycle.FenceAsync(changed.Require(statement.Name));
+        return new SqlResult(statement.Pauses ? "PAUSE" : "RESUME");
+    }
+
+    /// <summary>A view that cannot run gets a warning, so that it does not stop the scripts of other users.</summary>
+    public async Task<SqlResult> FlushAsync(Catalog catalog, CancellationToken cancellation)
+    {
+        var done = new HashSet<string>();
+        var visible = (await session.Permissions.ObjectsAsync(cancellation)).Select(it => it.Entry.Name).ToHashSet();
+        foreach (var entry in catalog.Entries.Values.Where(it => it.IsContinuous && visible.Contains(it.Name)))
+            await AfterInputsAsync(entry);
+        return new SqlResult("FLUSH");
+
+        async Task AfterInputsAsync(CatalogEntry query)
+        {
+            if (!done.Add(query.Name))
+                return;
+            foreach (var writer in catalog.WritersFor(query))
+                await AfterInputsAsync(writer);
+            if (await session.Lifecycle.CatchUpAsync(
+                query, catalog, visible.Contains(query.Name), cancellation) is { } error
+                && visible.Contains(query.Name))
+                session.Notice(error.Message);
+        }
+    }
+}

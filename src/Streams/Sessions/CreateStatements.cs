@@ -1,0 +1,55 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>CREATE, of any kind of object.</summary>
+internal sealed class CreateStatements(SessionContext session)
+{
+    public async Task<SqlResult> CreateAsync(CreateStatement statement, CancellationToken cancellation)
+    {
+        var name = statement.Name;
+        var result = new SqlResult($"CREATE {statement.Kind.Keywords()}");
+        if (name.Schema is not null)
+            throw SqlException.Unsupported("a schema other than public", name.At,
+                "Put a name that has dots in quotes.");
+        if (statement is { OrReplace: true } and not CreateView)
+            throw SqlException.Unsupported($"CREATE OR REPLACE {statement.Kind.Keywords()}", statement.At);
+        if (statement.IfNotExists && (await session.Engine.CatalogAsync(cancellation)).Entries.ContainsKey(name.Text))
+        {
+            session.Notice($"relation \"{name}\" already exists, skipping");
+            return result;
+        }
+        var draft = new CatalogEntry(name.Text, statement.Kind, statement.Text, "")
+        {
+            Owner = session.Caller.User,
+            Rules = CatalogEntry.ExactRules,
+        };
+        var entry = await session.Changes.StoreAsync(
+            (catalog, id, undo) => DefineAsync(statement, draft with { Id = id }, catalog, undo, cancellation),
+            cancellation);
+        if (entry.IsContinuous)
+            await session.Lifecycle.AwaitCreatedAsync(entry, cancellation);
+        return result;
+    }
+
+    /// <summary>Checks a definition, and creates what it needs unless an earlier call has.</summary>
+    private async Task<CatalogEntry> DefineAsync(CreateStatement statement, CatalogEntry entry, Catalog catalog,
+        List<Func<Task>> undo, CancellationToken cancellation)
+    {
+        var old = catalog.Entries.GetValueOrDefault(entry.Name);
+        if (old is not null && !(statement.OrReplace && old.Kind == entry.Kind))
+            throw new SqlException(
+                SqlState.DuplicateTable, $"relation \"{entry.Name}\" already exists", statement.Name.At);
+        if (old is null)
+            CatalogChanges.RequireFreePlace(catalog, statement.At);
+        return statement switch
+        {
+            CreateConnector it =>
+                await new ConnectorDefinitions(session).DefineConnectorAsync(it, entry, catalog, undo, cancellation),
+            CreateRelation it => await new RelationDefinitions(session).DeclareAsync(it, entry, catalog, cancellation),
+            _ => await new ViewDefinitions(session).DefineViewAsync(statement, entry, old, catalog, undo, cancellation),
+        };
+    }
+}

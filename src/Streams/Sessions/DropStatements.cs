@@ -1,0 +1,52 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>DROP.</summary>
+internal sealed class DropStatements(SessionContext session)
+{
+    public async Task<SqlResult> DropAsync(DropStatement statement, CancellationToken cancellation)
+    {
+        var name = statement.Name;
+        var result = new SqlResult($"DROP {statement.Kind.Keywords()}");
+        if (statement.IfExists && !(await session.Engine.CatalogAsync(cancellation)).Entries.ContainsKey($"{name}"))
+        {
+            session.Notice($"relation \"{name}\" does not exist, skipping");
+            return result;
+        }
+        var dropped = new List<CatalogEntry>();
+        var before = Catalog.Empty;
+        await session.Engine.ChangeAsync(async catalog =>
+        {
+            var entry = (before = catalog).Require(name);
+            if (entry.Kind != statement.Kind
+                && !(entry.Kind == ObjectKind.MaterializedView && statement.Kind < entry.Kind))
+                throw new SqlException(SqlState.WrongObjectType,
+                    $"\"{name}\" is not a {statement.Kind.Keywords().ToLowerInvariant()}", name.At)
+                {
+                    Hint = $"Use DROP {entry.Kind.Keywords()}.",
+                };
+            dropped = [entry];
+            for (var i = 0; i < dropped.Count; i++)
+                dropped.AddRange(catalog.DependentsOf(dropped[i].Name).Except(dropped).ToList());
+            if (dropped.Count > 1 && !statement.Cascades)
+                throw new SqlException(SqlState.DependentObjects,
+                    $"cannot drop \"{name}\" because \"{dropped[1].Name}\" depends on it", name.At)
+                {
+                    Hint = "Add CASCADE to drop the dependent objects too.",
+                };
+            foreach (var each in dropped.Where(it => it.Kind is not (ObjectKind.Sink or ObjectKind.Source)))
+                await session.Permissions.RequireOwnerAsync(each, catalog, TopicOperation.Delete, cancellation);
+            foreach (var each in dropped.Where(it => it.Kind is ObjectKind.Sink or ObjectKind.Source))
+                await session.Permissions.Connectors(statement).DeleteAsync(each.Name);
+            return dropped.Aggregate(catalog, (rest, each) => rest.With(each.Name, null));
+        }, cancellation);
+        dropped.Skip(1).ToList().ForEach(each => session.Notice($"drop cascades to \"{each.Name}\""));
+        foreach (var query in dropped.Where(entry => entry.IsContinuous))
+            await session.Lifecycle.DeleteTopicsAsync(query, before);
+        return result;
+    }
+}

@@ -1,0 +1,75 @@
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>Checks what a session's user may do, by Kafka's ACLs on the topics of each object.</summary>
+internal sealed class Permissions(SessionContext session)
+{
+    /// <summary>
+    /// The objects whose topics the user may describe. A view without a topic needs that for its inputs.
+    /// </summary>
+    public Task<IReadOnlyList<(CatalogEntry Entry, Relation Relation)>> ObjectsAsync(CancellationToken cancellation) =>
+        session.Guard<IReadOnlyList<(CatalogEntry, Relation)>>(async () =>
+        {
+            var catalog = await session.Engine.CatalogAsync(cancellation);
+            var visible = new List<(CatalogEntry, Relation)>();
+            foreach (var entry in catalog.Entries.Values)
+            {
+                if (await MayAsync(TopicOperation.Describe, entry, catalog, cancellation))
+                    visible.Add((entry, catalog.RelationOf(entry)));
+            }
+            return visible;
+        }, cancellation);
+
+    public async Task<Relation> DescribableAsync(Name name, Catalog catalog, CancellationToken cancellation) =>
+        await MayAsync(TopicOperation.Describe, catalog.Require(name), catalog, cancellation)
+            ? catalog.RelationOf(catalog.Require(name))
+            : throw new SqlException(
+                SqlState.InsufficientPrivilege, $"\"{name}\" needs the permission Describe on its topics", name.At);
+
+    private async Task<bool> MayAsync(
+        TopicOperation operation, CatalogEntry entry, Catalog catalog, CancellationToken cancellation)
+    {
+        if (session.Caller.User is null)
+            return true;
+        var relation = catalog.RelationOf(entry);
+        var topics = relation.Topic is { } own ? [own] : relation.Uses.Append(entry.Input).OfType<string>()
+            .Select(name => catalog.RelationOf(catalog.Entries[name]).Topic).OfType<string>().ToList();
+        foreach (var topic in topics)
+        {
+            if (!await session.Router.MayAsync(operation, topic, cancellation))
+                return false;
+        }
+        return topics.Count > 0 || entry.Owner == session.Caller.User;
+    }
+
+    public async Task RequireAsync(
+        TopicOperation operation, IEnumerable<Relation> relations, CancellationToken cancellation)
+    {
+        foreach (var relation in relations.Where(_ => session.Caller.User is not null))
+            await session.Router.RequireAsync(operation, relation.Topic!, cancellation);
+    }
+
+    /// <summary>An object can be changed by its owner, and by users who may do that to its topics.</summary>
+    public async Task RequireOwnerAsync(
+        CatalogEntry entry, Catalog catalog, TopicOperation operation, CancellationToken cancellation)
+    {
+        if (entry.Owner != session.Caller.User && !await MayAsync(operation, entry, catalog, cancellation))
+            throw new SqlException(SqlState.InsufficientPrivilege,
+                $"must be the owner of \"{entry.Name}\", or have the permission {operation} on its topics");
+    }
+
+    public void RequireModels(QueryPlan? plan)
+    {
+        foreach (var model in plan?.Root.Nodes.OfType<ModelNode>() ?? [])
+            session.Caller.CheckModel(model.Endpoint.Address);
+    }
+
+    public ISqlConnectors Connectors(Statement statement) =>
+        session.Caller.Connectors
+            ?? throw SqlException.Unsupported("changing connectors in this session", statement.At);
+}

@@ -1,0 +1,120 @@
+using Millrace.Client.Consuming;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>Reports the status of continuous queries, and warns of rows that may be out of date.</summary>
+internal sealed class QueryHealth(SessionContext session)
+{
+    /// <summary>The status of the materialized views and continuous INSERTs that the user may describe.</summary>
+    public async Task<IReadOnlyList<QueryStatus>> QueriesAsync(CancellationToken cancellation)
+    {
+        var statuses = new List<QueryStatus>();
+        var objects = await session.Permissions.ObjectsAsync(cancellation);
+        foreach (var (entry, query) in objects.Where(it => it.Entry.IsContinuous))
+            statuses.Add(await session.Guard(() => StatusOfAsync(entry, query, cancellation), cancellation));
+        return statuses;
+    }
+
+    /// <summary>An error or a warning may quote a record, so only those who may read the query's inputs get it.
+    /// </summary>
+    public async Task<QueryStatus> StatusOfAsync(CatalogEntry entry, Relation query, CancellationToken cancellation)
+    {
+        const string Withheld = "may quote a record, so it needs Read on the input topics";
+        var status = StatusOf(entry, query);
+        var hasError = status.ErrorState is not (null or SqlState.InsufficientPrivilege);
+        if (session.Caller.User is null || (!hasError && status.Warning is null))
+            return status;
+        foreach (var topic in DroppedTopics.SourcesOf(query))
+        {
+            if (await session.Router.MayAsync(TopicOperation.Read, topic, cancellation))
+                continue;
+            var warning = status.Warning is null ? null : $"its rows may be out of date; the reason {Withheld}";
+            return status with { Warning = warning, Message = hasError ? $"its error {Withheld}" : warning };
+        }
+        return status;
+    }
+
+    public bool IsInDoubt(Relation input, Catalog catalog) => input.Plan is null
+        ? ConnectorWarningOf(input) is not null
+        : WarningOf(input, StatusOf(catalog.Entries[input.Name], input), catalog) is not null;
+
+    /// <summary>Returns an action that reports each input of a plan whose rows have become doubtful.</summary>
+    public Action WatchInputs(QueryPlan plan, Catalog catalog)
+    {
+        var reported = plan.Inputs.Where(input => IsInDoubt(input, catalog)).Select(input => input.Name).ToHashSet();
+        var checkedAt = session.Engine.Host.Time.GetTimestamp();
+        return () =>
+        {
+            if (session.Engine.Host.Time.GetElapsedTime(checkedAt) < TimeSpan.FromSeconds(1))
+                return;
+            checkedAt = session.Engine.Host.Time.GetTimestamp();
+            foreach (var input in plan.Inputs)
+            {
+                if (!IsInDoubt(input, catalog))
+                    reported.Remove(input.Name);
+                else if (reported.Add(input.Name))
+                    session.Notice(ConnectorWarningOf(input)
+                        ?? $"the rows of view \"{input.Name}\" may be out of date; see SHOW QUERIES");
+            }
+        };
+    }
+
+    /// <summary>Reports the inputs whose rows are out of date or incomplete.</summary>
+    /// <param name="isRebuilt">Whether the result replaces one that has seen the deleted records.</param>
+    /// <exception cref="SqlException">An input is a view that its records have contradicted.</exception>
+    public async Task WarnOfInputsAsync(
+        QueryPlan plan, Catalog catalog, CancellationToken cancellation, bool isRebuilt = false)
+    {
+        foreach (var input in plan.Inputs)
+        {
+            var status = input.Plan is null ? null
+                : await StatusOfAsync(catalog.Entries[input.Name], input, cancellation);
+            if (status is
+                { State: QueryState.Failed, ErrorState: SqlState.UndefinedColumn or SqlState.InvalidDefinition })
+                throw new SqlException(status.ErrorState, $"view \"{input.Name}\" has failed: {status.Message}");
+            if ((status is null ? ConnectorWarningOf(input) : WarningOf(input, status, catalog)) is { } warning)
+                session.Notice(warning);
+            if ((isRebuilt || input.Kind == ObjectKind.Table) && await HasLostRecordsAsync(input, cancellation))
+                session.Notice(
+                    $"topic {input.Topic} has lost its first records, so rows of \"{input.Name}\" may be missing");
+        }
+    }
+
+    public async Task<bool> HasLostRecordsAsync(Relation input, CancellationToken cancellation) =>
+        (await session.Router.OffsetsAsync(input.Topic!, OffsetSpec.Earliest, cancellation))
+            .Values.Any(start => start > 0);
+
+    private static string? ConnectorWarningOf(Relation input) => input.Connector() is { IsRunning: false } connector
+        ? $"connector {connector.Name} is {connector.State}, so the rows of \"{input.Name}\" may be out of date" : null;
+
+    /// <summary>A query's status, with a warning if a connector that feeds it does not run.</summary>
+    private QueryStatus StatusOf(CatalogEntry entry, Relation query)
+    {
+        var status = session.Engine.Supervisor.StatusOf(entry);
+        if (status is not { State: QueryState.Running, Warning: null })
+            return status;
+        var warning = query.Plan!.Inputs.Select(ConnectorWarningOf).FirstOrDefault(it => it is not null);
+        return warning is null ? status : status with { Warning = warning, Message = warning };
+    }
+
+    /// <summary>Says why the rows of a view may be wrong; null if nothing is known.</summary>
+    private string? WarningOf(Relation view, QueryStatus status, Catalog catalog)
+    {
+        if (status.State is QueryState.Failed or QueryState.Retrying or QueryState.Paused)
+            return $"view \"{view.Name}\" is not running, so its rows may be out of date: "
+                + (status.Message ?? "it is paused");
+        if (status.Warning is { } warning)
+            return $"view \"{view.Name}\": {warning}";
+        if (status is { State: QueryState.Starting, RecordsIn: > 0 })
+            return $"view \"{view.Name}\" has no rows yet, because it is still being built";
+        var inner = view.Plan!.Inputs.FirstOrDefault(input => input.Plan is not null && IsInDoubt(input, catalog));
+        return inner is null ? null
+            : $"view \"{view.Name}\" reads view \"{inner.Name}\", whose rows may be out of date; see SHOW QUERIES";
+    }
+}

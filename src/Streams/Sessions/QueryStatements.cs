@@ -1,0 +1,67 @@
+using Millrace.Client.Consuming;
+using Millrace.Streams.Binding;
+using Millrace.Streams.Catalogs;
+using Millrace.Streams.Inputs;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>SELECT and SUBSCRIBE.</summary>
+internal sealed class QueryStatements(SessionContext session)
+{
+    public async Task<SqlResult> SelectAsync(QueryPlan plan, Catalog catalog, CancellationToken cancellation)
+    {
+        session.Permissions.RequireModels(plan);
+        await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
+        await session.Health.WarnOfInputsAsync(plan, catalog, cancellation);
+        var log = new StatementLog(session.Notice);
+        return new SqlResult("SELECT", plan.Columns)
+        {
+            Batches = session.Run(token => new BatchQuery(plan, session.Engine.Host, TopicReader.On(session.Router),
+                (view, prefix, into) =>
+                    session.Engine.Replicas.CopyAsync(catalog.Entries[view.Name].Id, view, prefix, into, log, token),
+                log).RunAsync(token), cancellation),
+        };
+    }
+
+    public async Task<SqlResult> SubscribeAsync(
+        SubscribeStatement statement, Catalog catalog, BindContext context, CancellationToken cancellation)
+    {
+        var plan = Binder.Plan(statement.Query, statement.Emit, context);
+        session.Permissions.RequireModels(plan);
+        if (statement.Envelope == Envelope.Upsert && plan is { Key: null, Root.IsAppendOnly: false })
+            throw new SqlException(SqlState.InvalidDefinition, "ENVELOPE UPSERT needs a result that has a key",
+                statement.At);
+        await session.Permissions.RequireAsync(TopicOperation.Read, plan.Inputs, cancellation);
+        await session.Health.WarnOfInputsAsync(plan, catalog, cancellation);
+        var start = new Positions();
+        foreach (var input in plan.Inputs)
+            start.Offsets[input.Name] =
+                await session.Router.OffsetsAsync(input.Topic!, OffsetSpec.LastStable, cancellation);
+        if (statement.AsOf is { } epoch)
+        {
+            if (start.Offsets.Values.ToList() is not [{ Count: 1 } only])
+                throw SqlException.Unsupported("AS OF over anything but one view or one topic of one partition",
+                    statement.At);
+            only[0] = epoch <= only[0] ? epoch
+                : throw new SqlException(SqlState.InvalidParameter, $"epoch {epoch} is after the latest, {only[0]}",
+                    statement.At);
+        }
+        var subscription = new Subscription(
+            statement, plan, session.Engine.Host, TopicReader.On(session.Router), new StatementLog(session.Notice))
+        {
+            CheckInputs = session.Health.WatchInputs(plan, catalog),
+        };
+        var columns = Subscription.ColumnsOf(statement, plan);
+        return new SqlResult("SUBSCRIBE", columns)
+        {
+            Batches = session.Run(token => subscription.RunAsync(start, token), cancellation),
+            IsEndless = true,
+            Key = plan.Root.IsAppendOnly ? null : plan.Key?.Select(i => i + columns.Count - plan.Columns.Count)
+                .ToList(),
+        };
+    }
+}

@@ -1,0 +1,84 @@
+using System.Runtime.CompilerServices;
+using Millrace.Client;
+using Millrace.Client.Routing;
+using Millrace.Protocol;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Sessions;
+
+/// <summary>What the statements of one session share.</summary>
+internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisposable
+{
+    public SqlEngine Engine => engine;
+
+    public SqlCaller Caller => caller;
+
+    /// <summary>Sends requests as the session's user.</summary>
+    public RequestRouter Router { get; } = new(caller.Client ?? engine.Host.ClientOf(caller.User));
+
+    /// <inheritdoc cref="SqlSession.Notice"/>
+    public Action<string> Notice { get; set; } = _ => { };
+
+    public Permissions Permissions => field ??= new Permissions(this);
+
+    public QueryHealth Health => field ??= new QueryHealth(this);
+
+    public CatalogChanges Changes => field ??= new CatalogChanges(this);
+
+    public QueryLifecycle Lifecycle => field ??= new QueryLifecycle(this);
+
+    public void Dispose() => Router.Dispose();
+
+    public async Task<T> Guard<T>(Func<Task<T>> run, CancellationToken cancellation)
+    {
+        try
+        {
+            return await run();
+        }
+        catch (Exception e) when (e is not SqlException)
+        {
+            throw Translate(e, cancellation);
+        }
+    }
+
+    /// <summary>
+    /// Counts a query among the running statements while it is enumerated, and translates its errors.
+    /// </summary>
+    public async IAsyncEnumerable<SqlBatch> Run(Func<CancellationToken, IAsyncEnumerable<SqlBatch>> query,
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        Engine.Statements.Acquire(Caller.User);
+        try
+        {
+            await using var batches = query(cancellation).GetAsyncEnumerator(cancellation);
+            while (await Guard(() =>
+            {
+                cancellation.ThrowIfCancellationRequested();
+                return batches.MoveNextAsync().AsTask();
+            }, cancellation))
+                yield return batches.Current;
+        }
+        finally
+        {
+            Engine.Statements.Release(Caller.User);
+        }
+    }
+
+    private SqlException Translate(Exception error, CancellationToken cancellation)
+    {
+        var state = error switch
+        {
+            OperationCanceledException when cancellation.IsCancellationRequested => SqlState.QueryCanceled,
+            ClusterException { Code: ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed } =>
+                SqlState.InsufficientPrivilege,
+            ClusterException or IOException or InvalidDataException or ObjectDisposedException => SqlState.IoError,
+            OverflowException => SqlState.OutOfRange,
+            _ => SqlState.InternalError,
+        };
+        if (state == SqlState.InternalError)
+            Engine.Host.Log.Error($"A SQL statement failed unexpectedly: {error.As("reason")}");
+        var message = state == SqlState.QueryCanceled ? "canceling statement due to user request" : error.Message;
+        return new SqlException(state, message, cause: error);
+    }
+}
