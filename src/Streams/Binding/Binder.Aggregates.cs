@@ -75,8 +75,13 @@ public sealed partial class Binder
             if (isWindow)
                 Clauses.Forbid(operand, Place, ExprKind.Window);
             else
-                Clauses.RequireScalar(operand, Place);
+                Clauses.Forbid(operand, Place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Prediction);
         }
+
+        // In PostgreSQL, such an aggregate belongs to the outer query.
+        var readsOnlyOuter = operands.Exists(it => it.Has(ExprKind.Outer)) && !operands.Exists(it => it.Columns.Any());
+        if (readsOnlyOuter && !isWindow)
+            throw SqlException.Unsupported("an aggregate in a subquery that reads only the outer query");
     }
 
     /// <summary>The order in which a call sees its values, if its result depends on that.</summary>

@@ -46,7 +46,9 @@ public sealed partial class Binder
         if (named is not null)
         {
             _with = named.Earlier;
-            scope = Renamed(Scope.Of(BindQuery(named.Query.Query), name.Text), named.Query.Columns);
+            var correlation = named.Correlation == _correlation ? _correlation : Barrier(named.Correlation);
+            var node = Within(correlation, () => BindQuery(named.Query.Query));
+            scope = Renamed(Scope.Of(node, name.Text), named.Query.Columns);
         }
         else
         {
@@ -55,7 +57,7 @@ public sealed partial class Binder
                     SqlState.UndefinedTable, "relation", $"{name}", _context.Names(), name.At);
             _uses.Add(relation.Name);
             _with = null;
-            scope = BindRelation(relation, name.Text);
+            scope = Within(null, () => BindRelation(relation, name.Text));
         }
         _with = with;
         _emit = emit;
@@ -78,10 +80,13 @@ public sealed partial class Binder
             throw new SqlException(SqlState.WrongObjectType, $"\"{relation.Name}\" has no rows of its own");
         _scanned.Add(relation);
         var scope = Scope.Of(new ScanNode(relation, hasTime: !_context.IsBatch), table);
-        return scope with
+        var key = relation.Kind == ObjectKind.Table ? relation.Key : null;
+        var columns = scope.Columns.Select((column, i) => column with
         {
-            Columns = [.. scope.Columns.Select((it, i) => it with { IsHidden = i >= relation.Columns.Count })],
-        };
+            IsHidden = i >= relation.Columns.Count,
+            KeyOffsets = key?.Select(index => index - i).ToArray(),
+        });
+        return scope with { Columns = [.. columns] };
     }
 
     private Scope BindUnnest(Scope left, FromUnnest unnest)
@@ -163,7 +168,13 @@ public sealed partial class Binder
         }
         _wantsTime = true;
         var asOf = join.Kind is JoinKind.Inner or JoinKind.Left ? (join.Right as FromRelation)?.AsOf : null;
-        var right = BindFrom(asOf is null ? join.Right : (FromRelation)join.Right with { AsOf = null });
+        var lateral = join.Right is FromQuery { IsLateral: true } ? new Correlation(left, _correlation) : null;
+        var item = asOf is null ? join.Right : (FromRelation)join.Right with { AsOf = null };
+        var right = Within(lateral ?? _correlation, () => BindFrom(item));
+
+        // The versions of a row have one key and different values.
+        if (asOf is not null)
+            right = right with { Columns = [.. right.Columns.Select(column => column with { KeyOffsets = null })] };
         if (right.Columns.FirstOrDefault(it => it.Table is not null && left.HasTable(it.Table)) is { } twice)
             throw new SqlException(
                 SqlState.DuplicateAlias, $"table name \"{twice.Table}\" specified more than once", join.Right.At);
@@ -171,9 +182,13 @@ public sealed partial class Binder
         var pairs = join.Using.Select(name => new UsingColumn(
             BindName(null, name.Text, name.At, left),
             BindName(null, name.Text, name.At, right).Shift(left.Columns.Count))).ToList();
-        Expr[] conditions = [BindCondition(join.On, both, "JOIN"), .. pairs.Select(pair => pair.Equality)];
-        var node = asOf is null ? _rewriter.Join(join.Kind, left.Node, right.Node, conditions)
+        var filtersAfter = join is { Kind: JoinKind.Inner, On.HasSubquery: true } && asOf is null;
+        var on = filtersAfter ? Expr.True : BindCondition(join.On, both, "JOIN");
+        Expr[] conditions = [on, .. pairs.Select(pair => pair.Equality)];
+        var node = asOf is null ? Join(join.Kind, left.Node, right.Node, lateral, conditions)
             : BindAsOf(join.Kind, left, right.Node, Functions.And(conditions), asOf);
+        if (filtersAfter)
+            return BindWhere(Conjuncts(join.On), both with { Node = node });
         if (pairs.Count == 0)
             return both with { Node = node };
         var merged = pairs.ConvertAll(pair => pair.Merged(join.Kind));

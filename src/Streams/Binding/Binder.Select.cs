@@ -29,14 +29,17 @@ public sealed partial class Binder
         if (select.IsDistinct && exprs.Count > items.Count)
             throw new SqlException(
                 SqlState.SyntaxError, "for SELECT DISTINCT, ORDER BY expressions must appear in select list");
-        var groups = groupBy.ConvertAll(term => BindGroupKey(term, items, scope));
+        var sets = groupBy.Exists(GroupingSets.IsSpecial) ? GroupingSets.Of(groupBy) : [[.. groupBy]];
+        var keysOfSets = BindGroupKeys(sets, items, scope);
         exprs.Add(select.Having is null ? Expr.True : Located(select.Having.At,
             () => BindTerm(select.Having, scope).Expect(SqlType.Boolean, "argument of HAVING")));
         _windows = outerWindows;
 
         var computation = Compute(scope.Node, exprs);
-        if (groups.Count > 0 || select.Having is not null || exprs.Exists(expr => expr.Has(ExprKind.Aggregate)))
-            computation.Group(groups);
+        if (keysOfSets is not [var groups])
+            computation.GroupBySets(keysOfSets);
+        else if (groupBy.Count > 0 || select.Having is not null || exprs.Exists(expr => expr.Has(ExprKind.Aggregate)))
+            computation.Group(groups, scope.IsDetermined);
         Clauses.Forbid(computation.Exprs[^1], "HAVING", ExprKind.Window);
         computation.AddSubqueriesAndModels();
         computation.FilterByLast();
@@ -62,6 +65,7 @@ public sealed partial class Binder
         TermKind.Call when term.Text == "[]" => NameOf(term.Args[0]),
         TermKind.Cast => NameOf(term.Args[0]) is not "?column?" and var name ? name
             : term.Type!.Kind.ToString().ToLowerInvariant(),
+        TermKind.Subquery when term.Text != "scalar" => term.Text == "exists" ? term.Text : "?column?",
         TermKind.Subquery when term.Query is SelectQuery { Items: [var only] } => only.Alias ?? NameOf(only.Term),
         _ => "?column?",
     };
@@ -107,11 +111,19 @@ public sealed partial class Binder
             : throw new SqlException(SqlState.AmbiguousColumn, $"\"{term.Text}\" is ambiguous", term.At);
     }
 
+    /// <summary>Binds each term once, however many sets have it.</summary>
+    private List<List<Expr>> BindGroupKeys(List<Term[]> sets, List<Item> items, Scope scope)
+    {
+        var terms = Clauses.Limited(sets.SelectMany(set => set).Distinct(), "keys");
+        var keys = terms.ToDictionary(term => term, term => BindGroupKey(term, items, scope));
+        return sets.ConvertAll(set => set.Select(term => keys[term]).ToList());
+    }
+
     private Expr BindGroupKey(Term term, List<Item> items, Scope scope)
     {
         var key = (term.Kind == TermKind.Name ? scope.Find(null, term.Text, term.At) : null)
             ?? (ItemOf(term, items) is { } index ? items[index].Expr : BindTerm(term, scope).Typed());
-        Clauses.RequireScalar(key, "GROUP BY");
+        Clauses.Forbid(key, "GROUP BY", ExprKind.Aggregate, ExprKind.Window, ExprKind.Prediction);
         return key;
     }
 

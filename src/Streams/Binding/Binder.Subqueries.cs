@@ -19,7 +19,8 @@ public sealed partial class Binder
 
     /// <summary>Whether a condition is [NOT] IN or [NOT] EXISTS with a subquery.</summary>
     private static bool IsSemiJoin(Term condition) =>
-        WithoutNot(condition) is { Kind: TermKind.Subquery, Text: not "scalar" };
+        WithoutNot(condition) is { Kind: TermKind.Subquery, Text: not "scalar" } subquery
+        && !subquery.Args.Any(arg => arg.HasSubquery);
 
     /// <summary>
     /// Returns the query of IN or EXISTS if it only filters its FROM clause, so that its conditions can be the join's.
@@ -29,11 +30,12 @@ public sealed partial class Binder
         if (subquery.Query is not SelectQuery { From: not null, With: [], GroupBy: [], Having: null } select)
             return null;
         var keepsAllRows = select is { Limit: null, Offset: null, DistinctOn: [] };
-        return keepsAllRows && select.Items.All(item => IsPlain(item.Term)) ? select : null;
+        var hasPlainWhere = Conjuncts(select.Where).All(term => IsSemiJoin(term) || !term.HasSubquery);
+        return keepsAllRows && hasPlainWhere && select.Items.All(item => IsPlain(item.Term)) ? select : null;
 
         bool IsPlain(Term item) => item.Kind switch
         {
-            TermKind.Call => false,
+            TermKind.Call or TermKind.Subquery => false,
             TermKind.Star => subquery.Text == "exists",
             _ => item.Args.All(arg => arg.Kind == TermKind.Name),
         };
@@ -45,7 +47,14 @@ public sealed partial class Binder
         var conditions = terms.Where(term => !IsSemiJoin(term)).Select(term => Located(term.At,
             () => BindTerm(term, scope).Expect(SqlType.Boolean, "argument of WHERE"))).ToList();
         conditions.ForEach(condition => Clauses.Forbid(condition, "WHERE", ExprKind.Aggregate, ExprKind.Window));
-        var computation = Compute(scope.Node, conditions);
+
+        // A correlated subquery is computed only for the rows that the plain conditions admit.
+        var isCorrelated = conditions.SelectMany(condition => condition.Descendants)
+            .Any(part => part is { Kind: ExprKind.Subquery, Args.Length: > 0 });
+        var isEarly = conditions.ToLookup(
+            it => isCorrelated && !it.Has(ExprKind.Subquery) && !it.Has(ExprKind.Prediction));
+        var input = isCorrelated ? _rewriter.Filter(scope.Node, isEarly[true]) : scope.Node;
+        var computation = Compute(input, isEarly[false]);
         computation.AddSubqueriesAndModels();
         var node = _rewriter.FirstColumns(_rewriter.Filter(computation.Node, computation.Exprs), scope.Columns.Count);
         foreach (var term in terms.Where(IsSemiJoin))
@@ -60,10 +69,9 @@ public sealed partial class Binder
         var isNegated = !ReferenceEquals(term, condition);
         var select = PlainSelectOf(term);
         var terms = Conjuncts(select?.Where).ToList();
-        _outer.Add(outer);
-        var inner = select is null ? Scope.Of(BindQuery(term.Query!))
-            : BindWhere(terms.FindAll(IsSemiJoin), BindFrom(select.From!));
-        _outer.RemoveAt(_outer.Count - 1);
+        var correlation = new Correlation(outer, _correlation);
+        var inner = Within(correlation, () => select is null ? Scope.Of(BindQuery(term.Query!))
+            : BindWhere(terms.FindAll(IsSemiJoin), BindFrom(select.From!)));
         var both =
             outer with { Columns = [.. outer.Columns.Select(it => it with { IsOuter = true }), .. inner.Columns] };
         var conditions = terms.Where(part => !IsSemiJoin(part))
@@ -79,26 +87,82 @@ public sealed partial class Binder
             // NOT IN is not true if a comparison is NULL, so such a row counts as a match.
             conditions.Add(isNegated ? Functions.Call("not", Functions.Call("is false", equal)) : equal);
         }
-        return _rewriter.Join(isNegated ? JoinKind.Anti : JoinKind.Semi, outer.Node, inner.Node, conditions);
+        return Join(isNegated ? JoinKind.Anti : JoinKind.Semi, outer.Node, inner.Node, correlation, conditions);
     }
 
+    /// <summary>Joins a node that may read the left row.</summary>
+    private PlanNode Join(
+        JoinKind kind, PlanNode left, PlanNode right, Correlation? correlation, IEnumerable<Expr> conditions)
+    {
+        if (correlation is not { Arguments: [_, ..] arguments })
+            return _rewriter.Join(kind, left, right, conditions);
+        if (kind is JoinKind.Right or JoinKind.Full)
+            throw new SqlException(
+                SqlState.SyntaxError, "the combining JOIN type must be INNER or LEFT for a LATERAL reference");
+        return _rewriter.Rewrite(new ApplyNode(kind, left, right, arguments, Functions.And(conditions)));
+    }
+
+    private static Correlation? Barrier(Correlation? correlation) =>
+        correlation is null ? null : new Correlation(NoTable(), correlation) { IsBarrier = true };
+
+    private T Within<T>(Correlation? correlation, Func<T> bind)
+    {
+        var before = _correlation;
+        _correlation = correlation;
+        var result = bind();
+        _correlation = before;
+        return result;
+    }
+
+    /// <summary>Binds a subquery that is a value. EXISTS and IN become aggregates of its rows.</summary>
     private Expr BindSubquery(Term term, Scope scope)
     {
-        if (term.Text != "scalar")
-            throw SqlException.Unsupported(
-                $"{term.Text.ToUpperInvariant()} with a subquery anywhere but as a condition of WHERE, joined by AND");
-        _outer.Add(scope);
-        var node = BindQuery(term.Query!);
-        _outer.RemoveAt(_outer.Count - 1);
-        if (node.Columns.Count != 1)
+        var correlation = new Correlation(scope, _correlation);
+        var rows = Within(correlation, () => BindQuery(term.Query!));
+        if (term.Text == "exists")
+            return HasRows(rows);
+        if (rows.Columns.Count != 1)
             throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
-        return node.Keys.Any(key => key.Length == 0)
-            ? new Expr(ExprKind.Subquery, node.Columns[0].Type, "subquery")
+        var column = rows.Reference(0);
+        if (term.Text == "in")
+            return In(BindTerm(term.Args[0], scope));
+        if (rows.Keys.Any(key => key.Length == 0))
+            return Pending(rows);
+        var counted = new AggregateNode(rows, [], [AggregateCall.Count(Expr.True), AggregateCall.Min(column)], false);
+        var pair = Functions.Call("row", [.. counted.References()]);
+        return Functions.OnlyRow(Pending(_rewriter.Project(counted, [pair])));
+
+        Expr Pending(PlanNode plan) =>
+            new(ExprKind.Subquery, plan.Columns[0].Type, "subquery", [.. correlation.Arguments])
             {
-                Detail = new PendingSubquery(node),
+                Detail = new PendingSubquery(plan),
                 At = term.At,
-            }
-            : throw SqlException.Unsupported(
-                "a scalar subquery that can return several rows", hint: "Use an aggregate, or add LIMIT 1.");
+            };
+
+        Expr Aggregated(PlanNode input, AggregateCall call)
+        {
+            var aggregate = new AggregateNode(input, [], [call], onClose: false);
+            return Pending(_rewriter.Project(aggregate, aggregate.References()));
+        }
+
+        Expr HasRows(PlanNode input) =>
+            Functions.Call(">", Aggregated(input, AggregateCall.Count(Expr.True)), Functions.Integer(0));
+
+        // Without a match, IN is NULL if there are rows and the value or one of them is NULL.
+        Expr In(Expr value)
+        {
+            Clauses.Forbid(value, "the operand of IN with a subquery", ExprKind.Window, ExprKind.Prediction);
+
+            // The subquery is 0 if a row is NULL, 1 if none is, and NULL if there are no rows.
+            var known = Aggregated(rows, AggregateCall.Min(IsNotNull(column).Cast(SqlType.Integer)));
+            var operand = value.Kind is ExprKind.Literal or ExprKind.Parameter ? value : correlation.Pass(value);
+            var hasMatch = HasRows(_rewriter.Filter(rows, [Functions.Call("=", operand, column)]));
+            var bothKnown = Functions.Call("*", known, IsNotNull(value).Cast(SqlType.Integer));
+            var isDecided = Functions.Call("is distinct from", bothKnown, Functions.Integer(0));
+            var no = Expr.Literal(Datum.Of(false), SqlType.Boolean);
+            return Functions.Call("case", hasMatch, Expr.True, isDecided, no, Null);
+        }
+
+        static Expr IsNotNull(Expr value) => Functions.Call("not", Functions.Call("is null", value));
     }
 }

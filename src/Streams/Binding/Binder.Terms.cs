@@ -66,9 +66,9 @@ public sealed partial class Binder
     {
         if (scope.Find(table, name, at) is { } column)
             return column;
-        if (_outer.Exists(outer => outer.Find(table, name, at) is not null))
-            throw SqlException.Unsupported("a reference to the outer query in this subquery", at,
-                "Use a join, or EXISTS or IN without aggregates.");
+        var isOwnTable = table is not null && scope.HasTable(table);
+        if (!isOwnTable && _correlation?.Find(table, name, at) is { } outer)
+            return outer;
         if (table is not null && !scope.HasTable(table))
             throw UnknownTable(table, scope, at);
         if (Remedies.ForColumn(name) is { } remedy)
@@ -150,6 +150,8 @@ public sealed partial class Binder
             "row_number" or "rank" or "dense_rank" or "lag" or "lead" =>
                 throw new SqlException(
                     SqlState.WrongObjectType, $"window function {term.Text} requires an OVER clause"),
+            "grouping" when args.Length is > 0 and < 32 =>
+                new Expr(ExprKind.Aggregate, SqlType.Integer, term.Text, args) { At = term.At },
             "predict" => BindPredict(term, args),
             "unnest" =>
                 throw SqlException.Unsupported("UNNEST in the select list", hint: "Write FROM t, UNNEST(array)."),

@@ -13,11 +13,13 @@ namespace Millrace.Streams.Binding;
 public sealed partial class Binder
 {
     private readonly BindContext _context;
-    private readonly Rewriter _rewriter = Rewriter.Default;
+    private readonly Rewriter _rewriter;
     private readonly bool _expandsViews;
     private readonly List<string> _uses = [];
     private readonly List<Relation> _scanned = [];
-    private readonly List<Scope> _outer = [];
+
+    /// <summary>That of the innermost subquery that is being bound.</summary>
+    private Correlation? _correlation;
     private Definitions? _with;
     private Emission _emit;
     private int _depth;
@@ -28,6 +30,7 @@ public sealed partial class Binder
     private Binder(BindContext context, bool expandsViews)
     {
         _context = context;
+        _rewriter = context.OrdersJoins ? Rewriter.OrderingJoins : Rewriter.Default;
         _expandsViews = expandsViews;
         Functions.BeginRow();
     }
@@ -106,9 +109,6 @@ public sealed partial class Binder
         var plan = BindOrdered(query);
         if (!_context.IsBatch)
         {
-            if (query is { OrderBy.Count: > 0, Limit: null } and not SelectQuery { DistinctOn.Count: > 0 })
-                throw SqlException.Unsupported("ORDER BY without LIMIT in a continuous query", query.OrderBy[0].Term.At,
-                    "Order the SELECT that reads the view.");
             var root = Limit(plan, query.At);
             plan = new QueryPlan(root, root.Columns);
         }
@@ -160,7 +160,7 @@ public sealed partial class Binder
     {
         var before = _with;
         foreach (var named in query.With)
-            _with = new Definitions(named, _with);
+            _with = new Definitions(named, _with, _correlation);
         var plan = query switch
         {
             SelectQuery select => BindSelect(select),
@@ -169,7 +169,7 @@ public sealed partial class Binder
                 {
                     OrderBy = query.OrderBy,
                 },
-                Scope.Of(query is UnionQuery union ? BindUnion(union) : BindValues((ValuesQuery)query, null))),
+                Scope.Of(query is SetQuery set ? BindSetQuery(set) : BindValues((ValuesQuery)query, null))),
         };
         _with = before;
         return plan with
@@ -180,19 +180,25 @@ public sealed partial class Binder
         };
     });
 
-    private PlanNode BindUnion(UnionQuery union)
+    private PlanNode BindSetQuery(SetQuery query)
     {
-        PlanNode[] sides = [BindQuery(union.Left), BindQuery(union.Right)];
-        if (sides[0].Columns.Count != sides[1].Columns.Count)
-            throw new SqlException(SqlState.SyntaxError, "each UNION query must have the same number of columns");
-        var values = Array.ConvertAll(sides, side => side.References().Select((it, i) =>
-            side is ProjectNode { Exprs: var exprs } && exprs[i] is { Kind: ExprKind.Literal, Value.IsNull: true }
-                ? Expr.Literal(default, SqlType.Unknown) : it).ToList());
-        var types = values[0].Zip(values[1], (a, b) => Coercions.CommonType([a.Type, b.Type], "UNION")).ToList();
-        var names = sides[0].Names;
-        var node = new UnionNode(_rewriter.Project(sides[0], values[0].Zip(types, Coercions.Cast), names),
-            _rewriter.Project(sides[1], values[1].Zip(types, Coercions.Cast), names));
-        return union.IsAll ? node : Distinct(node);
+        var name = $"{query.Operator}".ToUpperInvariant();
+        var left = BindQuery(query.Left);
+        var right = BindQuery(query.Right);
+        if (left.Columns.Count != right.Columns.Count)
+            throw new SqlException(SqlState.SyntaxError, $"each {name} query must have the same number of columns");
+        var types = ValuesOf(left).Zip(ValuesOf(right), (a, b) => Coercions.CommonType([a.Type, b.Type], name))
+            .ToList();
+        var first = _rewriter.Project(left, ValuesOf(left).Zip(types, Coercions.Cast), left.Names);
+        var second = _rewriter.Project(right, ValuesOf(right).Zip(types, Coercions.Cast), left.Names);
+        if (query.Operator != SetOperator.Union)
+            return _rewriter.Rewrite(new SetOperationNode(query.Operator, query.IsAll, first, second, _emit.OnClose));
+        var union = new UnionNode(first, second);
+        return query.IsAll ? union : Distinct(union);
+
+        // A constant NULL takes the type of the other side.
+        static IEnumerable<Expr> ValuesOf(PlanNode side) => side.References().Select((column, i) =>
+            side is ProjectNode it && it.Exprs[i] is { Kind: ExprKind.Literal, Value.IsNull: true } ? Null : column);
     }
 
     private PlanNode Distinct(PlanNode input)
@@ -221,7 +227,8 @@ public sealed partial class Binder
     /// <summary>Evaluates a constant that is held as a long.</summary>
     private long? Constant(Term term, SqlType type, long min, bool mayBeNull = false) => Located(term.At, () =>
     {
-        var expr = BindScalar(term, NoTable(), "a constant").Expect(type, "the constant");
+        var expr = Within(Barrier(_correlation), () => BindScalar(term, NoTable(), "a constant"))
+            .Expect(type, "the constant");
         if (expr.Descendants.Any(it => it.Kind == ExprKind.Parameter))
             return min;
         var value = expr.Compile()([]);
@@ -237,5 +244,5 @@ public sealed partial class Binder
     private readonly record struct Emission(bool OnClose, bool IsChanges, long Grace);
 
     /// <summary>A WITH query and those that it can see.</summary>
-    private sealed record Definitions(NamedQuery Query, Definitions? Earlier);
+    private sealed record Definitions(NamedQuery Query, Definitions? Earlier, Correlation? Correlation);
 }

@@ -16,30 +16,49 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
 
     public List<Expr> Exprs { get; } = [.. exprs];
 
-    public void Group(IEnumerable<Expr> keys)
+    /// <param name="isDetermined">Whether a column has one value in each group of some keys.</param>
+    public void Group(IEnumerable<Expr> keys, Func<Expr, List<Expr>, bool> isDetermined)
     {
-        var calls = Distinct(CallsOf(ExprKind.Aggregate));
+        var calls = Aggregates();
         var groups = Distinct(keys);
+        var others = Distinct(Exprs.SelectMany(ColumnsOutsideAggregates).Where(it => !groups.Exists(it.IsSame)));
 
         // As in PostgreSQL, grouping by a key allows the columns that depend on it.
+        var dependents = new List<Expr>();
         if (Node.Keys.Any(key => key.Length > 0 && key.All(column => groups.Exists(Node.Reference(column).IsSame))))
-            groups.AddRange(
-                Distinct(Exprs.SelectMany(ColumnsOutsideAggregates).Where(it => !groups.Exists(it.IsSame))));
+            groups.AddRange(others);
+        else
+            dependents = Distinct(Exprs.SelectMany(it => Ungrouped(it, groups)).Where(it => isDetermined(it, groups)));
+        var operands = JoinSubqueries(groups);
+        var computed = JoinSubqueries(calls).ConvertAll(call => PendingCall.Of(call).Call);
         Node = new AggregateNode(
-            Node, groups.ConvertAll(Coercions.AsKey), calls.ConvertAll(call => PendingCall.Of(call).Call), onClose);
-        Replace(expr => GroupedColumn(expr, groups, calls));
+            Node, [.. operands.Select(Coercions.AsKey), .. dependents], computed, onClose, dependents.Count);
+        groups.AddRange(dependents);
+        Replace(expr => IsGrouping(expr) ? GroupingBits(expr, groups, _ => true) : GroupedColumn(expr, groups, calls));
+    }
+
+    public void GroupBySets(List<List<Expr>> keysOfSets)
+    {
+        var calls = Aggregates();
+        var groups = Distinct(keysOfSets.SelectMany(keys => keys));
+        var sets = keysOfSets.ConvertAll<int[]>(keys => [.. keys.Select(key => groups.FindIndex(key.IsSame))]);
+        var operands = JoinSubqueries(groups).ConvertAll(Coercions.AsKey);
+        var computed = JoinSubqueries(calls).ConvertAll(call => PendingCall.Of(call).Call);
+        Node = rewriter.Rewrite(new GroupingSetsNode(Node, operands, sets, computed, onClose));
+        Replace(expr => IsGrouping(expr) ? BitsOfEachSet(expr) : GroupedColumn(expr, groups, calls));
+
+        Expr BitsOfEachSet(Expr grouping)
+        {
+            var bits = sets.Select(set => GroupingBits(grouping, groups, set.Contains));
+            var index = Functions.Call("+", Node.Reference(groups.Count), Functions.Integer(1));
+            return Functions.Call("[]", Functions.Call("array", [.. bits]), index);
+        }
     }
 
     /// <summary>Joins the subqueries, and then adds a node for each distinct call of predict.</summary>
     public void AddSubqueriesAndModels()
     {
-        Replace(expr =>
-        {
-            if (expr.Detail is not PendingSubquery subquery)
-                return null;
-            Node = rewriter.Join(JoinKind.Left, Node, subquery.Plan, []);
-            return LastColumn();
-        });
+        Replace(JoinSubquery);
 
         // The innermost call is first, since one prediction can be the input of another.
         while (Parts().LastOrDefault(it => it.Kind == ExprKind.Prediction) is { Detail: PendingPrediction model } call)
@@ -90,6 +109,45 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         _ => expr.Args.SelectMany(ColumnsOutsideAggregates),
     };
 
+    /// <summary>The columns that are neither in a group key nor in an aggregate.</summary>
+    private static IEnumerable<Expr> Ungrouped(Expr expr, List<Expr> groups) => expr.Kind switch
+    {
+        _ when groups.Exists(expr.IsSame) => [],
+        ExprKind.Column => [expr],
+        ExprKind.Aggregate => [],
+        _ => expr.Args.SelectMany(arg => Ungrouped(arg, groups)),
+    };
+
+    private static bool IsGrouping(Expr expr) => expr is { Kind: ExprKind.Aggregate, Detail: null };
+
+    /// <summary>The result of GROUPING(): a bit for each argument outside the set, the last the lowest.</summary>
+    private static Expr GroupingBits(Expr grouping, List<Expr> groups, Func<int, bool> isInSet)
+    {
+        var bits = 0;
+        foreach (var key in grouping.Args.Select(arg => groups.FindIndex(arg.IsSame)))
+        {
+            if (key < 0)
+                throw new SqlException(SqlState.GroupingError,
+                    "arguments to GROUPING must be grouping expressions of the associated query level", grouping.At);
+            bits = (bits << 1) | (isInSet(key) ? 0 : 1);
+        }
+        return Functions.Integer(bits);
+    }
+
+    private List<Expr> Aggregates() => Distinct(CallsOf(ExprKind.Aggregate).Where(call => !IsGrouping(call)));
+
+    private List<Expr> JoinSubqueries(IEnumerable<Expr> all) => [.. all.Select(expr => expr.Rewrite(JoinSubquery))];
+
+    /// <summary>Returns the column of a subquery; null for any other expression.</summary>
+    private Expr? JoinSubquery(Expr expr)
+    {
+        if (expr.Detail is not PendingSubquery subquery)
+            return null;
+        var arguments = JoinSubqueries(expr.Args);
+        Node = rewriter.Rewrite(new ApplyNode(JoinKind.Left, Node, subquery.Plan, arguments, Expr.True));
+        return LastColumn();
+    }
+
     /// <summary>The column of a group key or an aggregate; null for an expression that is computed from them.</summary>
     private Expr? GroupedColumn(Expr expr, List<Expr> groups, List<Expr> calls)
     {
@@ -97,7 +155,7 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
             return Node.Reference(key);
         return expr.Kind switch
         {
-            ExprKind.Aggregate => Node.Reference(groups.Count + calls.FindIndex(expr.IsSame)),
+            ExprKind.Aggregate => Node.Reference(Node.Columns.Count - calls.Count + calls.FindIndex(expr.IsSame)),
             ExprKind.Column => throw new SqlException(SqlState.GroupingError,
                 $"column \"{expr.Name}\" must appear in the GROUP BY clause or be used in an aggregate function",
                 expr.At),

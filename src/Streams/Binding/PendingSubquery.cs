@@ -4,6 +4,7 @@ using Millrace.Streams.Planning;
 namespace Millrace.Streams.Binding;
 
 /// <summary>A subquery of at most one row in an expression, until it is joined.</summary>
+/// <param name="plan">It reads the arguments of the expression as <see cref="ExprKind.Outer"/>.</param>
 internal sealed class PendingSubquery(PlanNode plan) : ExprDetail
 {
     public PlanNode Plan => plan;

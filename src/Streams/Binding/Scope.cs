@@ -15,6 +15,9 @@ internal sealed record ScopeColumn(string? Table, string Name, SqlType Type)
 
     /// <summary>Whether it belongs to the query around a subquery, whose own columns take precedence.</summary>
     public bool IsOuter { get; init; }
+
+    /// <summary>Where the column is relative to those of its table's primary key; null if it is of no table.</summary>
+    public int[]? KeyOffsets { get; init; }
 }
 
 /// <summary>A plan node with the names of its first columns.</summary>
@@ -22,6 +25,10 @@ internal sealed record Scope(PlanNode Node, IReadOnlyList<ScopeColumn> Columns)
 {
     public static Scope Of(PlanNode node, string? table = null) =>
         new(node, [.. node.Columns.Select(column => new ScopeColumn(table, column.Name, column.Type))]);
+
+    /// <summary>Whether some group keys include the primary key of a column's table.</summary>
+    public bool IsDetermined(Expr column, List<Expr> groups) => Columns[column.Index].KeyOffsets is { } offsets
+        && offsets.All(offset => groups.Exists(Node.Reference(column.Index + offset).IsSame));
 
     public bool HasTable(string table) => Columns.Any(column => column.Table == table);
 

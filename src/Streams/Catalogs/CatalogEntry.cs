@@ -14,6 +14,9 @@ public sealed record CatalogEntry(
     /// <summary>The rules since release 0.3.0, which check keys and refuse conversions that round.</summary>
     public const int ExactRules = 1;
 
+    /// <summary>The rules that also order joins to avoid cross products. New objects have them.</summary>
+    public const int JoinOrderRules = 2;
+
     /// <summary>The rules under which the object was created, and which it keeps; 0 for those of 0.2.0.</summary>
     public int Rules { get; init; }
 
@@ -48,6 +51,8 @@ public sealed record CatalogEntry(
 
     /// <summary>Whether it has a query that keeps running.</summary>
     internal bool IsContinuous => Kind is ObjectKind.MaterializedView or ObjectKind.Query;
+
+    internal bool OrdersJoins => Rules >= JoinOrderRules;
 
     internal string TransactionalId => $"millrace-sql-{Id}";
 

@@ -38,7 +38,7 @@ internal static class Definitions
 
     public static Relation OfInsert(InsertStatement statement, CatalogEntry entry, BindContext context)
     {
-        var insertion = InsertBinder.Bind(statement, context);
+        var insertion = InsertBinder.Bind(statement, context with { OrdersJoins = entry.OrdersJoins });
         return new Relation(entry.Name, ObjectKind.Query, [])
         {
             Insertion = insertion,
@@ -93,15 +93,18 @@ internal static class Definitions
         ? relation with { Modes = entry.Modes }
         : relation with { IsLenient = true, AllowedLosses = Losses.Values.Aggregate((all, loss) => all | loss) };
 
-    private static string TopicOf(CreateStatement statement, Options options) =>
-        (options.Text("topic") ?? statement.Name.Text) is { Length: > 0 and <= MaxTopicLength } and not ("." or "..")
-            and var topic
-        && topic.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-') ? topic
-        : throw new SqlException(SqlState.InvalidName,
+    private static string TopicOf(CreateStatement statement, Options options)
+    {
+        var topic = options.Text("topic") ?? statement.Name.Text;
+        var hasLegalCharacters = topic.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
+        if (hasLegalCharacters && topic is { Length: > 0 and <= MaxTopicLength } and not ("." or ".."))
+            return topic;
+        throw new SqlException(SqlState.InvalidName,
             $"a topic's name must have up to {MaxTopicLength} letters, digits, '.', '_' and '-'", statement.Name.At)
         {
             Hint = "Give one in WITH (topic = '...').",
         };
+    }
 
     private static Relation WithColumns(
         Relation relation, CreateRelation statement, IReadOnlyList<StoredColumn>? inferred, BindContext context)
@@ -167,7 +170,8 @@ internal static class Definitions
         var options = new Options(view.Options, isMaterialized ? ["topic", "format", "allow_partial"] : []);
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
-        var plan = Binder.Plan(view.Query, view.Emit, context with { IsBatch = !isMaterialized });
+        context = context with { IsBatch = !isMaterialized, OrdersJoins = entry.OrdersJoins };
+        var plan = Binder.Plan(view.Query, view.Emit, context);
         if (view.Columns.Count > plan.Columns.Count)
             throw new SqlException(SqlState.SyntaxError, "there are more names than columns", view.Columns[^1].At);
         var names = plan.Columns.Select(

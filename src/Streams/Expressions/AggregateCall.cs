@@ -22,6 +22,16 @@ public sealed record AggregateCall(string Name, SqlType Type, Expr Argument, Exp
 
     public IEnumerable<int> Columns => Argument.Columns.Concat(Filter.Columns);
 
+    internal IEnumerable<Expr> Operands => [Argument, Filter];
+
+    /// <summary>count(*), with a filter.</summary>
+    internal static AggregateCall Count(Expr filter) => new("count", SqlType.BigInt, Expr.True, filter, false);
+
+    internal static AggregateCall Min(Expr value) => new("min", value.Type, value, Expr.True, false);
+
+    /// <summary>The same call with its argument and its filter replaced.</summary>
+    internal AggregateCall Map(Func<Expr, Expr> map) => this with { Argument = map(Argument), Filter = map(Filter) };
+
     /// <summary>PostgreSQL's result type; null if the function does not accept the argument.</summary>
     public static SqlType? TypeOf(string name, SqlType argument) => name switch
     {

@@ -16,11 +16,14 @@ public enum ExprKind
     /// <summary>A parameter without a value, in a statement that is only described.</summary>
     Parameter,
 
-    // The binder replaces these by columns, so no plan has them.
+    // The binder and the rules replace these by columns, so no plan has them.
     Aggregate,
     Window,
     Subquery,
     Prediction,
+
+    /// <summary>In a correlated subquery, one of the values that it gets from the row around it.</summary>
+    Outer,
 }
 
 /// <summary>A typed expression over the columns of one row. Every conversion in it is an explicit cast.</summary>
@@ -132,6 +135,10 @@ public sealed class Expr
     public Expr Shift(int by) =>
         Rewrite(it => it.Kind == ExprKind.Column ? Column(it.Index + by, it.Type, it.Name, it.At) : null);
 
+    /// <summary>The same expression over a row in which columns were inserted before one.</summary>
+    internal Expr ShiftFrom(int first, int by) =>
+        Rewrite(it => it.Kind == ExprKind.Column && it.Index >= first ? it.Shift(by) : null);
+
     public bool IsSame(Expr other)
     {
         if (Kind != other.Kind || Index != other.Index || Size != other.Size || Type != other.Type)
@@ -142,11 +149,15 @@ public sealed class Expr
             && Args.Length == other.Args.Length && Args.Zip(other.Args).All(pair => pair.First.IsSame(pair.Second));
     }
 
+    /// <summary>Replaces the values that a subquery gets from the row around it.</summary>
+    internal Expr WithOuter(IReadOnlyList<Expr> values) =>
+        Rewrite(it => it.Kind == ExprKind.Outer ? values[it.Index] : null);
+
     internal bool Has(ExprKind kind) => Descendants.Any(it => it.Kind == kind);
 
     public override string ToString() => Kind switch
     {
-        ExprKind.Column => Name,
+        ExprKind.Column or ExprKind.Outer => Name,
         ExprKind.Parameter => $"${Index + 1}",
         ExprKind.Literal when Value.IsNull => "NULL",
         ExprKind.Literal when Type.IsNumber => SqlText.Format(Value, Type)!,

@@ -95,9 +95,13 @@ internal sealed class RecordFields
             .MinBy(it => it.Name != column.Name);
         var name = Name(field?.Name ?? column.Name);
         var text = _relation.IsDebezium ? Event($"`after`.{name}") : name;
-        var (type, value) = (field is not null ? EncodedValues.OfAvro(text, column, field.Schema)
-            : HasEnvelopes ? EncodedValues.OfDebezium(text, column, _relation.HasBinaryDecimals, SchemaText) : null)
-            ?? Plain(text, index);
+        var encoded = field switch
+        {
+            not null => EncodedValues.OfAvro(text, column, field.Schema),
+            _ when HasEnvelopes => EncodedValues.OfDebezium(text, column, _relation.HasBinaryDecimals, SchemaText),
+            _ => null,
+        };
+        var (type, value) = encoded ?? Plain(text, index);
         _fields[index] = $"{name} {type}";
         return column.Type.Kind switch
         {

@@ -21,6 +21,10 @@ internal static class Terms
     {
         if (expr.Kind != ExprKind.Call)
             return expr.Kind == ExprKind.Column ? column(expr.Index) : Literal(expr.Value, expr.Type);
+        if (expr.Name == "only_row")
+            throw Refused("a scalar subquery that can return several rows", "Use an aggregate, or add LIMIT 1.");
+        if (expr.Name == "copies")
+            throw Refused("INTERSECT ALL or EXCEPT ALL");
         if (TimeTerms.EpochMillis(expr) is { } millis)
             return new(TimeTerms.FromMillis(Of(millis, column).Text));
         if (expr is { Name: "unkeyed", Args: [{ Type.Kind: TypeKind.Struct } first] })

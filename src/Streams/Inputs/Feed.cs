@@ -76,8 +76,7 @@ internal sealed class Feed : IDisposable
     public bool IsFetched => Inputs.All(input => input.IsFetched) && _transactions.Values.All(it => it.IsFetched);
 
     /// <summary>Whether a bounded feed can release nothing more.</summary>
-    public bool IsDone => IsBounded && (IsFetched || (_transactions.Values.All(it => it.IsFetched || it.IsFull)
-        && Inputs.All(input => input.IsDescribed) && Partitions.All(it => it.Next >= it.End || it.IsFull)));
+    public bool IsDone => IsBounded && (IsFetched || CanFetchNoMore);
 
     public long Lag => Partitions.Sum(partition => Math.Max(0, partition.End - partition.Position));
 
@@ -85,6 +84,9 @@ internal sealed class Feed : IDisposable
         .Concat(Inputs.Where(it => it.IsDescribed && it.Partitions.Count == 0)
             .Select(it => $"waiting for topic {it.Relation.Topic}, which does not exist"))
         .FirstOrDefault(wait => wait is not null);
+
+    private bool CanFetchNoMore => _transactions.Values.All(it => it.IsFetched || it.IsFull)
+        && Inputs.All(input => input.IsDescribed) && Partitions.All(it => it.Next >= it.End || it.IsFull);
 
     private IEnumerable<InputPartition> Partitions => Inputs.SelectMany(input => input.Partitions.Values);
 
@@ -142,13 +144,14 @@ internal sealed class Feed : IDisposable
             var all = input.Partitions.Values;
             var active = all.Where(it => relation.IdleTimeout == 0 || it.Position < it.End
                 || input.Clock - it.ActiveAt < relation.IdleTimeout).ToList();
-            var time = active.Count > 0 ? active.Min(it => it.MaxTime) : all.Max(it => (long?)it.MaxTime)
-                ?? long.MinValue;
             if (active.Count == 0 && relation.IdleTimeout > 0)
                 idle.Add(relation.Name);
+            if (all.Count == 0)
+                continue;
+            var time = active.Count > 0 ? active.Min(it => it.MaxTime) : all.Max(it => it.MaxTime);
+            var idleFor = active.Count > 0 ? 0 : input.Clock - all.Max(it => it.ActiveAt) - relation.IdleTimeout;
             if (time > long.MinValue)
-                Raise(relation.Name, time - relation.Watermark!.Delay
-                    + (active.Count > 0 ? 0 : input.Clock - all.Max(it => it.ActiveAt) - relation.IdleTimeout));
+                Raise(relation.Name, time - relation.Watermark!.Delay + idleFor);
         }
         if (Watermarks.Count > 0)
             idle.ForEach(name => Raise(name, Watermarks.Values.Max()));

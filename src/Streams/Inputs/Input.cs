@@ -221,9 +221,12 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
         if (held.Kind != ChangeKind.None)
             source.Apply(held.Kind, held.Row);
         _check.Add(held, isNew: held.Offset >= partition.FirstEnd);
-        if (!_hasWarned && (_hasWarned = source.UnknownColumn is not null))
+        if (!_hasWarned && source.UnknownColumn is not null)
+        {
+            _hasWarned = true;
             feed.Warn($"column \"{source.UnknownColumn}\" is NULL in some rows of {Relation.Name}: an update did not "
                 + "send it, and the topic has no earlier value. Set REPLICA IDENTITY FULL, and take a new snapshot");
+        }
         feed.Current = null;
     }
 

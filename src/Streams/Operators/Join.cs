@@ -80,6 +80,16 @@ internal sealed class Join : Operator
         Expire(_right);
     }
 
+    private static bool HasNull(ReadOnlySpan<Datum> values)
+    {
+        foreach (var value in values)
+        {
+            if (value.IsNull)
+                return true;
+        }
+        return false;
+    }
+
     private void Push(Side side, Side other, Datum[] row, long count)
     {
         var time = side.Time is { } column ? row[column] : Datum.Of(long.MaxValue);
@@ -88,7 +98,7 @@ internal sealed class Join : Operator
             return;
         foreach (var stored in side.Stored)
             _both[stored] = row[stored - side.Start];
-        if (time.IsNull || Array.Exists(side.Values, value => value.IsNull))
+        if (time.IsNull || HasNull(side.Values.AsSpan(0, _node.EqualityKeys)))
         {
             if (side.IsTracked && _node.Kind != JoinKind.Semi)
                 EmitAlone(side, count);
@@ -96,7 +106,8 @@ internal sealed class Join : Operator
         }
         var length = _key.Reset().Values(side.Values).Length;
         var matches = Probe(side, other, time.Long, count);
-        if (side.IsTracked && !_defers && (matches > 0) == (_node.Kind == JoinKind.Semi))
+        var isResultAlone = _node.Kind == JoinKind.Semi ? matches > 0 : matches <= 0;
+        if (side.IsTracked && !_defers && isResultAlone)
             EmitAlone(side, count);
         _key.Reset(length);
         if (side.Time is not null)

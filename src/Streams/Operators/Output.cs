@@ -74,7 +74,8 @@ internal sealed class Output
                 hasMore = cursor.MoveNext();
                 continue;
             }
-            var isUpdate = (hasMore = cursor.MoveNext()) && cursor.Key.StartsWith(_entry.Span);
+            hasMore = cursor.MoveNext();
+            var isUpdate = hasMore && cursor.Key.StartsWith(_entry.Span);
             if (isUpdate)
             {
                 if (count * Read(cursor, before, after) != -1)

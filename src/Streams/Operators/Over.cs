@@ -70,8 +70,12 @@ internal sealed class Over : Operator
             return;
         var width = _node.Frame.PartitionBy.Count;
         var order = _node.Frame.OrderBy;
-        _value.Reset().Long((_node.Bound is null ? _key.Reset() : _key.Reset().Value(Inputs[0])).Length)
-            .Long(_key.Values(_values.AsSpan(0, width)).Length);
+        _key.Reset();
+        if (_node.Bound is not null)
+            _key.Value(Inputs[0]);
+        _value.Reset().Long(_key.Length);
+        _key.Values(_values.AsSpan(0, width));
+        _value.Long(_key.Length);
         if (_node.Bound is null)
             _touched.Put(_key.Span, []);
         for (var i = 0; i < order.Count; i++)

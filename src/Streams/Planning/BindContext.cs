@@ -17,6 +17,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Whether the query runs once, over what its topics hold now.</summary>
     public bool IsBatch { get; init; }
 
+    /// <summary>Whether joins may be reordered. The state of a view from before that rule forbids it.</summary>
+    public bool OrdersJoins { get; init; } = true;
+
     public IReadOnlyList<SqlParameter> Parameters { get; init; } = [];
 
     /// <summary>Receives the zero-based index and the inferred type of each parameter that has none.</summary>

@@ -30,6 +30,7 @@ public sealed class JoinNode : PlanNode
         AsOf = asOf;
         var width = left.Columns.Count;
         var rest = new List<Expr>();
+        var identical = new List<(Expr Left, Expr Right)>();
         foreach (var conjunct in condition.Conjuncts)
         {
             if (conjunct.Is("=") && Sides(conjunct) is var (a, b, _))
@@ -37,11 +38,18 @@ public sealed class JoinNode : PlanNode
                 LeftKeys = [.. LeftKeys, AsKey(a, b)];
                 RightKeys = [.. RightKeys, AsKey(b, a).Shift(-width)];
             }
+            else if (conjunct.Is(Functions.IdenticalName) && Sides(conjunct) is var (own, other, _))
+            {
+                identical.Add((own, other.Shift(-width)));
+            }
             else
             {
                 rest.Add(conjunct);
             }
         }
+        EqualityKeys = LeftKeys.Count;
+        LeftKeys = [.. LeftKeys, .. identical.Select(pair => pair.Left)];
+        RightKeys = [.. RightKeys, .. identical.Select(pair => pair.Right)];
         Residual = Functions.And(rest);
         Interval = asOf is null ? FindInterval() : null;
         IsAppendOnly = asOf is not null
@@ -63,6 +71,9 @@ public sealed class JoinNode : PlanNode
     public IReadOnlyList<Expr> LeftKeys { get; } = [];
 
     public IReadOnlyList<Expr> RightKeys { get; } = [];
+
+    /// <summary>How many of the first keys match nothing if they are NULL. In the others, NULL matches NULL.</summary>
+    public int EqualityKeys { get; }
 
     /// <summary>The rest of the condition, over the columns of both sides.</summary>
     public Expr Residual { get; }

@@ -32,6 +32,29 @@ public abstract class PlanNode(params PlanNode[] inputs)
 
     internal IEnumerable<Expr> References() => Enumerable.Range(0, Columns.Count).Select(Reference);
 
+    /// <summary>The expressions that this node evaluates.</summary>
+    internal IEnumerable<Expr> Expressions => this switch
+    {
+        ValuesNode it => it.Rows.SelectMany(row => row),
+        ProjectNode it => it.Exprs,
+        FilterNode it => [it.Condition],
+        UnnestNode it => [it.Array],
+        JoinNode { AsOf.Time: { } time } it => [it.Condition, time],
+        JoinNode it => [it.Condition],
+        AggregateNode it => it.Groups.Concat(it.Calls.SelectMany(call => call.Operands)),
+        TopNode it => it.PartitionBy.Concat(it.OrderBy.Select(key => key.Expr)),
+        OverNode it => it.Frame.Keys.Concat(it.Calls.SelectMany(call => call.Operands)),
+        WindowNode it => it.PartitionBy.Append(it.Time),
+        ModelNode it => [it.Instance],
+        _ => [],
+    };
+
+    /// <summary>Whether this node's own expressions read the row around a subquery.</summary>
+    internal bool ReadsOuterRow => Expressions.Any(expr => expr.Has(ExprKind.Outer));
+
+    /// <summary>Whether this node or one below it reads the row around a subquery.</summary>
+    internal bool IsCorrelated => Nodes.Any(node => node.ReadsOuterRow);
+
     internal IEnumerable<string> Names => Columns.Select(column => column.Name);
 
     /// <summary>Whether an expression over a row that begins with this node's columns reads no others.</summary>
@@ -147,7 +170,10 @@ public sealed class UnnestNode : PlanNode
 /// <summary>The group keys and then the aggregates.</summary>
 public sealed class AggregateNode : PlanNode
 {
-    internal AggregateNode(PlanNode input, IReadOnlyList<Expr> groups, IReadOnlyList<AggregateCall> calls, bool onClose)
+    /// <param name="dependents">How many of the last group keys are determined by the others.</param>
+    internal AggregateNode(
+        PlanNode input, IReadOnlyList<Expr> groups, IReadOnlyList<AggregateCall> calls, bool onClose,
+        int dependents = 0)
         : base(input)
     {
         Groups = groups;
@@ -155,7 +181,7 @@ public sealed class AggregateNode : PlanNode
         Window = input.WindowAmong(groups);
         EmitsOnClose = onClose && Window >= 0;
         IsAppendOnly = EmitsOnClose || (calls.Count == 0 && input.IsAppendOnly);
-        Keys = [[.. Enumerable.Range(0, groups.Count)]];
+        Keys = [[.. Enumerable.Range(0, groups.Count - dependents)]];
         Columns =
         [
             .. groups.Select(key => new Column($"{key}", key.Type)

@@ -24,7 +24,9 @@ public sealed record PgCommand(Statement Statement, int? Offset)
         if (text.Length > Limits.TextLength)
             throw new SqlException(
                 SqlState.LimitExceeded, $"the SQL text has more than {Limits.TextLength} characters");
-        var (lexer, commands, tokens) = (new Lexer(text), new List<PgCommand>(), new List<Token>());
+        var lexer = new Lexer(text);
+        var commands = new List<PgCommand>();
+        var tokens = new List<Token>();
         while (true)
         {
             tokens.Add(lexer.Next());

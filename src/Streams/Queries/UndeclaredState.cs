@@ -34,7 +34,8 @@ internal static class UndeclaredState
             return new StateChange("release 0.2.0 gave JSON's null and NULL one key", IsReadable: true);
 
         // A retraction must compute what the insertion did.
-        var corrected = nodes.Where(node => node.Inputs.Any(input => !input.IsAppendOnly)).SelectMany(ExprsOf)
+        var corrected = nodes.Where(node => node.Inputs.Any(input => !input.IsAppendOnly))
+            .Where(node => node is not ModelNode).SelectMany(node => node.Expressions)
             .SelectMany(expr => expr.Descendants).Select(CorrectionOf).FirstOrDefault(name => name is not null);
         return corrected is null ? null
             : new StateChange($"release 0.2.0 had other results of {corrected} for some values", IsReadable: true);
@@ -53,22 +54,6 @@ internal static class UndeclaredState
         "to_jsonb" or "jsonb_build_object" => call.Name,
         _ => null,
     };
-
-    private static IEnumerable<Expr> ExprsOf(PlanNode node) => node switch
-    {
-        ProjectNode it => it.Exprs,
-        FilterNode it => [it.Condition],
-        UnnestNode it => [it.Array],
-        JoinNode it => [it.Condition],
-        AggregateNode it => it.Groups.Concat(it.Calls.SelectMany(ExprsOf)),
-        TopNode it => it.PartitionBy.Concat(it.OrderBy.Select(key => key.Expr)),
-        OverNode it => it.Frame.PartitionBy.Concat(it.Frame.OrderBy.Select(key => key.Expr))
-            .Concat(it.Calls.SelectMany(ExprsOf)),
-        WindowNode it => it.PartitionBy.Append(it.Time),
-        _ => [],
-    };
-
-    private static IEnumerable<Expr> ExprsOf(AggregateCall call) => [call.Argument, call.Filter];
 
     private static string NameOf(PlanNode node) => node switch
     {

@@ -17,9 +17,14 @@ internal delegate PlanNode? Rule(PlanNode node, Rewriter rewriter);
 /// </summary>
 internal sealed class Rewriter(IReadOnlyList<Rule> rules)
 {
-    /// <summary>The rules for every query.</summary>
-    public static Rewriter Default { get; } = new(
+    private static readonly Rule[] StableRules =
     [
+        SubqueryRules.JoinUncorrelated,
+        SubqueryRules.JoinGroupedAggregate,
+        SubqueryRules.JoinOnLiftedConditions,
+        SubqueryRules.JoinOnDistinctArguments,
+        GroupingRules.CountSetOperation,
+        GroupingRules.ExpandGroupingSets,
         ProjectRules.MergeWithChoiceOfColumns,
         FilterRules.RemoveEmpty,
         FilterRules.Merge,
@@ -29,7 +34,13 @@ internal sealed class Rewriter(IReadOnlyList<Rule> rules)
         FilterRules.PushIntoLeftSide,
         TopRules.FromLimitOnRowNumber,
         JoinRules.PushConditionsIntoSides,
-    ]);
+    ];
+
+    /// <summary>Joins in the order of the query, as the views of earlier releases have their state.</summary>
+    public static Rewriter Default { get; } = new(StableRules);
+
+    public static Rewriter OrderingJoins { get; } =
+        new([JoinOrderRules.FactorCommonEqualities, JoinOrderRules.AvoidCrossProducts, .. StableRules]);
 
     public PlanNode Rewrite(PlanNode node)
     {
@@ -51,6 +62,14 @@ internal sealed class Rewriter(IReadOnlyList<Rule> rules)
     /// <summary>Drops the columns after the first ones, if there are any.</summary>
     public PlanNode FirstColumns(PlanNode input, int count) =>
         input.Columns.Count == count ? input : Project(input, input.References().Take(count));
+
+    /// <summary>Moves some adjacent columns after the others.</summary>
+    public PlanNode MoveToEnd(PlanNode input, int first, int count)
+    {
+        var columns = input.References().ToList();
+        return count == 0 ? input
+            : Project(input, [.. columns[..first], .. columns[(first + count)..], .. columns.Slice(first, count)]);
+    }
 
     public PlanNode Filter(PlanNode input, IEnumerable<Expr> conditions) =>
         Rewrite(new FilterNode(input, Conjunction(conditions)));

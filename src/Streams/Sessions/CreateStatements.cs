@@ -24,7 +24,7 @@ internal sealed class CreateStatements(SessionContext session)
         var draft = new CatalogEntry(name.Text, statement.Kind, statement.Text, "")
         {
             Owner = session.Caller.User,
-            Rules = CatalogEntry.ExactRules,
+            Rules = CatalogEntry.JoinOrderRules,
         };
         var entry = await session.Changes.StoreAsync(
             (catalog, id, undo) => DefineAsync(statement, draft with { Id = id }, catalog, undo, cancellation),

@@ -69,7 +69,11 @@ internal sealed class InsertStatements(SessionContext session)
                     SqlState.DuplicateTable, $"this statement runs already as \"{same.Name}\"", insert.At);
             var name = Enumerable.Range(1, CatalogChanges.MaxObjects).Select(number => $"insert_{target.Name}_{number}")
                 .First(it => !catalog.Entries.ContainsKey(it));
-            var query = new CatalogEntry(name, ObjectKind.Query, insert.Text, id) { Owner = session.Caller.User };
+            var query = new CatalogEntry(name, ObjectKind.Query, insert.Text, id)
+            {
+                Owner = session.Caller.User,
+                Rules = CatalogEntry.JoinOrderRules,
+            };
             CatalogChanges.RequireNoLoop(query, catalog, insert.Target.At);
             return await session.Changes.CreateChangelogAsync(
                 query, plan.Inputs.Append(target).Select(it => it.Topic!), undo, cancellation);

@@ -30,6 +30,9 @@ internal sealed class QueryStatements(SessionContext session)
     public async Task<SqlResult> SubscribeAsync(
         SubscribeStatement statement, Catalog catalog, BindContext context, CancellationToken cancellation)
     {
+        if (statement.Query.OnlyOrdersResult)
+            throw SqlException.Unsupported("ORDER BY without LIMIT in a subscription",
+                statement.Query.OrderBy[0].Term.At, "Changes arrive in the order of their epochs.");
         var plan = Binder.Plan(statement.Query, statement.Emit, context);
         session.Permissions.RequireModels(plan);
         if (statement.Envelope == Envelope.Upsert && plan is { Key: null, Root.IsAppendOnly: false })

@@ -80,7 +80,8 @@ internal sealed class TestStatements(SessionContext session)
     private static List<string> Unmatched(List<Datum[]> rows, List<Datum[]> others, IReadOnlyList<Column> columns)
     {
         var order = Comparer<Datum[]>.Create((a, b) => Datum.Compare(Datum.Of(a), Datum.Of(b)));
-        var (rest, unmatched) = (new Queue<Datum[]>(others.Order(order)), new List<string>());
+        var rest = new Queue<Datum[]>(others.Order(order));
+        var unmatched = new List<string>();
         foreach (var row in rows.Order(order))
         {
             while (rest.TryPeek(out var lower) && order.Compare(lower, row) < 0)

@@ -14,6 +14,8 @@ internal sealed class ViewDefinitions(SessionContext session)
     public async Task<CatalogEntry> DefineViewAsync(CreateStatement statement, CatalogEntry entry, CatalogEntry? old,
         Catalog catalog, List<Func<Task>> undo, CancellationToken cancellation)
     {
+        // The topic stays, so its records keep the form and the key that its consumers know.
+        entry = entry with { Rules = (old ?? entry).Rules };
         var relation = catalog.Define(statement, entry);
         session.Permissions.RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
@@ -32,15 +34,15 @@ internal sealed class ViewDefinitions(SessionContext session)
             await RequireWholeTablesAsync(plan, statement.Name, cancellation);
         if (isFirstCall && old is null)
             await RequireFreeTopicAsync(relation, catalog, statement.Name.At, cancellation);
-
-        // The topic stays, so its records keep the form that its consumers know.
-        entry = await session.Changes.CreateChangelogAsync(entry with { Previous = old, Rules = (old ?? entry).Rules },
+        entry = await session.Changes.CreateChangelogAsync(entry with { Previous = old },
             plan.Inputs.Append(relation).Select(it => it.Topic!), undo, cancellation);
         if (isFirstCall)
         {
             var isRebuilt = old is not null && relation.Key is not null;
             await session.Health.WarnOfInputsAsync(plan, catalog, cancellation, isRebuilt);
             await CreateViewTopicAsync(entry, relation, statement.Name.At, undo, cancellation);
+            if (statement is CreateView { Query.OnlyOrdersResult: true })
+                session.Notice($"\"{entry.Name}\" keeps no order of its rows; order the SELECT that reads it");
             if (statement is CreateView { IsWrittenAsStream: true } && relation.Key is not null)
                 session.Notice(
                     $"\"{entry.Name}\" is no stream: its rows change when those of its inputs do. To join each "

@@ -20,15 +20,7 @@ public sealed partial class Parser
                 return new NamedQuery(name, columns, InParentheses(ParseQuery));
             });
         }
-        var query = ParseQueryBody();
-        for (var (at, depth) = (Current.At, _depth); Accept("union"); at = Current.At)
-        {
-            var isAll = !Accept("distinct") && Accept("all");
-            query = ++depth <= Limits.Depth ? new UnionQuery(at, query, ParseQueryBody(), isAll)
-                : throw Limits.TooDeep(at);
-        }
-        Refuse("intersect", "INTERSECT", "Use WHERE EXISTS.");
-        Refuse("except", "EXCEPT", "Use WHERE NOT EXISTS.");
+        var query = ParseSetOperations(ParseIntersections, SetOperator.Union, SetOperator.Except);
         query = query with { With = with, OrderBy = ParseOrderBy() };
         while (true)
         {
@@ -51,6 +43,25 @@ public sealed partial class Parser
                 Refuse("for", "a locking clause");
                 return query;
             }
+        }
+    }
+
+    /// <summary>INTERSECT binds more strongly than UNION and EXCEPT.</summary>
+    private Query ParseIntersections() => ParseSetOperations(ParseQueryBody, SetOperator.Intersect);
+
+    private Query ParseSetOperations(Func<Query> parseOperand, params SetOperator[] operators)
+    {
+        var query = parseOperand();
+        for (var depth = _depth + 1; ; depth++)
+        {
+            var at = Current.At;
+            var index = Array.FindIndex(operators, it => Accept($"{it}".ToLowerInvariant()));
+            if (index < 0)
+                return query;
+            if (depth > Limits.Depth)
+                throw Limits.TooDeep(at);
+            var isAll = !Accept("distinct") && Accept("all");
+            query = new SetQuery(at, operators[index], isAll, query, parseOperand());
         }
     }
 
@@ -88,8 +99,14 @@ public sealed partial class Parser
     private static SelectQuery SelectAll(FromItem from) =>
         new(from.At, [new SelectItem(new Term(TermKind.Star, "", from.At), null)], from);
 
-    private Term ParseGroupKey() => ((Is("rollup") || Is("cube")) && Is("(", 1)) || (Is("grouping") && Is("sets", 1))
-        ? throw SqlException.Unsupported("grouping by ROLLUP, CUBE or GROUPING SETS", Current.At) : ParseTerm();
+    /// <summary>GROUPING SETS becomes a call, as ROLLUP and CUBE are, and the empty set a row without fields.</summary>
+    private Term ParseGroupKey()
+    {
+        var at = Current.At;
+        if (Accept("grouping", "sets"))
+            return Term.Call("grouping sets", at, [.. InParentheses(() => Separated(ParseGroupKey))]);
+        return Accept("(", ")") ? Term.Call("row", at) : ParseTerm();
+    }
 
     private string? ParseAlias()
     {
@@ -145,13 +162,14 @@ public sealed partial class Parser
     private FromItem ParseFromItem()
     {
         var at = Current.At;
-        if (Accept("lateral") && !Is("unnest"))
-            throw SqlException.Unsupported("LATERAL with anything but UNNEST", at);
+        var isLateral = Accept("lateral");
+        if (isLateral && !Is("unnest") && !Is("("))
+            throw SqlException.Unsupported("LATERAL with anything but UNNEST or a subquery", at);
         FromItem item;
         if (Is("(") && !(Is("select", 1) || Is("with", 1) || Is("values", 1) || (Is("(", 1) && Is("select", 2))))
             return InParentheses(ParseJoins);
         if (Is("("))
-            item = new FromQuery(InParentheses(ParseQuery));
+            item = new FromQuery(InParentheses(ParseQuery), isLateral);
         else if (Is("(", 1) && Accept("unnest"))
             item = new FromUnnest(at, InParentheses(ParseTerm));
         else if (Accept("table"))

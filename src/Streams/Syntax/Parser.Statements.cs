@@ -142,7 +142,8 @@ public sealed partial class Parser
 
     private CreateRelation ParseElements(ObjectKind kind, Name name)
     {
-        var (columns, key) = (new List<ColumnDefinition>(), new List<Name>());
+        var columns = new List<ColumnDefinition>();
+        var key = new List<Name>();
         WatermarkDefinition? watermark = null;
         do
         {

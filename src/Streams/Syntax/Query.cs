@@ -21,6 +21,10 @@ public abstract record Query(Position At)
     public Term? Limit { get; init; }
 
     public Term? Offset { get; init; }
+
+    /// <summary>Whether it has an ORDER BY that does not decide which rows it returns.</summary>
+    public bool OnlyOrdersResult =>
+        OrderBy.Count > 0 && Limit is null && this is not SelectQuery { DistinctOn: [_, ..] };
 }
 
 public sealed record NamedQuery(Name Name, IReadOnlyList<Name> Columns, Query Query);
@@ -44,7 +48,14 @@ public sealed record SelectQuery(Position At, IReadOnlyList<SelectItem> Items, F
 
 public sealed record ValuesQuery(Position At, IReadOnlyList<IReadOnlyList<Term>> Rows) : Query(At);
 
-public sealed record UnionQuery(Position At, Query Left, Query Right, bool IsAll) : Query(At);
+public enum SetOperator
+{
+    Union,
+    Intersect,
+    Except,
+}
+
+public sealed record SetQuery(Position At, SetOperator Operator, bool IsAll, Query Left, Query Right) : Query(At);
 
 /// <summary>An item of a FROM clause.</summary>
 public abstract record FromItem(Position At)
@@ -57,7 +68,8 @@ public abstract record FromItem(Position At)
 /// <param name="AsOf">The time of FOR SYSTEM_TIME AS OF.</param>
 public sealed record FromRelation(Name Name, Term? AsOf = null) : FromItem(Name.At);
 
-public sealed record FromQuery(Query Query) : FromItem(Query.At);
+/// <param name="IsLateral">Whether it can refer to the items before it.</param>
+public sealed record FromQuery(Query Query, bool IsLateral = false) : FromItem(Query.At);
 
 public sealed record FromUnnest(Position At, Term Array) : FromItem(At);
 

@@ -47,6 +47,8 @@ public sealed record Term(TermKind Kind, string Text, Position At, params Term[]
     internal int Depth { get; } = Args.Length == 0 ? 0
         : Args.Max(arg => arg.Depth) is < Limits.Depth and var depth ? depth + 1 : throw Limits.TooDeep(At);
 
+    internal bool HasSubquery { get; } = Kind == TermKind.Subquery || Args.Any(arg => arg.HasSubquery);
+
     internal static Term Call(string name, Position at, params Term[] args) => new(TermKind.Call, name, at, args);
 }
 

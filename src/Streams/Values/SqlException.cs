@@ -43,6 +43,7 @@ public sealed class SqlException(string state, string message, Position at = def
 /// <summary>The SQLSTATE codes in use, as PostgreSQL defines them.</summary>
 public static class SqlState
 {
+    public const string CardinalityViolation = "21000";
     public const string ConnectionFailure = "08006";
     public const string NotSupported = "0A000";
     public const string StringTooLong = "22001";

@@ -47,6 +47,9 @@ public sealed partial class SqlTests
         SELECT extract(hour FROM at), to_char(at, 'YYYY'), substring(s FROM 2), round(n, 1), lpad(s, id), s ~ s FROM t
         SELECT string_agg(s, ',' ORDER BY at DESC), array_agg(id ORDER BY d), jsonb_agg(at) FROM e WHERE j @> j OR j ? s
         SELECT first_value(n) OVER (ORDER BY at), to_date(s, s), at + INTERVAL '1 year', (id, s) < (1, 'b') FROM t
+        SELECT (SELECT max(d) FROM e WHERE e.s = t.s), id IN (SELECT n FROM v WHERE v.s < t.s) FROM t ORDER BY n
+        SELECT t.id, q.* FROM t LEFT JOIN LATERAL (SELECT d FROM e WHERE e.id > t.id ORDER BY at LIMIT 2) q ON d > n
+        SELECT s, grouping(s, id) FROM t GROUP BY ROLLUP (s, id), CUBE (n) EXCEPT ALL TABLE v INTERSECT TABLE v
         SUBSCRIBE (SELECT id FROM e WHERE EXISTS (SELECT 1 FROM t WHERE t.s = e.s)) WITH (progress) ENVELOPE UPSERT
         INSERT INTO t (id, s) VALUES (1, E'\n'), ($1, $$x$$); DROP VIEW IF EXISTS v CASCADE; EXPLAIN v; SHOW QUERIES
         CREATE SINK k FROM v WITH ('a.b' = 1); ALTER VIEW v SET (engine = 'flink'); /* x */ EXPORT VIEW v AS FLINK SQL
@@ -114,8 +117,8 @@ public sealed partial class SqlTests
         "line 2, column 3: column \"idd\" does not exist (SQLSTATE 42703). Did you mean \"id\"?")]
     [InlineData("SELECT lowr(s) FROM t",
         "line 1, column 8: function lowr(text) does not exist (SQLSTATE 42883). Did you mean \"lower\"?")]
-    [InlineData("TABLE t EXCEPT TABLE t",
-        "line 1, column 9: EXCEPT is not supported (SQLSTATE 0A000). Use WHERE NOT EXISTS.")]
+    [InlineData("SELECT 1 FROM t NATURAL JOIN t",
+        "line 1, column 17: NATURAL JOIN is not supported (SQLSTATE 0A000). Use JOIN with USING.")]
     public void AnErrorHasItsPlaceAndTheNearestName(string sql, string expected) =>
         Assert.Equal(expected, Refusal(sql).Describe());
 

@@ -50,6 +50,9 @@ public sealed class FlinkScriptTests
     [InlineData("SELECT sum(n) OVER (ORDER BY at, n) FROM clicks", "OVER with a second sort key")]
     [InlineData("SELECT count(*) FROM SESSION(clicks, at, INTERVAL '1' HOUR) WHERE n > 1 GROUP BY window_end "
         + "EMIT FINAL", "this final result of a window")]
+    [InlineData("SELECT (SELECT name FROM customers WHERE id = customer) FROM orders", "a scalar subquery that can")]
+    [InlineData("SELECT (SELECT count(*) FROM customers WHERE id < customer) FROM orders", "this correlated subquery")]
+    [InlineData("SELECT id FROM orders EXCEPT ALL SELECT id FROM customers", "INTERSECT ALL or EXCEPT ALL")]
     public void WhatFlinkComputesDifferentlyIsRefusedByName(string query, string name)
     {
         var error = Assert.Throws<SqlException>(() => ScriptOf(query));

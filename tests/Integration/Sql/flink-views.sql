@@ -116,6 +116,14 @@ WINDOW w AS (PARTITION BY customer ORDER BY price);
 SELECT id, lead(cents, 1, 0) OVER (ORDER BY id) AS next FROM orders;
 SELECT id, count(*) OVER (ORDER BY cents DESC RANGE 45 PRECEDING) AS near FROM orders;
 
+-- group: Rewritten
+SELECT id, (SELECT count(*) FROM orders WHERE customer = c.id) AS n FROM customers c ORDER BY id;
+SELECT id FROM customers WHERE name = 'one' OR id IN (SELECT customer FROM orders);
+SELECT c.id, cents FROM customers c, LATERAL (SELECT cents FROM orders WHERE customer = c.id ORDER BY id LIMIT 2) o;
+SELECT id FROM orders INTERSECT SELECT id FROM customers EXCEPT SELECT customer FROM orders;
+SELECT customer, cents, grouping(cents) AS level, count(*) AS n FROM orders GROUP BY ROLLUP (customer, cents);
+SELECT c.id, name, count(o.id) AS n FROM customers c LEFT JOIN orders o ON customer = c.id GROUP BY c.id;
+
 -- group: Windows
 SELECT page, window_start, sum(n) AS n FROM TUMBLE(clicks, at, INTERVAL '1' MINUTE) GROUP BY 1, 2;
 SELECT window_end, count(*) AS n FROM HOP(clicks, at, INTERVAL '30' SECOND, INTERVAL '1' MINUTE)
