@@ -7,12 +7,28 @@ using Millrace.Protocol;
 namespace Millrace.Connect.Postgres.Events;
 
 /// <summary>Publishes PostgreSQL's row changes and its logical messages. Owned by one task.</summary>
-internal sealed class PostgresPublisher(
-    ConnectorConfig config, string runId, IRecordWriter writer, ICaptureProgress progress, Action<Notice> log)
-    : ChangePublisher(config, runId, SourceOf(config), writer, progress, log)
+internal sealed class PostgresPublisher : ChangePublisher
 {
-    private readonly MessageEvents _messages = new(SourceOf(config), config.ValueModes(), config.ConverterSettings());
-    private readonly MessageFilter _messageFilter = new(config);
+    private readonly SourceBlock _source;
+    private readonly MessageEvents _messages;
+    private readonly MessageFilter _messageFilter;
+
+    public PostgresPublisher(
+        ConnectorConfig config, string runId, IRecordWriter writer, ICaptureProgress progress, Action<Notice> log)
+        : this(config, runId, SourceOf(config), writer, progress, log)
+    {
+    }
+
+    private PostgresPublisher(ConnectorConfig config, string runId, SourceBlock source, IRecordWriter writer,
+        ICaptureProgress progress, Action<Notice> log) : base(config, runId, source, writer, progress, log)
+    {
+        _source = source;
+        _messages = new MessageEvents(source, config.ValueModes(), config.ConverterSettings());
+        _messageFilter = new MessageFilter(config);
+    }
+
+    /// <inheritdoc cref="SourceBlock.At"/>
+    public WalPosition At { get => _source.At; set => _source.At = value; }
 
     public bool Captures(LogicalMessage message) => _messageFilter.Includes(message.Prefix);
 

@@ -33,6 +33,7 @@ internal sealed class SourceBlock : ISourceBlock
     private readonly JsonOutput _middle = new();
     private readonly JsonOutput _end = new();
     private readonly JsonOutput _whole = new();
+    private WalPosition _at;
     private ulong _lsn;
     private (string, string, long, ulong, uint, string?, string?, ulong, uint) _origin;
 
@@ -54,7 +55,22 @@ internal sealed class SourceBlock : ISourceBlock
 
     public string Connector => "postgresql";
 
-    public string Describe(ulong position) => new Lsn(position).ToString();
+    public string TextFormats => "interval.handling.mode=string, time.precision.mode=isostring";
+
+    /// <summary>The position of the events that are written next.</summary>
+    public WalPosition At { get => _at; set => _at = value; }
+
+    public string Describe() => new Lsn(_at.Lsn).ToString();
+
+    public void Probe(uint number) => _at = number == 0 ? default : new WalPosition
+    {
+        Lsn = number,
+        LastCommitLsn = number,
+        TransactionId = number,
+        Xmin = number,
+        Origin = $"{number}",
+        OriginLsn = number,
+    };
 
     public void Write(string schema, string table, in SourcePosition position, JsonOutput output)
     {
@@ -68,8 +84,8 @@ internal sealed class SourceBlock : ISourceBlock
     /// </summary>
     private void WriteSource(string schema, string table, in SourcePosition position, JsonOutput output)
     {
-        var origin = (schema, table, position.CommitMicros, position.LastCommitLsn, position.TransactionId,
-            position.Snapshot, position.Origin, position.OriginLsn, position.Xmin);
+        var origin = (schema, table, position.CommitMicros, _at.LastCommitLsn, _at.TransactionId,
+            position.Snapshot, _at.Origin, _at.OriginLsn, _at.Xmin);
         if (origin != _origin || _start.Length == 0)
         {
             _origin = origin;
@@ -78,16 +94,16 @@ internal sealed class SourceBlock : ISourceBlock
             _middle.Clear();
             WriteMiddle(schema, table, position, _middle);
             _end.Clear();
-            WriteEnd(position, _end);
+            WriteEnd(_end);
         }
-        else if (position.Lsn == _lsn)
+        else if (_at.Lsn == _lsn)
         {
             if (_whole.Length == 0)
                 WriteWhole(position, _whole);
             output.Raw(_whole.Written);
             return;
         }
-        _lsn = position.Lsn;
+        _lsn = _at.Lsn;
         _whole.Clear();
         WriteWhole(position, output);
     }
@@ -95,12 +111,12 @@ internal sealed class SourceBlock : ISourceBlock
     private void WriteWhole(in SourcePosition position, JsonOutput output)
     {
         output.Raw(_start.Written);
-        output.Long((long)position.Lsn);
+        output.Long((long)_at.Lsn);
         output.Raw(_middle.Written);
         if (position.Snapshot == SourcePosition.Incremental)
             output.Null();
         else
-            output.Long((long)position.Lsn);
+            output.Long((long)_at.Lsn);
         output.Raw(_end.Written);
     }
 
@@ -115,20 +131,20 @@ internal sealed class SourceBlock : ISourceBlock
             output.Raw(_replaceNull ? "\"false\""u8 : "null"u8);
         output.Raw(_database);
         output.Raw(",\"sequence\":\"["u8);
-        if (position.LastCommitLsn == 0)
+        if (_at.LastCommitLsn == 0)
         {
             output.Null();
         }
         else
         {
             output.Raw("\\\""u8);
-            output.Long((long)position.LastCommitLsn);
+            output.Long((long)_at.LastCommitLsn);
             output.Raw("\\\""u8);
         }
         output.Raw(",\\\""u8);
     }
 
-    private static void WriteMiddle(string schema, string table, in SourcePosition position, JsonOutput output)
+    private void WriteMiddle(string schema, string table, in SourcePosition position, JsonOutput output)
     {
         output.Raw("\\\"]\",\"ts_us\":"u8);
         output.Long(position.CommitMicros);
@@ -139,34 +155,34 @@ internal sealed class SourceBlock : ISourceBlock
         output.Raw(",\"table\":"u8);
         output.String(table);
         output.Raw(",\"txId\":"u8);
-        if (position.TransactionId == 0)
+        if (_at.TransactionId == 0)
             output.Null();
         else
-            output.Long(position.TransactionId);
+            output.Long(_at.TransactionId);
         output.Raw(",\"lsn\":"u8);
     }
 
-    private static void WriteEnd(in SourcePosition position, JsonOutput output)
+    private void WriteEnd(JsonOutput output)
     {
         output.Raw(",\"xmin\":"u8);
-        if (position.Xmin == 0)
+        if (_at.Xmin == 0)
             output.Null();
         else
-            output.Long(position.Xmin);
+            output.Long(_at.Xmin);
         output.Raw(",\"origin\":"u8);
-        if (position.Origin is null)
+        if (_at.Origin is null)
             output.Null();
         else
-            output.String(position.Origin);
+            output.String(_at.Origin);
         output.Raw(",\"origin_lsn\":"u8);
-        if (position.Origin is null)
+        if (_at.Origin is null)
             output.Null();
         else
-            output.Long((long)position.OriginLsn);
+            output.Long((long)_at.OriginLsn);
         output.Raw((byte)'}');
     }
 
-    private static void WriteTransaction(in SourcePosition position, JsonOutput output)
+    private void WriteTransaction(in SourcePosition position, JsonOutput output)
     {
         if (position.TotalOrder == 0)
         {
@@ -174,7 +190,7 @@ internal sealed class SourceBlock : ISourceBlock
             return;
         }
         output.Raw(string.Create(CultureInfo.InvariantCulture,
-            $",\"transaction\":{{\"id\":\"{position.TransactionId}:{position.Lsn}\"," +
+            $",\"transaction\":{{\"id\":\"{_at.TransactionId}:{_at.Lsn}\"," +
             $"\"total_order\":{position.TotalOrder},\"data_collection_order\":{position.CollectionOrder}}}"));
     }
 

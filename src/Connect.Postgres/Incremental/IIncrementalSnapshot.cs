@@ -13,7 +13,7 @@ internal interface IIncrementalSnapshot
     bool HasWaiters { get; }
 
     /// <summary>Notifies the snapshot of a change that is about to be published.</summary>
-    void Changed(TableSchema table, RowChange change, uint transactionId);
+    void Changed(TableSchema table, uint relation, RowChange change, uint transactionId);
 
     /// <summary>
     /// Advances the snapshot between two source transactions, when everything before the position is published. Records

@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Sessions;
@@ -18,7 +19,7 @@ namespace Millrace.Connect.Postgres.Incremental;
 /// 1. A chunk's rows and the position that records them are in one Kafka transaction.
 /// 2. A signal's effect is stored together with the position after the signal.
 /// </summary>
-internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reader, ChangePublisher publisher,
+internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reader, PostgresPublisher publisher,
     Signals signals, SnapshotNotices notices, PublishedTransactions published) : IIncrementalSnapshot
 {
     private static readonly ExponentialBackoff Retries = new(FirstMs: 20, MaxMs: 5000);
@@ -68,7 +69,7 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         _waiters.Clear();
     }
 
-    public void Changed(TableSchema table, RowChange change, uint transactionId)
+    public void Changed(TableSchema table, uint relation, RowChange change, uint transactionId)
     {
         if (transactionId != _transaction)
             _published.Add(_transaction = transactionId);
@@ -83,13 +84,13 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
         }
         if (change.Operation == Operation.Truncate)
         {
-            _window.Changed(transactionId, RowKeys.OfTable(change.RelationId));
+            _window.Changed(transactionId, RowKeys.OfTable(relation));
             return;
         }
         if (change.Operation != Operation.Delete)
-            Changed(transactionId, change.RelationId, table, change.After, change.Before);
+            Changed(transactionId, relation, table, change.After, change.Before);
         if (change.BeforeKind != BeforeKind.None)
-            Changed(transactionId, change.RelationId, table, change.Before, change.After);
+            Changed(transactionId, relation, table, change.Before, change.After);
     }
 
     public async ValueTask<SourceOffset> ContinueAsync(SourceOffset position, CancellationToken cancellation)
@@ -201,11 +202,10 @@ internal sealed class IncrementalSnapshot(SnapshotQueue queue, ChunkReader reade
     {
         var chunk = _chunk!;
         _chunk = null;
+        publisher.At = new WalPosition { Lsn = position.End.Value, LastCommitLsn = position.LastCommit.Value };
         var source = new SourcePosition
         {
             CommitMicros = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond,
-            Lsn = position.End.Value,
-            LastCommitLsn = position.LastCommit.Value,
             Snapshot = SourcePosition.Incremental,
         };
         var kept = chunk.Kept is var (relation, shape) ? Rows?.Table(relation, chunk.Schema, shape) : null;

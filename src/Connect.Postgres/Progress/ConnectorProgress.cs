@@ -54,7 +54,7 @@ internal sealed class ConnectorProgress : CaptureProgress
         var position = isAllCommitted && _delivered > confirmed ? _delivered : confirmed;
         return status with
         {
-            ConfirmedLsn = confirmed.ToString(),
+            Position = confirmed.ToString(),
             Slot = _seen?.Name,
             RetainedWalBytes = slot?.RetainedBytes,
             SafeWalBytes = slot?.SafeWalSize,

@@ -30,6 +30,9 @@ internal sealed class PgOutputDecoder
 
     public RowChange Change { get; } = new();
 
+    /// <summary>The OID of the change's table.</summary>
+    public uint RelationId { get; private set; }
+
     public Relation Relation { get; private set; } = new(0, "", "", 'd', []);
 
     public LogicalMessage Message { get; private set; } = new(false, "", default);
@@ -141,7 +144,7 @@ internal sealed class PgOutputDecoder
     private PgOutputMessage ReadChange(char kind)
     {
         Change.Operation = kind == 'I' ? Operation.Create : kind == 'U' ? Operation.Update : Operation.Delete;
-        Change.RelationId = UInt32();
+        RelationId = UInt32();
         Change.BeforeKind = BeforeKind.None;
         Change.Before.Reset(_bytes);
         Change.After.Reset(_bytes);

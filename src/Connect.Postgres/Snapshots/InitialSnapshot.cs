@@ -4,6 +4,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Postgres.Checks;
+using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Sessions;
@@ -17,7 +18,7 @@ namespace Millrace.Connect.Postgres.Snapshots;
 /// Reads tables as of one database snapshot with parallel readers, and publishes their rows in order. Single use; owned
 /// by one task.
 /// Invariant: each Kafka transaction holds whole ranges and records what is left for an incremental snapshot. A crash
-/// therefore loses at maxPages the ranges in progress, and only rows that change meanwhile are duplicated. A table that
+/// therefore loses at most the ranges in progress, and only rows that change meanwhile are duplicated. A table that
 /// cannot be read in ranges is still committed in parts, but restarts from its beginning.
 /// </summary>
 internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource source)
@@ -40,7 +41,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
     private const long MaxUncommittedMs = 1000;
     private readonly TransactionWriter _writer = context.Writer;
     private readonly SnapshotReport _report = context.Report;
-    private readonly ChangePublisher _publisher = context.Encode(context.Writer);
+    private readonly PostgresPublisher _publisher = context.Encode(context.Writer);
     private readonly int _readers = context.Config.Int("snapshot.max.threads");
     private readonly Channel<SnapshotRange> _work = Channel.CreateUnbounded<SnapshotRange>();
     private readonly RowChange _row = new() { Operation = Operation.Read };
@@ -70,9 +71,10 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         var end = (start ?? new SourceOffset(new Lsn(source.Position.Lsn), default, 0, 0)) with
         {
             TransactionId = source.Position.TransactionId,
-            CommitMicros = source.Position.CommitMicros,
+            CommitMicros = source.TakenMicros,
         };
         source.Follows(end.LastCommit);
+        _publisher.At = source.Position;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var readers = Task.WhenAll(Enumerable.Range(0, _readers)
             .Select(_ => Task.Run(() => ReadAsync(stop.Token), CancellationToken.None)));
@@ -192,8 +194,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
         {
             try
             {
-                reader ??= new RangeReader(
-                    await source.ConnectAsync(cancellation), source.Name, context, source.Position);
+                reader ??= new RangeReader(await source.ConnectAsync(cancellation), source, context);
                 await reader.ReadAsync(range, cancellation);
                 range.Rows.Writer.Complete();
             }
@@ -258,7 +259,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
     {
         if (_held is var (range, row, isFirst))
         {
-            var position = source.Position;
+            var position = new SourcePosition { CommitMicros = source.TakenMicros };
             position.Snapshot = next is null ? "last" : !_anyPublished ? "first"
                 : next.Index != range.Index ? "last_in_data_collection" : isFirst ? "first_in_data_collection" : "true";
             (_held, _anyPublished) = (null, true);

@@ -1,6 +1,6 @@
-using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Sources;
@@ -15,7 +15,7 @@ namespace Millrace.Connect.Postgres.Snapshots;
 /// <param name="Writer">Writes records to Kafka.</param>
 /// <param name="Report">Reports progress.</param>
 internal sealed record SnapshotContext(ConnectorConfig Config, PostgresEndpoint Endpoint, TableSchemas Schemas,
-    Func<IRecordWriter, ChangePublisher> Encode, TransactionWriter Writer, SnapshotReport Report)
+    Func<IRecordWriter, PostgresPublisher> Encode, TransactionWriter Writer, SnapshotReport Report)
 {
     /// <summary>Creates a part for one table's records. Without transforms, they all go to one topic batch.</summary>
     public TransactionPart NewPart() => Config.List("transforms").Count > 0 ? new TransactionPart(1 << 20)

@@ -18,6 +18,9 @@ internal sealed class Sweep(Task<SweptKeys> search)
 
     public Task<SweptKeys> Search { get; } = search;
 
+    /// <summary>Transactions that the search's queries did not see. The search fills it.</summary>
+    public HashSet<uint> Running { get; init; } = [];
+
     /// <summary>Maps topics and keys through the transforms. A separate instance from the search's.</summary>
     public RecordPipeline? Pipeline { get; init; }
 
@@ -36,7 +39,7 @@ internal sealed class Sweep(Task<SweptKeys> search)
     /// <summary>The keys to delete, as tombstones; null if the search did not see what was published before it.
     /// </summary>
     public IEnumerable<SourceRecord>? Keys(SweptKeys found, PublishedTransactions published) =>
-        found.Running.Any(t => !_transactions.Contains(t) && published.MayHold(t)) ? null
+        Running.Any(t => !_transactions.Contains(t) && published.MayHold(t)) ? null
             : found.Keys.Where(key => !_changed.Contains((found.Topic, key.Digest)))
                 .Select(key => new SourceRecord(found.Topic, key.Key, default) { Partition = key.Partition });
 }

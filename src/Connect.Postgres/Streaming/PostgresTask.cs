@@ -305,8 +305,8 @@ internal sealed class PostgresTask : IAsyncDisposable
             Xmin = _config.Int("xmin.fetch.interval.ms") is var age and > 0
                 ? new SlotXmin(_sql, _slot, age).ReadAsync : null,
             Complete = ReselectedColumns.Of(_config) is { } reselected
-                ? (table, change, transaction, token) =>
-                    reselected.CompleteAsync(_sql, table, change, transaction, _log, token)
+                ? (table, relation, change, transaction, token) =>
+                    reselected.CompleteAsync(_sql, table, relation, change, transaction, _log, token)
                 : null,
             Rows = _rows,
             IncrementalSnapshot = await snapshots.StartAsync(start, stream, _bootstrapServers, Fail, cancellation),

@@ -75,12 +75,13 @@ internal sealed class ReselectedColumns
     /// <summary>Fills in the missing values of the change's new row.</summary>
     /// <param name="sql">A session with the connector's text settings.</param>
     /// <param name="table">The row's table.</param>
+    /// <param name="relation">Its OID.</param>
     /// <param name="change">The change.</param>
     /// <param name="transaction">The ID of the transaction that made the change.</param>
     /// <param name="log">Receives the reason when a value keeps its placeholder.</param>
     /// <param name="cancellation">Cancels the wait for the transaction to become visible.</param>
-    public async ValueTask CompleteAsync(NpgsqlConnection sql, TableSchema table, RowChange change, uint transaction,
-        Action<Notice> log, CancellationToken cancellation)
+    public async ValueTask CompleteAsync(NpgsqlConnection sql, TableSchema table, uint relation, RowChange change,
+        uint transaction, Action<Notice> log, CancellationToken cancellation)
     {
         var missing = change.Operation == Operation.Delete ? [] : table.Columns.Where(c => IsMissing(table, change, c))
             .ToList();
@@ -91,7 +92,7 @@ internal sealed class ReselectedColumns
         try
         {
             if (!_lookups.TryGetValue(table, out var lookup))
-                _lookups.Add(table, lookup = await LookupAsync(sql, table, change.RelationId, key, cancellation));
+                _lookups.Add(table, lookup = await LookupAsync(sql, table, relation, key, cancellation));
             var query = lookup.Read.Query($"true, {string.Join(", ", missing.Select(c => TableRead.Column(c.Name)))}",
                 lookup.Key.Select((column, i) => column.Compare(KeyComparison.Equal, values[i])));
             while (!await ReadAsync(sql, query, lookup.Read.Access, transaction, cancellation))

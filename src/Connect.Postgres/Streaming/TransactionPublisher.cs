@@ -21,6 +21,7 @@ internal sealed class TransactionPublisher(
     private readonly Lsn _published = start.End;
     private readonly Dictionary<string, long> _counts = new(StringComparer.Ordinal);
     private SourcePosition _position;
+    private WalPosition _wal;
     private bool _beginPending;
     private bool _isPublished;
     private long _total;
@@ -31,7 +32,7 @@ internal sealed class TransactionPublisher(
     public Func<CancellationToken, ValueTask<uint>>? Xmin { get; init; }
 
     /// <summary>Fetches the column values that the server did not send for a changed row; null if disabled.</summary>
-    public Func<TableSchema, RowChange, uint, CancellationToken, ValueTask>? Complete { get; init; }
+    public Func<TableSchema, uint, RowChange, uint, CancellationToken, ValueTask>? Complete { get; init; }
 
     /// <summary>
     /// The row state. The stream starts at its position; changes that are already in the topics are applied only to the
@@ -58,7 +59,7 @@ internal sealed class TransactionPublisher(
                 await BeginAsync(_decoder, start, cancellation);
                 break;
             case PgOutputMessage.Change:
-                await ChangeAsync(_decoder.Change, _decoder.Change.RelationId, start, cancellation);
+                await ChangeAsync(_decoder.Change, _decoder.RelationId, start, cancellation);
                 break;
             case PgOutputMessage.Commit:
                 await CommitAsync(_decoder.EndLsn, start, cancellation);
@@ -69,17 +70,14 @@ internal sealed class TransactionPublisher(
             case PgOutputMessage.Truncate:
                 var truncate = new RowChange { Operation = Operation.Truncate };
                 foreach (var relation in _decoder.Truncated)
-                {
-                    truncate.RelationId = relation;
                     await ChangeAsync(truncate, relation, start, cancellation);
-                }
                 break;
             case PgOutputMessage.LogicalMessage:
                 await MessageAsync(_decoder.Message, start, cancellation);
                 break;
             case PgOutputMessage.Origin:
-                _position.Origin = _decoder.OriginName;
-                _position.OriginLsn = _decoder.OriginLsn.Value;
+                _wal.Origin = _decoder.OriginName;
+                _wal.OriginLsn = _decoder.OriginLsn.Value;
                 break;
         }
     }
@@ -129,10 +127,9 @@ internal sealed class TransactionPublisher(
         IsOpen = true;
         tables.Transaction = begin.TransactionId;
         _isPublished = Rows is not null && begin.CommitLsn < _published;
-        _position = new SourcePosition
+        _position = new SourcePosition { CommitOrder = begin.CommitLsn.Value, CommitMicros = begin.CommitMicros };
+        _wal = new WalPosition
         {
-            CommitLsn = begin.CommitLsn.Value,
-            CommitMicros = begin.CommitMicros,
             TransactionId = begin.TransactionId,
             LastCommitLsn = Offset.LastCommit.Value,
             Lsn = start.Value,
@@ -148,20 +145,20 @@ internal sealed class TransactionPublisher(
     {
         if (!IsOpen)
             throw new InvalidDataException("pgoutput: a change outside of a transaction");
-        Rows?.Apply(relation, change, new Lsn(_position.CommitLsn));
+        Rows?.Apply(relation, change, new Lsn(_position.CommitOrder));
         if (_isPublished || tables.Find(relation) is not { } table
             || publisher.EventsOf(table, change) is not (> 0 and var events))
             return;
         if (table.UnknownLabel(change.After) is { } label)
             table = await tables.WithLabelAsync(table, relation, label, cancellation);
         await PublishBeginAsync(cancellation);
-        _position.Lsn = start.Value;
-        _position.CommitIndex++;
+        _wal.Lsn = start.Value;
+        publisher.At = _wal;
         if (withMetadata)
             Count($"{table.Schema}.{table.Table}", events);
-        IncrementalSnapshot?.Changed(table, change, _position.TransactionId);
+        IncrementalSnapshot?.Changed(table, relation, change, _wal.TransactionId);
         if (Complete is not null)
-            await Complete(table, change, _position.TransactionId, cancellation);
+            await Complete(table, relation, change, _wal.TransactionId, cancellation);
         await publisher.PublishAsync(table, change, _position, cancellation);
     }
 
@@ -176,17 +173,15 @@ internal sealed class TransactionPublisher(
         if (message.IsTransactional)
         {
             await PublishBeginAsync(cancellation);
-            _position.Lsn = start.Value;
-            _position.CommitIndex++;
+            _wal.Lsn = start.Value;
+            publisher.At = _wal;
             if (withMetadata)
                 Count("message", 1);
             await publisher.MessageAsync(message, _position, cancellation);
             return;
         }
-        await publisher.MessageAsync(message, new SourcePosition
-        {
-            CommitMicros = Offset.CommitMicros, LastCommitLsn = Offset.LastCommit.Value, Lsn = start.Value,
-        }, cancellation);
+        publisher.At = new WalPosition { LastCommitLsn = Offset.LastCommit.Value, Lsn = start.Value };
+        await publisher.MessageAsync(message, new SourcePosition { CommitMicros = Offset.CommitMicros }, cancellation);
         if (!IsOpen)
             await AdvanceAsync(start < Offset.End ? Offset.End : start, cancellation);
     }
@@ -213,15 +208,15 @@ internal sealed class TransactionPublisher(
         }
         if (withMetadata && !_beginPending)
         {
-            _position.Lsn = start.Value;
-            await publisher.EndAsync(_position, _counts, cancellation);
+            _wal.Lsn = start.Value;
+            await publisher.EndAsync(_position with { Transaction = _wal.MetadataId }, _counts, cancellation);
         }
         IsOpen = false;
         Offset = Offset with
         {
             End = end,
             LastCommit = end,
-            TransactionId = _position.TransactionId,
+            TransactionId = _wal.TransactionId,
             CommitMicros = _position.CommitMicros,
         };
         await CompleteAsync(cancellation);
@@ -247,7 +242,7 @@ internal sealed class TransactionPublisher(
         if (!_beginPending)
             return;
         _beginPending = false;
-        await publisher.BeginAsync(_position, cancellation);
+        await publisher.BeginAsync(_position with { Transaction = _wal.MetadataId }, cancellation);
     }
 }
 

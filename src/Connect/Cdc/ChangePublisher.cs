@@ -30,7 +30,6 @@ internal class ChangePublisher
     private readonly bool _skipsUnchanged;
     private readonly string _server;
     private readonly string _failure;
-    private readonly string _textFormats;
     private readonly UnmappedText _unmapped;
     private readonly Action<Notice> _log;
 
@@ -60,8 +59,6 @@ internal class ChangePublisher
         _skipped = [.. config.List("skipped.operations").Where(o => o.Length == 1).Select(o => o[0])];
         _skipsUnchanged = config.All.GetValueOrDefault("skip.messages.without.change") == "true";
         Topics = new TopicNaming(config);
-        _textFormats = config.All.ContainsKey("interval.handling.mode")
-            ? "interval.handling.mode=string, time.precision.mode=isostring" : "time.precision.mode=isostring";
         if (!config.Bool("extended.headers.enabled"))
             return;
         _context =
@@ -92,7 +89,7 @@ internal class ChangePublisher
         TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
     {
         _output.Clear();
-        table = table.For(change, position.CommitLsn);
+        table = table.For(change, position.CommitOrder);
         try
         {
             if (table.ChangesKey(change))
@@ -117,10 +114,10 @@ internal class ChangePublisher
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
-            var which = $"a change of {table.Schema}.{table.Table} at {_source.Describe(position.Lsn)}";
+            var which = $"a change of {table.Schema}.{table.Table} at {_source.Describe()}";
             if (_failure == "fail")
                 throw new ConnectorException($"{which} has a value that does not fit its event type: {e.Message}",
-                    $"use a text format ({_textFormats}), or skip such "
+                    $"use a text format ({_source.TextFormats}), or skip such "
                     + "changes with event.processing.failure.handling.mode=warn", e);
             if (_failure == "warn")
                 _log($"skipped {which.As("which")}: {e.Message.As("e_message")}");
@@ -204,7 +201,7 @@ internal class ChangePublisher
         var start = _output.Length;
         _envelope.Write(table, change, operation, position, _output);
         if (_output.UnmappedByte is { } unmapped)
-            _unmapped.Report(table, change, position.Lsn, unmapped);
+            _unmapped.Report(table, change, unmapped);
         if (_output.Loss is { } loss && _loggedLosses.Add((table.Topic, loss)))
             _log($"events of {table.Schema.As("table_schema")}.{table.Table.As("table_table")} have null instead "
                 + $"of {loss.As("loss")}");

@@ -35,7 +35,7 @@ internal sealed class ControlRecords(ConverterSettings settings)
 
     public (Payload Key, Payload Value) Begin(in SourcePosition position)
     {
-        var id = Id(position);
+        var id = Json(position.Transaction ?? "");
         return (Key(TransactionKeySchema, $"{{\"id\":{id}}}"), Value(TransactionValueSchema,
             $"{{\"status\":\"BEGIN\",\"id\":{id},\"event_count\":null,\"data_collections\":null,"
             + string.Create(CultureInfo.InvariantCulture, $"\"ts_ms\":{position.CommitMicros / 1000}}}")));
@@ -43,7 +43,7 @@ internal sealed class ControlRecords(ConverterSettings settings)
 
     public (Payload Key, Payload Value) End(in SourcePosition position, IReadOnlyDictionary<string, long> counts)
     {
-        var id = Id(position);
+        var id = Json(position.Transaction ?? "");
         var collections = string.Join(',', counts.Select(c => string.Create(CultureInfo.InvariantCulture,
             $"{{\"data_collection\":{Json(c.Key)},\"event_count\":{c.Value}}}")));
         return (Key(TransactionKeySchema, $"{{\"id\":{id}}}"), Value(TransactionValueSchema,
@@ -52,9 +52,6 @@ internal sealed class ControlRecords(ConverterSettings settings)
             string.Create(CultureInfo.InvariantCulture,
                 $"\"data_collections\":[{collections}],\"ts_ms\":{position.CommitMicros / 1000}}}")));
     }
-
-    private static string Id(in SourcePosition position) => Json(position.Transaction
-        ?? string.Create(CultureInfo.InvariantCulture, $"{position.TransactionId}:{position.Lsn}"));
 
     private Payload Key(Schema schema, string payload) => With(schema, settings.KeySchemas, payload);
 

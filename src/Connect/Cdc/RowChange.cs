@@ -28,9 +28,6 @@ internal sealed class RowChange
 {
     public Operation Operation { get; set; }
 
-    /// <summary>The table's OID.</summary>
-    public uint RelationId { get; set; }
-
     public BeforeKind BeforeKind { get; set; }
 
     public Row Before { get; set; } = new();

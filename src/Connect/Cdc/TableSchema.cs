@@ -102,13 +102,13 @@ internal sealed class TableSchema
     /// ahead of the stream. If a NULL would violate NOT NULL or be replaced by a later default, the column gets
     /// neither.
     /// </summary>
-    public TableSchema For(RowChange change, ulong commitLsn)
+    public TableSchema For(RowChange change, ulong commitOrder)
     {
         var hasAfter = change.Operation is not (Operation.Delete or Operation.Truncate);
         List<int>? nulls = null;
         foreach (var column in _constrained)
         {
-            if ((column.NotNull || commitLsn < column.DefaultSince)
+            if ((column.NotNull || commitOrder < column.DefaultSince)
                 && ((hasAfter && change.After.Kind(column.Index) == ValueKind.Null)
                     || (change.BeforeKind == BeforeKind.Full && change.Before.Kind(column.Index) == ValueKind.Null)))
                 (nulls ??= []).Add(column.Index);

@@ -16,7 +16,7 @@ public static class ConnectorReports
         {
             Snapshot = status.Snapshot.Length == 0 ? null : status.Snapshot,
             Source = status.LagBytes is null && status.LagSeconds is null ? null : new SourceReport(
-                status.ConfirmedLsn, status.LagBytes ?? 0, status.LagSeconds ?? 0)
+                status.Position, status.LagBytes ?? 0, status.LagSeconds ?? 0)
             {
                 Slot = status.Slot ?? "",
                 LastCommit = status.LastCommitTime,

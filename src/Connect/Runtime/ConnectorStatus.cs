@@ -17,10 +17,10 @@ public enum ConnectorState
 /// <param name="Message">The reason for a retry or failure; otherwise empty.</param>
 /// <param name="ChangesCaptured">Row changes passed to the producer since the start, including snapshot rows.</param>
 /// <param name="Transactions">Source transactions committed to Kafka since the start.</param>
-/// <param name="ConfirmedLsn">The LSN confirmed to the server, in PostgreSQL's text format.</param>
+/// <param name="Position">The stored position, in the database's own notation.</param>
 /// <param name="LastCommitTime">Commit time of the newest source transaction that is fully in Kafka.</param>
 public sealed record ConnectorStatus(
-    ConnectorState State, string Message, long ChangesCaptured, long Transactions, string ConfirmedLsn,
+    ConnectorState State, string Message, long ChangesCaptured, long Transactions, string Position,
     DateTimeOffset? LastCommitTime)
 {
     /// <summary>The topic of a sink's dead letters; null if it has none.</summary>

@@ -86,7 +86,7 @@ internal sealed class ConnectorUnderTest : IAsyncDisposable
         async Task PassedAsync()
         {
             var target = Lsn.Parse((string)(await mark.ExecuteScalarAsync())!);
-            await UntilAsync(() => Lsn.Parse(Status.ConfirmedLsn) >= target && Status.Snapshot.Length == 0);
+            await UntilAsync(() => Lsn.Parse(Status.Position) >= target && Status.Snapshot.Length == 0);
         }
     }
 

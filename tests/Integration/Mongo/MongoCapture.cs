@@ -104,7 +104,7 @@ internal sealed class MongoCapture(IMongoDatabase database, string url, string b
         {
             // A signal makes the connector store an idle position at once.
             await _running!.Value.Connector.AskAsync(new Signal("wake", "log", new() { ["message"] = "wake" }));
-            return Status.ConfirmedLsn.Split('(', ',', ')') is [_, var seconds, var increment, _]
+            return Status.Position.Split('(', ',', ')') is [_, var seconds, var increment, _]
                 && new BsonTimestamp(int.Parse(seconds, CultureInfo.InvariantCulture),
                     int.Parse(increment, CultureInfo.InvariantCulture)) > end && Status.SnapshotTables == 0;
         });

@@ -86,9 +86,9 @@ public sealed class StreamTests(SharedMongo mongo)
         await using var capture = await mongo.NewAsync("collection.include.list=DB.a,DB.b");
         await capture.RunAsync(Insert("a", 1), Insert("other", 1));
         await capture.StartAsync();
-        var before = capture.Status.ConfirmedLsn;
+        var before = capture.Status.Position;
         await capture.RunAsync(Insert("other", 2));
-        await capture.UntilAsync(() => capture.Status.ConfirmedLsn != before);
+        await capture.UntilAsync(() => capture.Status.Position != before);
         await capture.StartAsync();
         await capture.RunAsync(Insert("b", 1));
         await capture.ExpectAsync("b", "c 1 {_id: 1}");

@@ -55,7 +55,8 @@ public sealed class PgOutputDecoderTests
     {
         Assert.Equal(PgOutputMessage.Change, _decoder.Decode(Update));
         var change = _decoder.Change;
-        Assert.Equal((Operation.Update, 7u, BeforeKind.Key), (change.Operation, change.RelationId, change.BeforeKind));
+        Assert.Equal(
+            (Operation.Update, 7u, BeforeKind.Key), (change.Operation, _decoder.RelationId, change.BeforeKind));
         Assert.Equal("1", Encoding.UTF8.GetString(change.Before.Text(0)));
         Assert.Equal("2", Encoding.UTF8.GetString(change.After.Text(0)));
         Assert.Equal(ValueKind.Null, change.Before.Kind(1));

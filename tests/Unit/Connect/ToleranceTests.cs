@@ -66,7 +66,10 @@ public sealed class ToleranceTests : IRecordWriter
         var change = new RowChange { Operation = Operation.Create };
         change.After.Reset(System.Text.Encoding.UTF8.GetBytes(date));
         change.After.Add(ValueKind.Text, 0, date.Length);
-        var publisher = new PostgresPublisher(config, "run", this, new ConnectorProgress(), _log.Add);
-        await publisher.PublishAsync(table, change, new SourcePosition { Lsn = 7 }, CancellationToken.None);
+        var publisher = new PostgresPublisher(config, "run", this, new ConnectorProgress(), _log.Add)
+        {
+            At = new WalPosition { Lsn = 7 },
+        };
+        await publisher.PublishAsync(table, change, default, CancellationToken.None);
     }
 }

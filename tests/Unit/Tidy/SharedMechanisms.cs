@@ -18,6 +18,7 @@ public sealed class SharedMechanisms
     [InlineData("src/Connect.Gcp/GoogleKey.cs", @"""private_key""|CredentialFactory|GoogleCredential\.From")]
     [InlineData("src/Connect/Config/NameTemplate.cs", @"(Replace\(|Contains\(|const string \w+ = )""\$\{topic\}""")]
     [InlineData("src/Connect/Config/ConfigReferences.cs", @"\(\?<provider>|""\$\{(file|env):""")]
+    [InlineData("src/Connect.Postgres/", @"\b(RelationId|Xmin|LastCommitLsn|OriginLsn)\b")]
     public void OnlyItsOwnerDoesIt(string owner, string pattern)
     {
         var users = SourceFile.Code

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;
@@ -14,14 +15,14 @@ namespace Millrace.Connect.Postgres.Snapshots.Io;
 /// is a separate transaction, so that DDL waits for at most one range. Rows are parsed in the receive buffer, because a
 /// client's row-at-a-time API costs more than all other work. Owned by one task.
 /// </summary>
-internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
-    SnapshotContext context, SourcePosition position) : IRecordWriter, IAsyncDisposable
+internal sealed class RangeReader(ReplicationConnection sql, SnapshotSource snapshot, SnapshotContext context)
+    : IRecordWriter, IAsyncDisposable
 {
     private readonly RowChange _row = new() { Operation = Operation.Read };
     private readonly TextConverter? _converter = TextConverter.For(sql.ServerEncoding);
-    private ChangePublisher? _publisher;
+    private readonly SourcePosition _position = new() { CommitMicros = snapshot.TakenMicros, Snapshot = "true" };
+    private PostgresPublisher? _publisher;
     private SnapshotRows _rows = new(new TransactionPart());
-    private SourcePosition _position = position;
     private int _uncounted;
 
     /// <summary>Reads a range into its channel.</summary>
@@ -29,8 +30,8 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
     /// </exception>
     public async Task ReadAsync(SnapshotRange range, CancellationToken cancellation)
     {
-        _position.Snapshot = "true";
         _publisher ??= context.Encode(this);
+        _publisher.At = snapshot.Position;
         _rows.Records.Dispose();
         _rows = NewRows(range);
         try
@@ -127,7 +128,7 @@ internal sealed class RangeReader(ReplicationConnection sql, string snapshot,
         var rows = await sql.QueryAsync(
             $"""
             BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
-            SET TRANSACTION SNAPSHOT {PostgresEndpoint.Literal(snapshot)};
+            SET TRANSACTION SNAPSHOT {PostgresEndpoint.Literal(snapshot.Name)};
             {TableRead.Lock(range.Table, range.Read.Access)} {range.Read.Access.Settings}
             {TableRead.IsCurrentSql(range.Table)};
             """, cancellation);

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;
@@ -23,8 +23,11 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
     /// <summary>The snapshot's name for SET TRANSACTION SNAPSHOT.</summary>
     public string Name { get; private set; } = "";
 
-    /// <summary>The snapshot's LSN, transaction ID and time, for the source block of its rows.</summary>
-    public SourcePosition Position { get; private set; }
+    /// <summary>The snapshot's LSN and transaction ID, for the source block of its rows.</summary>
+    public WalPosition Position { get; private set; }
+
+    /// <summary>When the snapshot was taken, in microseconds since the Unix epoch.</summary>
+    public long TakenMicros { get; private set; }
 
     /// <summary>The snapshot's xmin: all older transactions had ended, so the snapshot shows their changes.</summary>
     public uint Oldest { get; private set; }
@@ -69,9 +72,9 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         await reader.ReadAsync(cancellation);
         var seen = TransactionSnapshot.Parse(reader.GetString(1));
-        Position = new SourcePosition
+        TakenMicros = reader.GetInt64(0);
+        Position = new WalPosition
         {
-            CommitMicros = reader.GetInt64(0),
             TransactionId = seen.Next,
             Lsn = (consistentPoint ?? Lsn.Parse(reader.GetString(2))).Value,
         };

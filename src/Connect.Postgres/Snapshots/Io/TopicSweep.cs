@@ -11,13 +11,17 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
 {
     private readonly KeySweep _search = new(LsnPosition.Access(config, bootstrapServers));
 
-    public Sweep Start(TableSnapshot table, CancellationToken cancellation) =>
-        new(Task.Run(() => RunAsync(table, cancellation), CancellationToken.None))
+    public Sweep Start(TableSnapshot table, CancellationToken cancellation)
+    {
+        var running = new HashSet<uint>();
+        return new(Task.Run(() => RunAsync(table, running, cancellation), CancellationToken.None))
         {
+            Running = running,
             Pipeline = new RecordPipeline(config, _ => { }),
         };
+    }
 
-    private async Task<SweptKeys> RunAsync(TableSnapshot table, CancellationToken cancellation)
+    private async Task<SweptKeys> RunAsync(TableSnapshot table, HashSet<uint> running, CancellationToken cancellation)
     {
         var found = new SweptKeys();
         await _search.RunAsync(table, await reader.ReadNamesAsync(cancellation), found, async present =>
@@ -25,7 +29,7 @@ internal sealed class TopicSweep(ConnectorConfig config, string bootstrapServers
             if (await reader.ReadKeysAsync(table.Table, present.Invoke, cancellation)
                 is not var ((_, schema, _), seen, high))
                 return null;
-            found.Running.UnionWith(seen.Running);
+            running.UnionWith(seen.Running);
             return new KeyScan(schema.Keys.Count > 0, new LsnPosition(high));
         }, cancellation);
         return found;

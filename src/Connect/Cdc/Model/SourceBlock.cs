@@ -59,8 +59,6 @@ internal abstract class SourceBlock : ISourceBlock
     /// <summary>The current change's place in the log, for messages.</summary>
     public abstract string Describe();
 
-    string ISourceBlock.Describe(ulong position) => Describe();
-
     public void Write(string schema, string table, in SourcePosition position, JsonOutput output)
     {
         WriteSource(schema, table, position, output);

@@ -44,7 +44,7 @@ internal sealed class SourceProgress : CaptureProgress
 
     protected override ConnectorStatus WithPosition(ConnectorStatus status, bool isAllCommitted)
     {
-        status = status with { ConfirmedLsn = _committed?.Describe() ?? "" };
+        status = status with { Position = _committed?.Describe() ?? "" };
         return _end is null || ((isAllCommitted ? _delivered : null) ?? _committed) is not { } position ? status
             : status with
             {

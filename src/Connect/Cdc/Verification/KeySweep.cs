@@ -101,9 +101,6 @@ internal sealed class SweptKeys
     /// <summary>Each key as its record has it, with its digest and partition.</summary>
     public List<(UInt128 Digest, byte[] Key, int Partition)> Keys { get; } = [];
 
-    /// <summary>Transactions that the table's queries did not see.</summary>
-    public HashSet<uint> Running { get; } = [];
-
     /// <summary>The reason why the list may be incomplete; null if it is complete.</summary>
     public string? Obstacle { get; set; }
 

@@ -62,13 +62,13 @@ internal sealed class RecordRenderer(ConnectorConfig config, ISourceBlock source
         var n = (byte)operation;
         var position = operation == Operation.Read ? new SourcePosition { Snapshot = "true" } : new SourcePosition
         {
-            CommitMicros = n * OtherTime, Lsn = n, CommitLsn = n, CommitIndex = n, LastCommitLsn = n, Xmin = n,
-            TransactionId = n, Origin = $"{n}", OriginLsn = n, TotalOrder = n, CollectionOrder = n,
-            Transaction = $"{n}",
+            CommitMicros = n * OtherTime, TotalOrder = n, CollectionOrder = n, Transaction = $"{n}",
         };
         var change = new RowChange { BeforeKind = BeforeKind.Key };
         _output.Clear();
+        source.Probe(operation == Operation.Read ? 0u : n);
         _envelope.Write(table, change, Operation.Delete, position, _output);
+        source.Probe(0);
         var value = JsonNode.Parse(_output.Written)!;
         if (source is Model.SourceBlock && value["source"] is JsonObject block)
             Vary(block, n);

@@ -50,7 +50,7 @@ public sealed class StreamTests(Servers servers)
                 "WITH i AS (INSERT INTO t VALUES (1) RETURNING id) "
                 + "SELECT pg_logical_emit_message(false, 'before', '')::text FROM i"));
             await servers.Postgres.SqlAsync(name, "SELECT pg_logical_emit_message(false, 'behind', '')");
-            await first.UntilAsync(() => Lsn.Parse(first.Status.ConfirmedLsn) >= message);
+            await first.UntilAsync(() => Lsn.Parse(first.Status.Position) >= message);
         }
 
         await using (var second = new ConnectorUnderTest(properties, servers.Bootstrap))

@@ -124,7 +124,7 @@ public static class RecordedCaseTests
                 + $"SHOW {(recorded.Product == "mysql" ? "BINARY LOG" : "MASTER")} STATUS", "mysql")).Split('\t');
             var end = long.Parse(status[1], CultureInfo.InvariantCulture);
             await UntilAsync(() => _connector!.Status is { SnapshotTables: 0 } now
-                && now.ConfirmedLsn.Split(':') is [var file, var offset] && file == status[0]
+                && now.Position.Split(':') is [var file, var offset] && file == status[0]
                 && long.Parse(offset, CultureInfo.InvariantCulture) >= end);
         }
 
