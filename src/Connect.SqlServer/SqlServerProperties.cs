@@ -18,19 +18,15 @@ internal static class SqlServerProperties
         new("sqlserver", "io.debezium.connector.sqlserver.SqlServerConnector", Own())
         {
             Renamed = new Dictionary<string, string> { ["database.dbname"] = "database.names" },
-            Ignored = new Dictionary<string, string>
-            {
-                ["data.query.mode"] = Direct,
-                ["max.iteration.transactions"] = Direct,
-                ["streaming.fetch.size"] = Direct,
-                ["streaming.lsn.optimization"] = Direct,
-                ["incremental.snapshot.option.recompile"] = "every chunk's query has OPTION (RECOMPILE)",
-                ["include.schema.changes"] = "no schema change events are written",
-                ["database.server.timezone"] = "the server reports its own offset",
-                ["database.sqlserver.agent.status.query"] = "the age of the change tables shows a stopped job",
-                ["source.timestamp.mode"] = "source.ts_ms is the commit time",
-                ["event.converting.failure.handling.mode"] = "event.processing.failure.handling.mode applies",
-            },
+            Original = OriginalProperties.None
+                .Harmless(Direct, "data.query.mode", "max.iteration.transactions", "streaming.fetch.size",
+                    "streaming.lsn.optimization")
+                .Harmless("every chunk's query has OPTION (RECOMPILE)", "incremental.snapshot.option.recompile")
+                .Harmless("no schema change events are written", "include.schema.changes")
+                .Harmless("the server reports its own offset", "database.server.timezone")
+                .Harmless("the age of the change tables shows a stopped job", "database.sqlserver.agent.status.query")
+                .Harmless("source.ts_ms is the commit time", "source.timestamp.mode")
+                .Harmless("event.processing.failure.handling.mode applies", "event.converting.failure.handling.mode"),
             Unsupported = Refused(),
             Check = Check,
         };

@@ -37,21 +37,15 @@ internal static class NativeProperties
             Relational = false,
             HasChangeEvents = false,
             Check = Check,
-            Ignored = new Dictionary<string, string>
-            {
-                ["batch.size"] = Batches,
-                ["poll.max.batch.size"] = Batches,
-                [Copy + "queue.size"] = Batches,
-                ["copy.existing.queue.size"] = Batches,
-                [Copy + "max.threads"] = "collections are copied one after the other",
-                ["copy.existing.max.threads"] = "collections are copied one after the other",
-                ["server.api.version"] = Api,
-                ["server.api.deprecation.errors"] = Api,
-                ["server.api.strict"] = Api,
-                ["mongo.errors.log.enable"] = "errors are always logged",
-                ["mongo.custom.auth.mechanism.providerClass"] = "no Java class can run here",
-                ["provider"] = "it only labels the Java driver",
-            },
+            Original = OriginalProperties.None
+                .Harmless(Batches, "batch.size", "poll.max.batch.size", Copy + "queue.size",
+                    "copy.existing.queue.size")
+                .Harmless("collections are copied one after the other", Copy + "max.threads",
+                    "copy.existing.max.threads")
+                .Harmless(Api, "server.api.version", "server.api.deprecation.errors", "server.api.strict")
+                .Harmless("errors are always logged", "mongo.errors.log.enable")
+                .Harmless("no Java class can run here", "mongo.custom.auth.mechanism.providerClass")
+                .Harmless("it only labels the Java driver", "provider"),
         };
 
     private static IEnumerable<ConfigDefinition> Connection() =>

@@ -35,19 +35,17 @@ internal static class SourceSettings
                 ["field.blacklist"] = "field.exclude.list",
             },
             RenamedValue = (key, value) => key == "mongodb.hosts" && value.Length > 0 ? UrlOf(value) : value,
-            Ignored = new Dictionary<string, string>
-            {
-                ["mongodb.members.auto.discover"] = "the connection string decides, with directConnection",
-                ["mongodb.connection.mode"] = "a sharded cluster is always read through mongos",
-                ["mongodb.connection.string.shard.params"] = "a sharded cluster is always read through mongos",
-                ["mongodb.poll.interval.ms"] = "the driver follows changes of the replica set",
-                ["mongodb.allow.offset.invalidation"] = "a position of one replica set or shard is not read",
-                ["mongodb.task.id"] = "a CDC connector always runs one task",
-                ["connect.backoff.initial.delay.ms"] = "see errors.retry.delay.*",
-                ["connect.backoff.max.delay.ms"] = "see errors.retry.delay.*",
-                ["connect.max.attempts"] = "errors.max.retries limits the retries",
-                ["initial.sync.max.threads"] = "see snapshot.max.threads",
-            },
+            Original = OriginalProperties.None
+                .Harmless("the connection string decides, with directConnection", "mongodb.members.auto.discover")
+                .Harmless("a sharded cluster is always read through mongos", "mongodb.connection.mode",
+                    "mongodb.connection.string.shard.params")
+                .Harmless("the driver follows changes of the replica set", "mongodb.poll.interval.ms")
+                .Harmless("a position of one replica set or shard is not read", "mongodb.allow.offset.invalidation")
+                .Harmless("a CDC connector always runs one task", "mongodb.task.id")
+                .Harmless("see errors.retry.delay.*", "connect.backoff.initial.delay.ms",
+                    "connect.backoff.max.delay.ms")
+                .Harmless("errors.max.retries limits the retries", "connect.max.attempts")
+                .Harmless("see snapshot.max.threads", "initial.sync.max.threads"),
         };
 
     public static bool WantsBefore(ConnectorConfig config) =>

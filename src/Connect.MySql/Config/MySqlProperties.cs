@@ -15,30 +15,26 @@ internal static class MySqlProperties
     private const string Java = "it is for a Java process";
     private const string Never = "an event that is not understood always stops the connector";
 
-    private static readonly Dictionary<string, string> Ignored = new()
-    {
-        ["binlog.buffer.size"] = "transactions are always published after their commit",
-        ["connect.keep.alive"] = "a lost connection is always opened again",
-        ["connect.keep.alive.interval.ms"] = "a lost connection is always opened again",
-        ["database.dbname"] = "database.include.list chooses the databases",
-        ["database.jdbc.driver"] = Java,
-        ["database.protocol"] = Java,
-        ["database.server.id.offset"] = "one connection reads the binlog",
-        ["connector.adapter"] = "the server's product is detected",
-        ["event.deserialization.failure.handling.mode"] = Never,
-        ["gtid.new.channel.position"] = "a new GTID source is always read from its start",
-        ["inconsistent.schema.handling.mode"] = "gap.policy applies to a table whose columns are not known",
-        ["min.row.count.to.stream.results"] = "rows are always streamed",
-        ["schema.history.internal.skip.unparseable.ddl"] = "DDL that is not understood concerns only its own table",
-        ["snapshot.new.tables"] = "tables that are added to the lists get an incremental snapshot",
-        ["snapshot.query.mode"] = "snapshot.select.statement.overrides changes the query",
-        ["use.nongraceful.disconnect"] = Java,
-    };
+    private static readonly OriginalProperties Original = OriginalProperties.None
+        .Harmless("transactions are always published after their commit", "binlog.buffer.size")
+        .Harmless("a lost connection is always opened again", "connect.keep.alive", "connect.keep.alive.interval.ms")
+        .Harmless("database.include.list chooses the databases", "database.dbname")
+        .Harmless(Java, "database.jdbc.driver", "database.protocol", "use.nongraceful.disconnect")
+        .Harmless("one connection reads the binlog", "database.server.id.offset")
+        .Harmless("the server's product is detected", "connector.adapter")
+        .Harmless(Never, "event.deserialization.failure.handling.mode")
+        .Harmless("a new GTID source is always read from its start", "gtid.new.channel.position")
+        .Harmless("gap.policy applies to a table whose columns are not known", "inconsistent.schema.handling.mode")
+        .Harmless("rows are always streamed", "min.row.count.to.stream.results")
+        .Harmless("DDL that is not understood concerns only its own table",
+            "schema.history.internal.skip.unparseable.ddl")
+        .Harmless("tables that are added to the lists get an incremental snapshot", "snapshot.new.tables")
+        .Harmless("snapshot.select.statement.overrides changes the query", "snapshot.query.mode");
 
     public static SourceProperties Of(string name, string connectorClass) =>
         new(name, connectorClass, [.. Connection(), .. Binlog(), .. Values()])
         {
-            Ignored = Ignored,
+            Original = Original,
             Renamed = new Dictionary<string, string>
             {
                 ["database.whitelist"] = "database.include.list",

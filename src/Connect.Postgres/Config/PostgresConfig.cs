@@ -16,7 +16,7 @@ public static class PostgresConfig
     internal static SourceProperties Properties { get; } =
         new("postgres", "io.debezium.connector.postgresql.PostgresConnector", PostgresProperties.Own)
         {
-            Ignored = PostgresLeftovers.Ignored,
+            Original = PostgresLeftovers.Original,
             Foreign = PostgresLeftovers.Foreign,
             Renamed = LegacyProperties.Renamed,
             Unsupported = LegacyProperties.Unsupported,

@@ -1,3 +1,4 @@
+using Millrace.Connect.Config;
 using static Millrace.Connect.Cdc.Config.ForeignProperties;
 
 namespace Millrace.Connect.Postgres.Config;
@@ -7,26 +8,20 @@ internal static class PostgresLeftovers
 {
     private const string SelfDescribing = "the replication stream describes its tables";
 
-    /// <summary>Debezium's properties for PostgreSQL. A name that ends in a dot is a prefix.</summary>
-    public static readonly IReadOnlyDictionary<string, string> Ignored = new Dictionary<string, string>
-    {
-        ["create.slot.command.timeout"] = "slot creation has no timeout and logs the transactions it waits for",
-        ["database.exclude.list"] = "a connector reads the one database of database.dbname",
-        ["database.include.list"] = "a connector reads the one database of database.dbname",
-        ["database.sslfactory"] = "database.sslmode controls certificate verification",
-        ["driver."] = "it is for the Java driver",
-        ["event.converting.failure.handling.mode"] = "every PostgreSQL value can be converted",
-        ["include.schema.changes"] = SelfDescribing,
-        ["include.schema.comments"] = "PostgreSQL events have no comments",
-        ["lsn.flush.timeout.action"] = "the connector does not wait for LSN flushes",
-        ["lsn.flush.timeout.ms"] = "the connector does not wait for LSN flushes",
-        ["multi.partition.mode"] = "a connector reads the one database of database.dbname",
-        ["offset.mismatch.strategy"] = "the stored position is used; gap.policy applies if the slot is ahead",
-        ["schema.history.internal."] = SelfDescribing,
-        ["schema.refresh.mode"] = SelfDescribing,
-        ["slot.seek.to.known.offset.on.start"] = "the stream always begins at the stored position",
-        ["snapshot.lock.timeout.ms"] = "the initial snapshot waits for no lock that blocks writers",
-    };
+    /// <summary>Debezium's properties for PostgreSQL.</summary>
+    public static readonly OriginalProperties Original = OriginalProperties.None
+        .Harmless("slot creation has no timeout and logs the transactions it waits for", "create.slot.command.timeout")
+        .Harmless("a connector reads the one database of database.dbname", "database.exclude.list",
+            "database.include.list", "multi.partition.mode")
+        .Harmless("database.sslmode controls certificate verification", "database.sslfactory")
+        .Harmless("it is for the Java driver", "driver.*")
+        .Harmless("every PostgreSQL value can be converted", "event.converting.failure.handling.mode")
+        .Harmless(SelfDescribing, "include.schema.changes", "schema.history.internal.*", "schema.refresh.mode")
+        .Harmless("PostgreSQL events have no comments", "include.schema.comments")
+        .Harmless("the connector does not wait for LSN flushes", "lsn.flush.timeout.action", "lsn.flush.timeout.ms")
+        .Harmless("the stored position is used; gap.policy applies if the slot is ahead", "offset.mismatch.strategy")
+        .Harmless("the stream always begins at the stored position", "slot.seek.to.known.offset.on.start")
+        .Harmless("the initial snapshot waits for no lock that blocks writers", "snapshot.lock.timeout.ms");
 
     private static readonly string[] OfDriver = Names("""
         ApplicationName adaptiveFetch adaptiveFetchMaximum adaptiveFetchMinimum allowEncodingChanges

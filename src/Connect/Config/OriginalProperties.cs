@@ -19,6 +19,9 @@ public sealed class OriginalProperties
 
     public static OriginalProperties None { get; } = new([]);
 
+    /// <summary>The listed names, as they were given.</summary>
+    public IEnumerable<string> Names => _entries.Select(entry => entry.Name);
+
     /// <summary>Adds properties that have no effect here, whatever their value.</summary>
     /// <param name="reason">Why they have none, such as "each task has one connection".</param>
     /// <param name="properties">The properties, with their defaults.</param>

@@ -82,8 +82,8 @@ public sealed class ConnectorConfigTests
     public void WhatDoesNothingIsInTheDocumentation()
     {
         var page = File.ReadAllText(Checkout.File("docs", "cdc", "postgres", "debezium.md"));
-        Assert.All(IgnoredProperties.Reasons.Keys.Concat(PostgresLeftovers.Ignored.Keys),
-            key => Assert.Contains($"`{key}", page, StringComparison.Ordinal));
+        Assert.All(IgnoredProperties.Common.Names.Concat(PostgresLeftovers.Original.Names),
+            key => Assert.Contains($"`{key.TrimEnd('*')}", page, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -85,6 +85,8 @@ internal static class ForeignProperties
     public static string? ReasonOf(
         string key, IEnumerable<(string Reason, string[] Names)> own, IEnumerable<string> known)
     {
+        if (KafkaProperties.Overridden(key) is not null)
+            return "the connector's clients have settings of their own";
         if (KafkaProperties.IsNeedless(key))
             return "it is for Kafka's Java client";
         foreach (var (reason, names) in own.Concat(Groups))

@@ -4,7 +4,7 @@ namespace Millrace.Connect.Cdc.Config;
 
 /// <summary>
 /// Debezium and Kafka Connect properties that a working configuration may contain but that have no effect here. They
-/// are accepted with any value and logged. A name that ends in a dot is a prefix.
+/// are accepted with any value and logged.
 /// </summary>
 internal static class IgnoredProperties
 {
@@ -12,55 +12,32 @@ internal static class IgnoredProperties
     private const string Java = "it is for a Java process";
     private const string Worker = "it is for the workers of Kafka Connect";
 
-    public static readonly IReadOnlyDictionary<string, string> Reasons = new Dictionary<string, string>
-    {
-        ["config.action.reload"] = Worker,
-        ["connection.validation.timeout.ms"] = "connections are retried until they succeed",
-        ["connector.plugin.version"] = Worker,
-        ["custom.metric.tags"] = "metrics are in Prometheus format, labeled with the connector's name",
-        ["custom.retriable.exception"] = Java,
-        ["custom.sanitize.pattern"] = "values of properties are not logged",
-        ["errors.log.enable"] = "errors are always logged",
-        ["errors.log.include.messages"] = "values of rows are not logged",
-        ["errors.retry.timeout"] = "errors.max.retries limits the retries",
-        ["executor.shutdown.timeout.ms"] = Java,
-        ["header.converter.plugin.version"] = Worker,
-        ["heartbeat.topics.prefix"] = "Debezium itself reads topic.heartbeat.prefix",
-        ["internal."] = "it is for Debezium's own tests",
-        ["key.converter.plugin.version"] = Worker,
-        ["legacy.snapshot.max.threads"] = "readers share every table",
-        ["memory.management."] = Java,
-        ["notification.http.allow.private.networks"] = "any address is allowed",
-        ["openlineage."] = "no lineage is sent",
-        ["poll.dispatch.interval.ms"] = Java,
-        ["query.fetch.size"] = "the stream is not fetched by queries",
-        ["queue.provider.type"] = Java,
-        ["signal.consumer."] = "the signal topic is read with the connector's own settings",
-        ["signal.emit.failure.backoff.ms"] = "nothing is written to the signal table",
-        ["signal.emit.failure.max.retries"] = "nothing is written to the signal table",
-        ["signal.kafka.bootstrap.servers"] = "the signal topic is in the cluster of bootstrap.servers",
-        ["signal.kafka.groupId"] = "the signal topic's offset is stored with the position",
-        ["signal.kafka.poll.timeout.ms"] = "signals are processed as they arrive",
-        ["snapshot.locking.mode.custom.name"] = Java,
-        ["snapshot.max.threads.multiplier"] = "tables are read in ranges of the same size",
-        ["snapshot.mode.custom.name"] = Java,
-        ["snapshot.query.mode.custom.name"] = Java,
-        ["snapshot.tables.order.by.row.count"] = "readers share every table",
-        ["statistics.metrics.enabled"] = "metrics are always enabled",
-        ["streaming.delay.ms"] = Exact,
-        ["table.ignore.builtin"] = "system tables are never captured",
-        ["task.id"] = Worker,
-        ["tasks.max.enforce"] = Worker,
-        ["topic.cache.size"] = Java,
-        ["transaction.boundary"] = Exact,
-        ["value.converter.plugin.version"] = Worker,
-    };
-
-    /// <summary>Returns why the property has no effect; null if it is not an ignored property.</summary>
-    public static string? ReasonOf(string key) => KafkaProperties.Overridden(key) is not null
-        ? "the connector's clients have settings of their own" : Find(Reasons, key);
-
-    public static string? Find(IReadOnlyDictionary<string, string> reasons, string key) =>
-        reasons.GetValueOrDefault(key)
-        ?? reasons.FirstOrDefault(r => r.Key.EndsWith('.') && key.StartsWith(r.Key, StringComparison.Ordinal)).Value;
+    public static readonly OriginalProperties Common = OriginalProperties.None
+        .Harmless(Worker, "config.action.reload", "connector.plugin.version", "header.converter.plugin.version",
+            "key.converter.plugin.version", "task.id", "tasks.max.enforce", "value.converter.plugin.version")
+        .Harmless("connections are retried until they succeed", "connection.validation.timeout.ms")
+        .Harmless("metrics are in Prometheus format, labeled with the connector's name", "custom.metric.tags")
+        .Harmless(Java, "custom.retriable.exception", "executor.shutdown.timeout.ms", "memory.management.*",
+            "poll.dispatch.interval.ms", "queue.provider.type", "snapshot.locking.mode.custom.name",
+            "snapshot.mode.custom.name", "snapshot.query.mode.custom.name", "topic.cache.size")
+        .Harmless("values of properties are not logged", "custom.sanitize.pattern")
+        .Harmless("errors are always logged", "errors.log.enable")
+        .Harmless("values of rows are not logged", "errors.log.include.messages")
+        .Harmless("errors.max.retries limits the retries", "errors.retry.timeout")
+        .Harmless("Debezium itself reads topic.heartbeat.prefix", "heartbeat.topics.prefix")
+        .Harmless("it is for Debezium's own tests", "internal.*")
+        .Harmless("readers share every table", "legacy.snapshot.max.threads", "snapshot.tables.order.by.row.count")
+        .Harmless("any address is allowed", "notification.http.allow.private.networks")
+        .Harmless("no lineage is sent", "openlineage.*")
+        .Harmless("the stream is not fetched by queries", "query.fetch.size")
+        .Harmless("the signal topic is read with the connector's own settings", "signal.consumer.*")
+        .Harmless("nothing is written to the signal table", "signal.emit.failure.backoff.ms",
+            "signal.emit.failure.max.retries")
+        .Harmless("the signal topic is in the cluster of bootstrap.servers", "signal.kafka.bootstrap.servers")
+        .Harmless("the signal topic's offset is stored with the position", "signal.kafka.groupId")
+        .Harmless("signals are processed as they arrive", "signal.kafka.poll.timeout.ms")
+        .Harmless("tables are read in ranges of the same size", "snapshot.max.threads.multiplier")
+        .Harmless("metrics are always enabled", "statistics.metrics.enabled")
+        .Harmless(Exact, "streaming.delay.ms", "transaction.boundary")
+        .Harmless("system tables are never captured", "table.ignore.builtin");
 }

@@ -26,9 +26,6 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
     /// <summary>Whether the Default* topic naming strategies leave out the schema.</summary>
     public bool HasSchemalessTopics { get; init; }
 
-    /// <summary>Accepted names without effect, with the reason. One that ends in a dot is a prefix.</summary>
-    public IReadOnlyDictionary<string, string> Ignored { get; init; } = new Dictionary<string, string>();
-
     /// <summary>Harmless leftovers of other connectors, as in <see cref="ForeignProperties"/>.</summary>
     public IReadOnlyList<(string Reason, string[] Names)> Foreign { get; init; } = ForeignProperties.OfOtherSources;
 
@@ -137,8 +134,9 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
         else if (IsCommonFamily(key) || IsFamily(key) || Owns(properties, key)
             || ConverterConfig.IsSetting(properties, key))
             values[key] = properties[key];
-        else if ((IgnoredProperties.Find(Ignored, key) ?? IgnoredProperties.ReasonOf(key)
-            ?? ForeignProperties.ReasonOf(key, Foreign, All.Keys)) is { } reason)
+        else if (IgnoredProperties.Common.Check(key, properties[key], report))
+            return;
+        else if (ForeignProperties.ReasonOf(key, Foreign, All.Keys) is { } reason)
             report.Warn(key, reason);
         else
             report.Add(key, null, Spelling.Unknown(key, All.Keys));
