@@ -24,6 +24,9 @@ internal sealed class SnapshotChunk(TransactionSnapshot seen)
     /// <summary>The number of rows read, including those removed since.</summary>
     public int Count => _rows.Count;
 
+    /// <summary>The size of the rows read.</summary>
+    public long Bytes { get; private set; }
+
     /// <summary>The rows that are left, as COPY writes them.</summary>
     public IEnumerable<Memory<byte>> Rows => _rows.OfType<Memory<byte>>();
 
@@ -34,6 +37,7 @@ internal sealed class SnapshotChunk(TransactionSnapshot seen)
     {
         _byKey[key.ToArray()] = _rows.Count;
         _rows.Add(row);
+        Bytes += row.Length;
     }
 
     /// <summary>Removes one row, or all rows if the key identifies the whole table.</summary>

@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
@@ -171,8 +172,8 @@ internal sealed class PostgresTask : IAsyncDisposable
         _progress.Enter(ConnectorState.Snapshot);
         if (plan.ReplacesSlot)
         {
-            start = await slots.CreateAsync(
-                plan.Resyncs ? [.. tables.Select(t => t.FullName)] : [], _output.Writer, server, cancellation);
+            start = await slots.CreateAsync(plan.Resyncs ? [.. tables.Select(t => t.FullName)] : [],
+                plan.Sweeps ? await SweepsAsync(tables, cancellation) : [], _output.Writer, server, cancellation);
             _rows?.Reset(start.End);
             _output.Publication = await publication.SlotCreatedAsync(_output.Publication!, cancellation);
         }
@@ -201,6 +202,23 @@ internal sealed class PostgresTask : IAsyncDisposable
             {
                 IsKept = _filter.KeepsRows(t),
             })], start, cancellation);
+    }
+
+    /// <summary>The searches for deleted rows in the tables that the initial snapshot reads whole.</summary>
+    private async Task<List<TableSnapshot>> SweepsAsync(
+        IEnumerable<TableDescription> tables, CancellationToken cancellation)
+    {
+        var sweeps = new List<TableSnapshot>();
+        if (_publisher.Skips(Operation.Delete))
+            return sweeps;
+        var isIncluded = SnapshotSelect.Included(_config);
+        foreach (var table in tables.Where(t => isIncluded(t) && SnapshotSelect.Override(_config, t) is null))
+        {
+            // The number of rows decides in how many passes the keys are compared.
+            var rows = await PostgresTables.RowsAsync(_sql, table.FullName, cancellation) ?? 0;
+            sweeps.Add(new TableSnapshot(table.FullName, "resync") { IsResync = true, IsRead = true, Rows = rows });
+        }
+        return sweeps;
     }
 
     private PostgresPublisher NewPublisher(IRecordWriter writer) => new(_config, _runId, writer, _progress, _log);

@@ -21,7 +21,7 @@ internal sealed class SlotStart(
     Action<Notice> log)
 {
     private const string GapFix = "start with gap.policy=resync to re-read the affected tables, or start once with "
-        + "snapshot.mode=when_needed to re-read all tables, which leaves deleted rows in the topics";
+        + "snapshot.mode=when_needed to re-read all tables";
 
     private const int FirstWithFailover = 17;
     private static readonly TimeSpan WaitReport = TimeSpan.FromSeconds(5);
@@ -97,13 +97,18 @@ internal sealed class SlotStart(
     /// command. A "snapshot started" position is stored first, so that an interruption is detected.
     /// </summary>
     /// <param name="resync">Tables (schema.table) to read in an incremental snapshot.</param>
+    /// <param name="sweeps">The searches for deleted rows that follow the snapshot.</param>
     /// <param name="writer">Stores the positions.</param>
     /// <param name="server">The server's identity.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    public async Task<SourceOffset> CreateAsync(IReadOnlyList<string> resync, TransactionWriter writer,
-        ServerIdentity server, CancellationToken cancellation)
+    public async Task<SourceOffset> CreateAsync(IReadOnlyList<string> resync, IReadOnlyList<TableSnapshot> sweeps,
+        TransactionWriter writer, ServerIdentity server, CancellationToken cancellation)
     {
-        var queue = SnapshotQueue.FromJson(_stored?.IncrementalSnapshot) with { Tables = [] };
+        // The new snapshot replaces every queued read, but it does not find deleted rows.
+        var before = SnapshotQueue.FromJson(_stored?.IncrementalSnapshot);
+        var queue = before with { Tables = [] };
+        if (sweeps.UnionBy(before.Tables.Where(t => t.IsRead), t => t.Table).ToList() is { Count: > 0 } due)
+            queue = queue.Add(due);
         var begun = new SourceOffset(server.WalEnd, default, 0, 0)
         {
             SystemId = server.SystemId,
@@ -161,7 +166,12 @@ internal sealed class SlotStart(
                 Resync = gaps,
             };
         await DropAsync(slot, cancellation);
-        return new StartPlan(null, new SnapshotPlan(ReplacesSlot: true) { Rows = !isResync, Resyncs = isResync });
+        return new StartPlan(null, new SnapshotPlan(ReplacesSlot: true)
+        {
+            Rows = !isResync,
+            Resyncs = isResync,
+            Sweeps = !isResync,
+        });
     }
 
     private static string FixFor(List<Gap> gaps) => gaps.Exists(gap => gap.Risk == GapRisk.Certain) ? GapFix
@@ -209,4 +219,7 @@ internal sealed record SnapshotPlan(bool ReplacesSlot)
 
     /// <summary>Whether every table has a gap and is re-read in an incremental snapshot.</summary>
     public bool Resyncs { get; init; }
+
+    /// <summary>Whether the snapshot follows a gap, so that the keys of deleted rows must be found after it.</summary>
+    public bool Sweeps { get; init; }
 }

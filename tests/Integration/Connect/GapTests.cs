@@ -66,6 +66,28 @@ public sealed class GapTests(Servers servers)
             r => r.Key!.Contains("{\"id\":3}", StringComparison.Ordinal)).Value, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task ASnapshotWhenNeededRemovesDeletedRows()
+    {
+        servers.Require();
+        const string Database = "gap_when_needed";
+        var properties = await CreateAsync(Database);
+        properties["snapshot.mode"] = "when_needed";
+        properties["key.converter.schemas.enable"] = "false";
+        await servers.Postgres.SqlAsync(Database, "INSERT INTO a VALUES (0), (1)");
+        await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
+            await first.CaughtUpAsync(servers.Postgres, Database);
+        await servers.Postgres.SqlAsync(Database, $"ALTER PUBLICATION p_{Database} DROP TABLE a");
+        await servers.Postgres.SqlAsync(Database, "DELETE FROM a WHERE id = 0");
+
+        await using var again = new ConnectorUnderTest(properties, servers.Bootstrap);
+        await again.CaughtUpAsync(servers.Postgres, Database);
+
+        var tombstone = Assert.Single(
+            TopicReader.Read(servers.Bootstrap, [$"{Database}.public.a"]), record => record.Value is null);
+        Assert.Equal("""{"id":0}""", tombstone.Key);
+    }
+
     /// <summary>Row 0 is deleted unseen. No other key may get a tombstone, least of all one of another table.</summary>
     [Theory]
     [InlineData("unwrapped", Unwrap + Route + "$2 k.type=ReplaceField$Key k.renames=id:k", "{\"k\":0}", null)]

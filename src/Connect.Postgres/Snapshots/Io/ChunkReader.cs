@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
@@ -17,10 +18,13 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
     private readonly TableSession _session = new(context.Endpoint, $"millrace {context.Config.Name} snapshot", filter,
         context.Schemas, context.Config.String("publication.name"));
 
-    private readonly int _size = context.Config.Int("incremental.snapshot.chunk.size");
+    private readonly int _maxSize = context.Config.Int("incremental.snapshot.chunk.size");
     private readonly Row _row = new();
     private byte[] _key = new byte[256];
     private (TableRead Read, IReadOnlyList<KeyColumn> Columns)? _order;
+
+    /// <summary>How many rows of the table that was read last are expected to fit in a chunk.</summary>
+    private (uint Table, int Rows) _fitting;
 
     /// <summary>Reads the next rows of a table; null if there is no such table, or it is not captured.</summary>
     /// <exception cref="UnreadableTableException">The table cannot be read in this way.</exception>
@@ -58,18 +62,27 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
         var (read, table) = (view.Read, view.Read.Table);
         var key = await KeyAsync(read, progress.SurrogateKey, cancellation);
         progress = await StartAsync(read, key, progress, cancellation);
-        var chunk = new SnapshotChunk(view.Seen) { High = view.High };
         var query = new ChunkQuery(read, key, progress);
         var kept = progress.Select is null && filter.KeepsRows(table)
             ? await ShapeQuery.RunAsync(_session.Sql, table.Oid, view.High, cancellation) : null;
-        if (progress.Maximum is not null)
-            await ReadRowsAsync(read, query, chunk, cancellation);
+        var size = _fitting.Table == table.Oid ? _fitting.Rows : _maxSize;
+        var chunk = new SnapshotChunk(view.Seen) { High = view.High };
+        if (progress.Maximum is not null
+            && !await TryReadRowsAsync(read, query, size, isLimited: !query.IsByPages, chunk, cancellation))
+        {
+            // Only the server knows which keys tie, so it must choose where the smaller chunk ends.
+            size = chunk.Count;
+            chunk = new SnapshotChunk(view.Seen) { High = view.High };
+            await TryReadRowsAsync(read, query, size, isLimited: false, chunk, cancellation);
+        }
+        var hasRoom = chunk.Bytes < ChunkedSnapshot.MaxChunkBytes / 2;
+        _fitting = (table.Oid, hasRoom ? (int)Math.Min(2L * size, _maxSize) : size);
         if (query.IsByPages)
             chunk.Last = [$"{query.NextPage}"];
         return new TableChunk(read.Schema, progress, chunk)
         {
             Kept = kept is null ? null : (table.Oid, kept),
-            IsLast = query.IsByPages ? query.IsLastPage : chunk.Count < _size,
+            IsLast = query.IsByPages ? query.IsLastPage : chunk.Count < size,
         };
     }
 
@@ -104,14 +117,19 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
         return progress;
     }
 
-    private async Task ReadRowsAsync(
-        TableRead read, ChunkQuery query, SnapshotChunk chunk, CancellationToken cancellation)
+    /// <summary>Fills the chunk. Returns false if it is limited in bytes, and rows did not fit.</summary>
+    private async Task<bool> TryReadRowsAsync(TableRead read, ChunkQuery query, int size, bool isLimited,
+        SnapshotChunk chunk, CancellationToken cancellation)
     {
         byte[]? last = null;
-        foreach (var range in query.Ranges.TakeWhile(_ => chunk.Count < _size))
+        var fits = true;
+        foreach (var range in query.Ranges.TakeWhile(_ => fits && chunk.Count < size))
         {
-            await _session.CopyAsync(query.Rows(range, _size - chunk.Count), line =>
+            await _session.CopyAsync(query.Rows(range, size - chunk.Count), line =>
             {
+                fits = !isLimited || chunk.Bytes < ChunkedSnapshot.MaxChunkBytes;
+                if (!fits)
+                    return;
                 last = line.ToArray();
                 CopyText.Parse(line, _row);
                 var length = RowKeys.Write(read.Table.Oid, read.Schema.Identity, _row, null, ref _key);
@@ -119,9 +137,10 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
             }, cancellation);
         }
         if (last is null)
-            return;
+            return true;
         CopyText.Parse(last.ToArray(), _row); // Parsing changes the line, and the chunk's copy is parsed again.
         chunk.Last = Texts(read, query.KeyPositions);
+        return fits;
     }
 
     private List<string> Texts(TableRead read, IEnumerable<int> columns) =>

@@ -13,8 +13,10 @@ namespace Millrace.Connect.Cdc.Snapshots;
 /// </summary>
 internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head) : IAsyncDisposable
 {
+    /// <summary>A chunk ends with the row that reaches this size.</summary>
+    public const long MaxChunkBytes = 32 << 20;
+
     private const int MaxRereads = 5;
-    private const long MaxChunkBytes = 32 << 20;
 
     private readonly int _size = context.Config.Int("incremental.snapshot.chunk.size");
     private readonly JsonOutput _key = new();
