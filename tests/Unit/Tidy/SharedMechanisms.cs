@@ -48,4 +48,16 @@ public sealed class SharedMechanisms
 
         static bool IsIn(string path, string prefix) => path.StartsWith(prefix, StringComparison.Ordinal);
     }
+
+    /// <summary>A new source is a SourceKind. Only PostgreSQL runs its own attempts, and no other may.</summary>
+    [Fact]
+    public void NoFurtherSourceHasItsOwnControlFlow()
+    {
+        var connectors = SourceFile.Code
+            .Where(file => file.Path.StartsWith("src/Connect.", StringComparison.Ordinal))
+            .Where(file => Regex.IsMatch(file.Text, @": CaptureConnector\b"))
+            .Select(file => file.Path);
+
+        Assert.Equal(["src/Connect.Postgres/PostgresConnector.cs"], connectors);
+    }
 }
