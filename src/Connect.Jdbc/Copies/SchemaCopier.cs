@@ -49,7 +49,7 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
             {
                 if (!catalog.IsDuplicate(refused.InnerException))
                     throw new ConnectorException($"the target refuses {sql}: {refused.Problem}",
-                        "remove the cause, and then resume the pipeline or repeat the cutover", refused);
+                        "remove the cause, and resume the pipeline", refused);
             }
         }
     }
@@ -97,7 +97,7 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
     {
         try
         {
-            foreach (var sql in plan.Before.Concat(plan.After).Concat(plan.ForeignKeys).Prepend(Begin))
+            foreach (var sql in plan.Before.Concat(plan.After).Prepend(Begin))
                 await RunAsync(database, sql, cancellation);
         }
         catch (ConnectorException refused)

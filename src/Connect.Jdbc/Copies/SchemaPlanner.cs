@@ -105,15 +105,17 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelecti
             _indexed.Add(table);
     }
 
+    /// <summary>Foreign keys come last, because they need the unique indexes of other tables.</summary>
     private void PlanParts(List<TableDefinition> tables)
     {
         var omitted = new List<string>();
-        foreach (var (table, part) in tables.SelectMany(table => table.Parts, (table, part) => (table, part)))
+        foreach (var (table, part) in tables.SelectMany(table => table.Parts, (table, part) => (table, part))
+            .OrderBy(pair => pair.part.References is not null))
         {
             var parent = part.References ?? table.FullName;
             var isPossible = _masked.TryGetValue(parent, out var ofParent) && !(part.Refuses && _masked[table.FullName]
                 .Concat(ofParent).Any(column => Regex.IsMatch(part.Sql, $@"(?<!\w){Regex.Escape(column)}(?!\w)")));
-            (!isPossible ? omitted : part.References is null ? _plan.After : _plan.ForeignKeys).Add(part.Sql);
+            (isPossible ? _plan.After : omitted).Add(part.Sql);
         }
         if (omitted.Count == 0)
             return;

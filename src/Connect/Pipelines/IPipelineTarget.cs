@@ -53,9 +53,5 @@ public sealed class SchemaPlan
     /// <summary>The statements that create indexes and constraints after the initial copy.</summary>
     public List<string> After { get; } = [];
 
-    /// <summary>Tables are written in no common order, so their foreign keys hold only once the source is quiet.
-    /// </summary>
-    public List<string> ForeignKeys { get; } = [];
-
     public List<Finding> Findings { get; } = [];
 }

@@ -62,8 +62,7 @@ public sealed class PipelineControl(IConnectors connectors)
         }
     }
 
-    /// <summary>If the target can take the source's place, creates its foreign keys and advances its sequences.
-    /// </summary>
+    /// <summary>If the target can take the source's place, advances its sequences.</summary>
     public async Task<PipelineVerdict> CutoverAsync(string name, CancellationToken cancellation)
     {
         var status = Status(name);
@@ -81,11 +80,8 @@ public sealed class PipelineControl(IConnectors connectors)
             return new PipelineVerdict(false, [.. verdict.Report, isQuiet ? "Do not switch: the target differs."
                 : "Do not switch: the source is still being written. Stop its writers, and run the cutover again."]);
         var (copier, pair) = await OpenAsync(name, cancellation);
-        var foreignKeys = Decode(pair.Target, Cutover);
-        await copier.FinishAsync(pair.Target, foreignKeys, cancellation);
         var count = await copier.AdvanceSequencesAsync(pair, cancellation);
-        return new PipelineVerdict(true, [.. verdict.Report,
-            $"foreign keys created: {foreignKeys.Length}, sequences advanced: {count}",
+        return new PipelineVerdict(true, [.. verdict.Report, $"sequences advanced: {count}",
             "It is safe to switch: the target has every row of the source."]);
 
         async Task<(PipelineVerdict, bool)> CompareAsync()

@@ -9,7 +9,7 @@ namespace Millrace.Connect.Pipelines;
 
 /// <summary>
 /// Ends the initial copy of the pipelines whose sinks this node owns: once the target has every row, it creates the
-/// indexes and constraints. The stage is in the sink's properties, so a restart or another node continues it.
+/// indexes and foreign keys. The stage is in the sink's properties, so a restart or another node continues it.
 /// </summary>
 public sealed class PipelineFinisher : IAsyncDisposable
 {
@@ -64,7 +64,7 @@ public sealed class PipelineFinisher : IAsyncDisposable
             var sink = await _connectors.ConfigAsync(name, cancellation);
             if (sink.Given[Stage] == Copying && !await AwaitRowsAsync(name, sink.Given[Capture], cancellation))
                 return;
-            var statements = Decode(sink, Statements);
+            var statements = StatementsOf(sink);
             if (statements.Length > 0 && sink.Given[Stage] == Copying)
                 await PatchAsync(name, new() { [Stage] = Indexing });
             try

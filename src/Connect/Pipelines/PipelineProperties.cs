@@ -22,10 +22,7 @@ internal static class PipelineProperties
     /// <summary>The DDL that is due after the initial copy, as a JSON array.</summary>
     public const string Statements = "pipeline.statements";
 
-    /// <summary>The DDL that is due at the cutover, in the same form.</summary>
-    public const string Cutover = "pipeline.cutover";
-
-    /// <summary>Why the DDL after the initial copy has failed.</summary>
+    /// <summary>Why that DDL has failed.</summary>
     public const string Refused = "pipeline.problem";
     public const string Copying = "copying";
     public const string Indexing = "indexing";
@@ -116,6 +113,7 @@ internal static class PipelineProperties
         properties["connection.url"] += target.IsPostgres ? "&options=-c%20session_replication_role=replica"
             : "&sessionVariables=foreign_key_checks=0";
         properties["topics.regex"] = $@"{prefix}\.[^.]+\.(.+)";
+        properties["transactions.topic"] = $"{prefix}.transaction";
         properties["insert.mode"] = "upsert";
         properties["primary.key.mode"] = "record_key";
         properties["delete.enabled"] = properties["truncate.enabled"] = properties["quote.identifiers"] = "true";
@@ -158,6 +156,6 @@ internal static class PipelineProperties
     public static string Encode(IReadOnlyList<string> statements) =>
         JsonSerializer.Serialize(statements).Replace("$", @"\u0024", StringComparison.Ordinal);
 
-    public static string[] Decode(ConnectorConfig sink, string property) =>
-        JsonSerializer.Deserialize<string[]>(sink.Given.GetValueOrDefault(property, "[]")) ?? [];
+    public static string[] StatementsOf(ConnectorConfig sink) =>
+        JsonSerializer.Deserialize<string[]>(sink.Given.GetValueOrDefault(Statements, "[]")) ?? [];
 }

@@ -42,9 +42,6 @@ public sealed record PipelinePlan(string Name, bool Exists)
     /// <summary>The target's DDL after it.</summary>
     public IReadOnlyList<string> After { get; init; } = [];
 
-    /// <summary>The target's DDL at the cutover.</summary>
-    public IReadOnlyList<string> ForeignKeys { get; init; } = [];
-
     /// <summary>The properties of the source and of the sink.</summary>
     public IReadOnlyList<Dictionary<string, string>> Connectors { get; init; } = [];
 

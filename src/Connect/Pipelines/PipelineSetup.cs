@@ -44,7 +44,6 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             Tables = schema.Tables,
             Before = schema.Before,
             After = schema.After,
-            ForeignKeys = schema.ForeignKeys,
             Connectors = [Secrets.Hide(source), Secrets.Hide(sink)],
             SharedCapture = shared?.Name,
         };
@@ -53,7 +52,6 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
 
         // Each step can be repeated, and the sink, which makes the pipeline exist, comes last.
         (sink[Stage], sink[Rows], sink[Statements]) = (Copying, $"{schema.EstimatedRows}", Encode(schema.After));
-        sink[Cutover] = Encode(schema.ForeignKeys);
         await copier.CreateAsync(sinkConfig, schema.Before, CancellationToken.None);
         if (shared is null)
             PipelineException.ThrowIf(await connectors.PutAsync(source["name"], source, TargetState.Started));

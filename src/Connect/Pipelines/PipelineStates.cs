@@ -46,7 +46,8 @@ public sealed class PipelineStates(IConnectors connectors)
             Problem = problem,
             LagSeconds = source.LagSeconds is { } lag && stage != Copying
                 ? Math.Round(Math.Max(lag, sink.LagSeconds ?? 0), 1) : null,
-            CopiedRows = stage == Copying ? sink.Topics.Sum(topic => topic.Committed) : null,
+            CopiedRows = stage != Copying ? null : sink.Topics
+                .Where(it => it.Topic != properties.GetValueOrDefault("transactions.topic")).Sum(it => it.Committed),
             EstimatedRows = stage == Copying && long.TryParse(properties.GetValueOrDefault(Rows), out var rows)
                 ? rows : null,
             Warnings = [.. both.SelectMany(it => it.Findings).Where(finding => Alarming.Contains(finding.Name))

@@ -51,6 +51,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         await using (var first = await FollowAsync(Url(_name), Url(Copy)))
         {
             Assert.Equal(await RowsAsync(_name), await RowsAsync(Copy));
+            Assert.Equal(await DumpAsync(_name), await DumpAsync(Copy));
             Assert.Equal(0, await first.Terminate());
         }
 
@@ -65,7 +66,6 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
 
         await RunAsync(0, "pipeline", "delete", _name, "--data", Data);
         Assert.Equal(await RowsAsync(_name), await RowsAsync(Copy));
-        Assert.Equal(await DumpAsync(_name), await DumpAsync(Copy));
         Assert.Equal(302, await Postgres.ScalarAsync<long>(Copy, "SELECT nextval('customers_id_seq')"));
         Assert.Equal(0, await LeftAtTheSourceAsync());
     }
@@ -209,6 +209,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
 
     /// <summary>The schema as pg_dump prints it, without its random key for psql.</summary>
     private async Task<string> DumpAsync(string database) => string.Join('\n', (await ChildProcess.Run("",
-            Path.Combine(PrivatePostgres.Binaries()!, "pg_dump"), "-s", "-T", "millrace_sink_offsets", Url(database)))
+            Path.Combine(PrivatePostgres.Binaries()!, "pg_dump"), "-s", "--no-publications",
+            "-T", "millrace_sink_offsets", Url(database)))
         .Split('\n').Where(line => !line.StartsWith('\\')));
 }

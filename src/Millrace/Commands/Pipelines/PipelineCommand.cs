@@ -18,8 +18,8 @@ internal static class PipelineCommand
         Change("resume", "resumed", "Continue after a pause or a failure."),
         Compare("verify", "Compare the target with the source while both change. The exit code is 1 if they differ."),
         Resync(),
-        Compare("cutover", "After the source's writers have stopped: wait for the target, verify it, create its "
-            + "foreign keys and advance its sequences. The exit code is 0 if it is safe to switch."),
+        Compare("cutover", "After the source's writers have stopped: wait for the target, verify it and advance its "
+            + "sequences. The exit code is 0 if it is safe to switch."),
         Delete(),
     };
 

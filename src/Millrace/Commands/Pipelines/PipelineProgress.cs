@@ -17,7 +17,7 @@ internal sealed class PipelineProgress(RestCall call, string name)
     public static string Line(PipelineStatus status, double rowsPerSecond)
     {
         if (status is not { State: "copying", CopiedRows: { } rows })
-            return status.State == "indexing" ? "indexing: creating indexes and constraints"
+            return status.State == "indexing" ? "indexing: creating indexes and foreign keys"
                 : status.State + (status.LagSeconds is { } lag ? $", lag {lag:0.0} s" : "");
         var left = (status.EstimatedRows ?? 0) - rows;
         var time = TimeSpan.FromSeconds(rowsPerSecond >= 1 && left > 0 ? left / rowsPerSecond : 0);

@@ -72,14 +72,10 @@ internal sealed class ReplicateCommand
         text.WriteLine(plan.Exists ? $"pipeline {plan.Name} exists, and continues"
             : $"pipeline {plan.Name}: {plan.Tables.Count} {(plan.Tables.Count == 1 ? "table" : "tables")}"
                 + (plan.SharedCapture is { } shared ? $", from the topics of connector {shared}" : ""));
-        if (plan.ForeignKeys.Count > 0)
-            text.WriteLine("note: tables are written in no common order, so the target gets its foreign keys only at "
-                + $"'millrace pipeline cutover {plan.Name}'");
         if (!isDryRun)
             return;
         Section("-- In the target, before the initial copy", plan.Before.Select(sql => sql + ";"));
         Section("-- In the target, after the initial copy", plan.After.Select(sql => sql + ";"));
-        Section("-- In the target, at the cutover", plan.ForeignKeys.Select(sql => sql + ";"));
         foreach (var properties in plan.Connectors)
             Section($"# Connector {properties["name"]}", properties.Select(it => $"{it.Key}={it.Value}"));
         Section("Dry run.", ["Nothing was changed."]);
