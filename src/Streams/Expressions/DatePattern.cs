@@ -40,7 +40,7 @@ internal sealed class DatePattern
             if (pattern[at] == '"')
             {
                 isQuoted = !isQuoted;
-                at = at + 1;
+                at++;
                 continue;
             }
             var isLiteral = isQuoted || !char.IsAsciiLetter(pattern[at]);

@@ -185,12 +185,12 @@ public static partial class Functions
             }
             else if (!isEscaped && p < pattern.Length && pattern[p] == '_')
             {
-                t = t + Skip(text[t..], 1);
-                p = p + 1;
+                t += Skip(text[t..], 1);
+                p++;
             }
             else if (next < pattern.Length && pattern[next] == text[t])
             {
-                t = t + 1;
+                t++;
                 p = next + 1;
             }
             else if (retryPattern >= 0)

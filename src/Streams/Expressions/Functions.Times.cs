@@ -172,7 +172,7 @@ public static partial class Functions
             if (pattern[at] == '\'')
             {
                 isQuoted = !isQuoted;
-                at = at + 1;
+                at++;
             }
             else if (isQuoted || !char.IsAsciiLetter(pattern[at]))
             {

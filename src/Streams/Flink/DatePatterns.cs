@@ -40,7 +40,7 @@ internal static class DatePatterns
                 : throw Refused($"the date pattern \"{pattern}\"",
                     "Flink takes names and weeks from the JVM's locale. Use the padded numbers of the other fields."));
             literal = "";
-            at = at + name.Length - 1;
+            at += name.Length - 1;
         }
         return java.Append(Escaped(literal)).ToString();
 

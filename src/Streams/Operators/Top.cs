@@ -65,7 +65,7 @@ internal sealed class Top : Operator
         {
             _touched[partition] = before = First(partition);
             var weight = Weight(partition.Length) + before.Sum(entry => Weight(entry.Key.Length));
-            _pending = _pending + weight;
+            _pending += weight;
             _largest = Math.Max(_largest, weight);
         }
         var length = partition.Length;
@@ -154,8 +154,8 @@ internal sealed class Top : Operator
                 : BytesComparer.Instance.Compare(before[i].Key, after[j].Key);
             if (order == 0)
             {
-                i = i + 1;
-                j = j + 1;
+                i++;
+                j++;
                 continue;
             }
 

@@ -31,11 +31,13 @@ internal sealed class Supervisor(SqlHost host, RequestRouter server, CatalogTopi
         _loop = Task.Run(RunAsync);
     }
 
-    public QueryStatus StatusOf(CatalogEntry view) =>
-        view.Engine is not null ? new QueryStatus(view.Name, view.Id, QueryState.External)
-        : view.IsPaused ? new QueryStatus(view.Name, view.Id, QueryState.Paused)
-        : _runners.TryGetValue(view.Id, out var runner) ? runner.Status with { Node = host.NodeId }
-        : _nodes?.StatusOf(view.Id) ?? new QueryStatus(view.Name, view.Id, QueryState.Starting);
+    public QueryStatus StatusOf(CatalogEntry view) => view switch
+    {
+        { Engine: not null } => new QueryStatus(view.Name, view.Id, QueryState.External),
+        { IsPaused: true } => new QueryStatus(view.Name, view.Id, QueryState.Paused),
+        _ when _runners.TryGetValue(view.Id, out var runner) => runner.Status with { Node = host.NodeId },
+        _ => _nodes?.StatusOf(view.Id) ?? new QueryStatus(view.Name, view.Id, QueryState.Starting),
+    };
 
     /// <summary>Stops and starts views to match the catalog as it was last read.</summary>
     public async Task ReconcileAsync()

@@ -28,7 +28,8 @@ internal sealed class ViewRun : IDisposable
 
     private readonly SqlHost _host;
     private readonly CatalogTopic _catalog;
-    private readonly RequestRouter _server, _owner;
+    private readonly RequestRouter _server;
+    private readonly RequestRouter _owner;
     private readonly CatalogEntry _entry;
     private readonly Relation _view;
     private readonly ViewState _state;
@@ -37,15 +38,20 @@ internal sealed class ViewRun : IDisposable
     private readonly CancellationToken _cancellation;
     private Execution _execution = null!;
     private (long At, long Offsets) _committed;
-    private long _epochs, _checkedAt;
+    private long _epochs;
+    private long _checkedAt;
     private string? _topicId;
 
     public ViewRun(ViewServices services, CatalogEntry entry, Relation view, Action<QueryStatus> report,
         CancellationToken cancellation)
     {
         (_host, _server, _catalog) = services;
-        (_entry, _view, _report, _cancellation) = (entry, view, report, cancellation);
-        (_owner, _state) = (new RequestRouter(_host.ClientOf(entry.Owner)), new ViewState(_host, entry));
+        _entry = entry;
+        _view = view;
+        _report = report;
+        _cancellation = cancellation;
+        _owner = new RequestRouter(_host.ClientOf(entry.Owner));
+        _state = new ViewState(_host, entry);
         _writer = new ViewWriter(_host, _server, entry, view, _state, cancellation);
     }
 
@@ -118,7 +124,8 @@ internal sealed class ViewRun : IDisposable
             {
                 Hint = "Rebuild it with CREATE OR REPLACE MATERIALIZED VIEW.",
             };
-        (_topicId, _checkedAt) = (id, Stopwatch.GetTimestamp());
+        _topicId = id;
+        _checkedAt = Stopwatch.GetTimestamp();
     }
 
     private Positions Restore()
@@ -187,7 +194,8 @@ internal sealed class ViewRun : IDisposable
                 Rebuilds = _writer.IsLive ? null : positions.Rebuilds,
             };
             _writer.Commit();
-            (_committed, _epochs) = ((Stopwatch.GetTimestamp(), offsets), _epochs + 1);
+            _committed = (Stopwatch.GetTimestamp(), offsets);
+            _epochs++;
         }
         var isReplacing = _entry.Previous is not null && positions.Rebuilds is null;
         var waiting = isReplacing ? QueryState.Replacing : QueryState.Starting;
@@ -238,7 +246,8 @@ internal sealed class ViewRun : IDisposable
         }
         start = CatchUp(start, new Positions());
         using var store = _host.TemporaryStore();
-        var (published, result) = (store.Scratch(), _state.Store.Table(OperatorContext.ResultTable));
+        var published = store.Scratch();
+        var result = _state.Store.Table(OperatorContext.ResultTable);
         var end = Wait(_server.AwaitEndAsync(_view.Topic!, _cancellation));
         Wait(_server.ReadAsync(_view.Topic!, 0, end, (in record) =>
             published.Put(record.Key, record.Value), _cancellation));
@@ -292,7 +301,8 @@ internal sealed class ViewRun : IDisposable
         foreach (var (relation, watermark) in old.Watermarks.Where(it => until.Offsets.ContainsKey(it.Key)))
             _execution.Feed.Raise(relation, watermark);
         Commit(start, force: false);
-        (_writer.IsLive, _execution.Ceilings) = (true, null);
+        _writer.IsLive = true;
+        _execution.Ceilings = null;
         Commit(start, force: true);
         return _execution.Feed.Positions();
     }

@@ -27,7 +27,8 @@ internal sealed class ViewState(SqlHost host, CatalogEntry entry) : IDisposable
 
     private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromHours(1);
 
-    private readonly RowWriter _key = new(), _value = new();
+    private readonly RowWriter _key = new();
+    private readonly RowWriter _value = new();
     private readonly string _path = Path.Combine(host.Directory, entry.Id + Extension);
     private StateStore? _store;
     private DateTimeOffset _snapshotAt = host.Time.GetUtcNow();
@@ -97,7 +98,8 @@ internal sealed class ViewState(SqlHost host, CatalogEntry entry) : IDisposable
     {
         var key = new RowReader(record.Key);
         var table = Store.Table((int)key.Long());
-        (Restored, _tailBytes) = (Restored + 1, _tailBytes + record.Key.Length + record.Value.Length + 8);
+        Restored++;
+        _tailBytes += record.Key.Length + record.Value.Length + 8;
         if (!record.HasValue)
             table.Delete(key.Rest);
         else if (record.Value is [Version, .. var value])
@@ -114,7 +116,8 @@ internal sealed class ViewState(SqlHost host, CatalogEntry entry) : IDisposable
             || _tailBytes > Math.Clamp(2 * Store.Bytes, MinTailBytes, MaxTailBytes)))
             return;
         Store.Snapshot(JsonSerializer.Serialize(new Label(Offset, now)));
-        (_tailBytes, _snapshotAt) = (0, now);
+        _tailBytes = 0;
+        _snapshotAt = now;
     }
 
     /// <summary>Deletes the snapshot, so that the state is rebuilt from the whole changelog.</summary>

@@ -26,10 +26,12 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     private readonly (SqlHost Host, RequestRouter Router, Relation View, ViewState State) _of;
     private readonly CancellationToken _cancellation;
     private readonly TransactionalProducer _producer;
-    private readonly IRowEncoder _keys, _values;
+    private readonly IRowEncoder _keys;
+    private readonly IRowEncoder _values;
     private readonly JsonOutput _json = new();
     private readonly (RecordEncoder Encoder, Datum[] Row)? _inserts;
-    private readonly string _changelog, _dropped;
+    private readonly string _changelog;
+    private readonly string _dropped;
     private readonly CopyMarker _marker;
     private readonly bool _isEncrypted;
     private long _now;
@@ -39,8 +41,11 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     public ViewWriter(SqlHost host, RequestRouter router, CatalogEntry entry, Relation view, ViewState state,
         CancellationToken cancellation)
     {
-        (_of, _cancellation) = ((host, router, view, state), cancellation);
-        (_changelog, _dropped, _isEncrypted) = (entry.Changelog, view.OutputTopic + DroppedSuffix, entry.IsEncrypted);
+        _of = (host, router, view, state);
+        _cancellation = cancellation;
+        _changelog = entry.Changelog;
+        _dropped = view.OutputTopic + DroppedSuffix;
+        _isEncrypted = entry.IsEncrypted;
         _marker = new CopyMarker(router, _dropped);
         var key = view.Insertion is null ? view.Key ?? view.Plan!.Key ?? [] : [];
         var isTyped = view.EmbedsSchemas || view.Encoding != Encoding.Json;
@@ -158,7 +163,10 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     private long Begin()
     {
         if (!IsOpen)
-            (IsOpen, _now) = (true, _of.Host.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        {
+            IsOpen = true;
+            _now = _of.Host.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        }
         return _now;
     }
 
@@ -204,7 +212,8 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
         if (!_hasMarkedEpoch)
             _marker.MarkAsync(DroppedTopics.SourcesOf(_of.View), _cancellation).GetAwaiter().GetResult();
         _hasMarkedEpoch = true;
-        (_hasDroppedTopic, Dropped) = (true, Dropped + 1);
+        _hasDroppedTopic = true;
+        Dropped++;
         _json.Raw((byte)'}');
         Write(_dropped, default, _json.Written);
     }

@@ -12,9 +12,12 @@ public sealed class SqlEngine : IAsyncDisposable
 {
     public SqlEngine(SqlHost host)
     {
-        (Host, Server, Statements) = (host, new RequestRouter(host.ClientOf(null)), new StatementSlots(host));
+        Host = host;
+        Server = new RequestRouter(host.ClientOf(null));
+        Statements = new StatementSlots(host);
         Catalog = new CatalogTopic(Server, host.Registry, host.SourceOf, host.Time, host.Log);
-        (Supervisor, Replicas) = (new Supervisor(host, Server, Catalog), new Replicas(host, Server));
+        Supervisor = new Supervisor(host, Server, Catalog);
+        Replicas = new Replicas(host, Server);
         InsertIds = new TransactionalIds($"millrace-sql-insert-{host.NodeId ?? 0}");
         Supervisor.Start();
     }

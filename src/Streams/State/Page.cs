@@ -83,9 +83,9 @@ internal sealed class Page(int table, long id, byte[] low)
         WriteLength(value.Length);
         key.CopyTo(Data.AsSpan(_end));
         value.CopyTo(Data.AsSpan(_end + key.Length));
-        _end = _end + key.Length + value.Length;
-        Count = Count + 1;
-        Used = Used + size;
+        _end += key.Length + value.Length;
+        Count++;
+        Used += size;
     }
 
     public void Remove(int index)

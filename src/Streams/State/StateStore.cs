@@ -72,7 +72,7 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
         {
             Table(page.Table).Attach(page);
             _nextPage = Math.Max(_nextPage, page.Id);
-            Bytes = Bytes + page.Used;
+            Bytes += page.Used;
         }
         return label;
     }

@@ -61,7 +61,7 @@ internal sealed class Lexer(string text)
         {
             if (text.AsSpan(_counted.Offset) is ['\n', ..] or ['\r', not '\n', ..])
             {
-                _counted.Line = _counted.Line + 1;
+                _counted.Line++;
                 _counted.Start = _counted.Offset + 1;
             }
         }
@@ -98,8 +98,8 @@ internal sealed class Lexer(string text)
             if (_at >= text.Length)
                 throw Unterminated("/* comment", at);
             var step = (Peek(), Peek(1)) switch { ('/', '*') => 1, ('*', '/') => -1, _ => 0 };
-            depth = depth + step;
-            _at = _at + 1 + Math.Abs(step);
+            depth += step;
+            _at += 1 + Math.Abs(step);
         }
         while (depth > 0);
     }

@@ -47,6 +47,17 @@ internal static partial class Rules
             .Select(space => $"{file.At(space)} is in {space.Name}, not {expected}");
     }
 
+    public static IEnumerable<string> SeveralAssignments(SourceFile file) =>
+        file.Syntax.DescendantNodes().OfType<AssignmentExpressionSyntax>()
+            .Where(node => node is { Left: TupleExpressionSyntax or DeclarationExpressionSyntax })
+            .Where(node => node is { Right: TupleExpressionSyntax, Parent: not ForStatementSyntax })
+            .Select(node => $"{file.At(node)} has several assignments in one statement");
+
+    public static IEnumerable<string> ConditionalChains(SourceFile file) =>
+        file.Syntax.DescendantNodes().OfType<ConditionalExpressionSyntax>()
+            .Where(node => node.WhenFalse is ConditionalExpressionSyntax { WhenFalse: ConditionalExpressionSyntax })
+            .Select(node => $"{file.At(node)} chains three conditional expressions");
+
     public static IEnumerable<string> Markers(SourceFile file) => Matches(file, Marker());
 
     public static IEnumerable<string> MachinePaths(SourceFile file) => Matches(file, MachinePath());

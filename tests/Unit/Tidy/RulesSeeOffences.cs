@@ -28,6 +28,14 @@ public sealed class RulesSeeOffences
         Rules.ForeignNamespace, "namespace Millrace.Core;", "namespace Millrace.Core.Log;");
 
     [Fact]
+    public void SeveralAssignments() =>
+        AssertSees(Rules.SeveralAssignments, "var (a, b) = (1, 2);", "var (a, b) = Pair();");
+
+    [Fact]
+    public void ConditionalChains() =>
+        AssertSees(Rules.ConditionalChains, "x = a ? 1 : b ? 2 : c ? 3 : 4;", "x = a ? 1 : b ? 2 : 3;");
+
+    [Fact]
     public void Markers() => AssertSees(Rules.Markers, "// TO" + "DO later", "// Todos los santos");
 
     [Fact]

@@ -19,6 +19,11 @@ public sealed class Tidiness
     public void FoldersAreNamespaces() => AssertNone(SourceFile.Code, Rules.ForeignNamespace);
 
     [Fact]
+    public void StreamsIsNotCompressed() => AssertNone(
+        SourceFile.Code.Where(file => In(file, "src/Streams")),
+        file => Rules.SeveralAssignments(file).Concat(Rules.ConditionalChains(file)));
+
+    [Fact]
     public void NothingIsLeftForLater() => AssertNone(SourceFile.All, Rules.Markers);
 
     [Fact]
