@@ -53,6 +53,8 @@ internal sealed class Layout(Table table, RecordField[] fields, Column[] columns
     /// <summary>The layout without the fields that the record marks as unchanged TOAST values.</summary>
     public Layout Available(SinkRecord record)
     {
+        if (!record.HasUnchangedFields)
+            return this;
         List<int>? missing = null;
         for (var i = Keys.Count; i < fields.Length; i++)
         {
@@ -76,6 +78,8 @@ internal readonly record struct Row(SinkRecord Record, Layout Layout)
     {
         get
         {
+            if (!Record.HasUnchangedFields)
+                return -1;
             for (var i = Layout.Keys.Count; i < Layout.Fields.Length; i++)
             {
                 if (Layout.Fields[i].Read(Record).IsUnchanged && Kept?.ContainsKey(Layout.Columns[i].Name) != true)

@@ -116,6 +116,19 @@ public sealed record SinkRecord
 
     public bool IsTombstone => Value.IsNull;
 
+    public bool HasUnchangedFields
+    {
+        get
+        {
+            foreach (var value in (Row ?? Before) is { } row ? row.Values.AsSpan() : [])
+            {
+                if (value.IsUnchanged)
+                    return true;
+            }
+            return false;
+        }
+    }
+
     /// <summary>The value of <see cref="UnchangedColumn"/>: a JSON array of names as text, or null if there are none.
     /// </summary>
     /// <param name="includes">Selects the fields that the target gets; all by default.</param>

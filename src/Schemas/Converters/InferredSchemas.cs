@@ -30,17 +30,18 @@ internal sealed class InferredSchemas
             _arrays.Clear();
             _empty = new(null, default, Text);
         }
-        return Next(json, ref reader, out schema);
+        return Next(json, ref reader, _empty, out schema);
     }
 
     private static Schema Inferred(Schema schema) => schema with { Optional = true, IsInferred = true };
 
-    private Value Next(ReadOnlyMemory<byte> json, ref Utf8JsonReader reader, out Schema schema)
+    /// <param name="owner">Remembers how an object at this place began last time.</param>
+    private Value Next(ReadOnlyMemory<byte> json, ref Utf8JsonReader reader, Shape owner, out Schema schema)
     {
         if (reader.TokenType == JsonTokenType.StartObject)
-            return ReadObject(json, ref reader, out schema);
+            return ReadObject(json, ref reader, owner, out schema);
         if (reader.TokenType == JsonTokenType.StartArray)
-            return ReadArray(json, ref reader, out schema);
+            return ReadArray(json, ref reader, owner, out schema);
         var value = Value.Read(json, ref reader);
         schema = value.Kind switch
         {
@@ -52,29 +53,33 @@ internal sealed class InferredSchemas
         return value;
     }
 
-    private Value ReadObject(ReadOnlyMemory<byte> json, ref Utf8JsonReader reader, out Schema schema)
+    private Value ReadObject(ReadOnlyMemory<byte> json, ref Utf8JsonReader reader, Shape owner, out Schema schema)
     {
         var (shape, start) = (_empty, _stack.Count);
+        var usual = owner.UsualInside;
         while (reader.Read() && reader.TokenType != JsonTokenType.EndObject)
         {
-            var isUsual = !reader.ValueIsEscaped && shape.Usual?.Name.Is(reader.ValueSpan) == true;
-            var (usual, name) = (shape.Usual, isUsual ? shape.Usual!.Name : Value.Read(json, ref reader));
+            var isUsual = !reader.ValueIsEscaped && usual?.Name.Is(reader.ValueSpan) == true;
+            var name = isUsual ? usual!.Name : Value.Read(json, ref reader);
             reader.Read();
-            var value = Next(json, ref reader, out var type);
+            var value = Next(json, ref reader, usual ?? shape, out var type);
             _stack.Add(value);
             shape = isUsual && ReferenceEquals(usual!.Type, type) ? usual : After(shape, name, type);
+            if (shape.Before == _empty)
+                owner.UsualInside = shape;
+            usual = shape.Usual;
         }
         schema = shape.Schema;
         return Value.Of(new Struct(schema, Pop(start)));
     }
 
     /// <summary>The items' schema is the first item's, or double for mixed numbers. Each item knows its kind.</summary>
-    private Value ReadArray(ReadOnlyMemory<byte> json, ref Utf8JsonReader reader, out Schema schema)
+    private Value ReadArray(ReadOnlyMemory<byte> json, ref Utf8JsonReader reader, Shape owner, out Schema schema)
     {
         var (items, start) = (default(Schema), _stack.Count);
         while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
-            var value = Next(json, ref reader, out var type);
+            var value = Next(json, ref reader, owner, out var type);
             _stack.Add(value);
             if (!value.IsNull && (items is null || (ReferenceEquals(items, Integer) && value.Kind == DataKind.Number)))
                 items = type;
@@ -121,6 +126,9 @@ internal sealed class InferredSchemas
 
         /// <summary>The shape that followed last time.</summary>
         public Shape? Usual { get; set; }
+
+        /// <summary>The first member of the object that was this member's value last time.</summary>
+        public Shape? UsualInside { get; set; }
 
         public Schema Schema => field ??= Build();
 

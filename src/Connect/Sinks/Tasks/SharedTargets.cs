@@ -28,6 +28,7 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
     private readonly TableWriters _cluster = new(context, router);
     private readonly bool _isKeyed = sink.IsKeyed(context.Config);
     private IReadOnlyList<SubscribedTopic>? _sampledFor;
+    private (Schema? Source, int[] Indexes) _tableParts = (null, []);
     private bool _hasBegun;
 
     /// <summary>
@@ -136,14 +137,23 @@ internal sealed class SharedTargets(ISink sink, SinkContext context, RequestRout
 
     private static bool HasOrigin(SinkRecord record) => record.Kind != ChangeKind.Skip && !record.IsTombstone;
 
-    private static bool HaveSameOrigin(SinkRecord one, SinkRecord other)
+    /// <summary>Runs for each record, so the places of the table's name are looked up once for a schema. Records with
+    /// other schemas count as different, which only costs a lookup.</summary>
+    private bool HaveSameOrigin(SinkRecord one, SinkRecord other)
     {
-        foreach (var part in TableParts)
+        if (one.Partition.Topic != other.Partition.Topic || one.Topic != other.Topic
+            || !ReferenceEquals(one.Source?.Schema, other.Source?.Schema))
+            return false;
+        if (one.Source is not { Schema: var schema })
+            return true;
+        if (!ReferenceEquals(schema, _tableParts.Source))
+            _tableParts = (schema, [.. TableParts.Select(schema.IndexOf).Where(index => index >= 0)]);
+        foreach (var index in _tableParts.Indexes)
         {
-            if ((one.Source?[part] ?? default) != (other.Source?[part] ?? default))
+            if (one.Source.Values[index] != other.Source!.Values[index])
                 return false;
         }
-        return one.Partition.Topic == other.Partition.Topic && one.Topic == other.Topic;
+        return true;
     }
 
     private void Compare(Origin origin, SinkTargetName target, Origin other, SinkRecord? truncate)
