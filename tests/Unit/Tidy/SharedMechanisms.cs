@@ -60,4 +60,12 @@ public sealed class SharedMechanisms
 
         Assert.Equal(["src/Connect.Postgres/PostgresConnector.cs"], connectors);
     }
+
+    /// <summary>A broker setting with a fixed name is read by its key, so that a misspelt name does not compile.
+    /// </summary>
+    [Fact]
+    public void BrokerSettingsAreReadByTheirKeys() => Assert.Empty(SourceFile.Code
+        .Where(file => file.Path.Split('/') is ["src", "Core" or "Broker" or "Broker.Etcd" or "Millrace", ..])
+        .Where(file => Regex.IsMatch(file.Text, @"(?i:settings|broker)\.(Text|Find)\(\s*\$?"""))
+        .Select(file => file.Path));
 }
