@@ -4,8 +4,8 @@ using Millrace.Broker.Io.Tls;
 using Millrace.Connect.Config;
 using Millrace.Core.Configs;
 using Millrace.Core.Security;
-using Millrace.Logging;
 using Millrace.Logins;
+using Millrace.Protocol;
 using Millrace.Protocol.Sasl;
 using Millrace.Web;
 using Millrace.Web.Access;
@@ -86,7 +86,7 @@ internal sealed class StandalonePortSettings : IDisposable
 
     /// <summary>Loads the certificates and starts the logins.</summary>
     /// <param name="hostNames">Comma-separated names under which a browser may open the port.</param>
-    public StandalonePort Open(string hostNames)
+    public StandalonePort Open(string hostNames, Action<Notice> log)
     {
         var http = new HttpSettings(Address)
         {
@@ -96,8 +96,8 @@ internal sealed class StandalonePortSettings : IDisposable
             LoginFailureWindow = TimeSpan.FromMilliseconds(_settings[HttpConfigs.LoginFailureWindowMs]),
         };
         if (RequiresLogin)
-            _logins = new ConfiguredLogins(_settings, _sasl, bearer => new JwtValidator(bearer, Log.Line));
-        return new(http, UsesTls ? TlsIdentity.Load(_settings, _listener, Log.Line) : null, _logins?.Users);
+            _logins = new ConfiguredLogins(_settings, _sasl, bearer => new JwtValidator(bearer, log));
+        return new(http, UsesTls ? TlsIdentity.Load(_settings, _listener, log) : null, _logins?.Users);
     }
 
     public void Dispose() => _logins?.Dispose();

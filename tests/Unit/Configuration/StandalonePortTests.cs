@@ -24,7 +24,8 @@ public sealed class StandalonePortTests : IDisposable
         using var settings = Settings(true,
             [.. _certificates.ServerSettings.Append("ssl.client.auth=required").Select(setting => Https + setting)]);
         await using var server = await ConnectorServer.StartAsync(
-            settings.Open(""), "shop", () => new ConnectorStatus(ConnectorState.Stopped, "", 0, 0, "", null));
+            settings.Open("", _ => { }), "shop",
+            () => new ConnectorStatus(ConnectorState.Stopped, "", 0, 0, "", null));
         using var certificate = _certificates.Client("CN=ann");
         using var known = Client(server.Address, certificate);
         using var unknown = Client(server.Address, user: null);

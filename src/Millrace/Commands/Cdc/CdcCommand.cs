@@ -118,7 +118,8 @@ internal static class CdcCommand
     {
         try
         {
-            var server = await Web.ConnectorServer.StartAsync(port.Open(hostNames), name, () => connector.Status);
+            var server = await Web.ConnectorServer.StartAsync(
+                port.Open(hostNames, Log.Line), name, () => connector.Status);
             Log.Line(Notice.Info($"Serving health and metrics at {server.Address.As("http")}"));
             return server;
         }

@@ -134,7 +134,7 @@ internal static class WorkerCommand
         try
         {
             return await WorkerServer.StartAsync(
-                settings.Port.Open(names), connectors, info with { Loggers = Log.Controls });
+                settings.Port.Open(names, Log.Line), connectors, info with { Loggers = Log.Controls });
         }
         catch (Exception taken) when (taken is IOException or SocketException)
         {
