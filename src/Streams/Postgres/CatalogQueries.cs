@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Millrace.Streams.Postgres;
 
 /// <summary>
-/// Translates the catalog queries of psql and of drivers that use more than the dialect has, such as correlated
-/// subqueries and regclass. A query is recognised by its beginning, and reads <see cref="PgCatalog"/> afterwards.
+/// Translates the catalog queries of psql and of drivers that use more than the dialect has, such as regclass.
+/// A query is recognised by its beginning, and reads <see cref="PgCatalog"/> afterwards.
 /// </summary>
 internal static partial class CatalogQueries
 {
