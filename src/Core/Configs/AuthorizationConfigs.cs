@@ -19,8 +19,7 @@ internal static class AuthorizationConfigs
         new("must be principals such as User:admin, separated by semicolons", text => Principals(text).All(
             principal => principal.IndexOf(':') > 0 && !principal.Contains(",User:", StringComparison.Ordinal))));
     public static readonly BoolSetting AllowEveryoneIfNoAclFound = new(OfBroker, "allow.everyone.if.no.acl.found",
-        false,
-        "Whether everyone may do everything with a resource that has no ACL.");
+        false, "Whether everyone may do everything with a resource that has no ACL.");
     public static readonly BoolSetting Audit = new(OfBroker, "audit.log.enable", null,
         "Whether logins, denials and changes are written to the audit log. If not set, they are when there is an "
         + "authorizer.");

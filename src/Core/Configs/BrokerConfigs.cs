@@ -95,8 +95,7 @@ internal static class BrokerConfigs
     public static readonly IntSetting TransactionMaxTimeoutMs = new(Own, "transaction.max.timeout.ms", 900_000,
         "Maximum transaction timeout that a producer may request.", AtLeast(1));
     public static readonly IntSetting TransactionalIdExpirationMs = new(Own, "transactional.id.expiration.ms",
-        604_800_000,
-        "How long an idle transactional id is retained.", AtLeast(1));
+        604_800_000, "How long an idle transactional id is retained.", AtLeast(1));
     public static readonly IntSetting TransactionCleanupIntervalMs = new(Own,
         "transaction.remove.expired.transaction.cleanup.interval.ms", 3_600_000,
         "Interval between checks for expired transactional ids.", AtLeast(1));
@@ -105,8 +104,7 @@ internal static class BrokerConfigs
     public static readonly IntSetting OffsetsRetentionMinutes = new(Own, "offsets.retention.minutes", 10_080,
         "How long committed offsets are retained after their group becomes empty.", AtLeast(1));
     public static readonly LongSetting OffsetsRetentionCheckIntervalMs = new(Own, "offsets.retention.check.interval.ms",
-        600_000,
-        "Interval between checks for expired offsets.", AtLeast(1));
+        600_000, "Interval between checks for expired offsets.", AtLeast(1));
     public static readonly IntSetting GroupInitialRebalanceDelayMs = new(Own, "group.initial.rebalance.delay.ms", 0,
         "How long a new group waits for more members.", AtLeast(0));
     public static readonly IntSetting GroupMinSessionTimeoutMs = new(Own, "group.min.session.timeout.ms", 6000,
@@ -146,17 +144,14 @@ internal static class BrokerConfigs
     public static readonly LongSetting LogCleanerBackoffMs = new(Own, "log.cleaner.backoff.ms", 15_000,
         "How long the cleaner sleeps when no log needs compaction.", AtLeast(0));
     public static readonly LongSetting LogCleanerDedupeBufferSize = new(Own, "log.cleaner.dedupe.buffer.size",
-        134_217_728,
-        "Maximum memory for the cleaner's map of a log's keys, at 24 bytes per key.", AtLeast(1048576));
+        134_217_728, "Maximum memory for the cleaner's map of a log's keys, at 24 bytes per key.", AtLeast(1048576));
     public static readonly DoubleSetting LogCleanerIoBufferLoadFactor = new(Own, "log.cleaner.io.buffer.load.factor",
-        "0.9",
-        "Maximum load factor of the cleaner's key map; a fuller map is slower.", Between(0.1, 0.99));
+        "0.9", "Maximum load factor of the cleaner's key map; a fuller map is slower.", Between(0.1, 0.99));
     public static readonly DoubleSetting LogCleanerIoMaxBytesPerSecond = new(Own, "log.cleaner.io.max.bytes.per.second",
         "1.7976931348623157E308",
         "Limit on the cleaner's average read and write rate, in bytes per second.", AtLeast(1));
     public static readonly LongSetting LogRetentionCheckIntervalMs = new(Own, "log.retention.check.interval.ms",
-        300_000,
-        "Interval between checks for segments that retention deletes.", AtLeast(1));
+        300_000, "Interval between checks for segments that retention deletes.", AtLeast(1));
     public static readonly IntSetting LogRetentionHours = new(Own, "log.retention.hours", 168,
         "Age beyond which segments are deleted, unless log.retention.minutes or log.retention.ms is set.");
     public static readonly IntSetting LogRetentionMinutes = new(Own, "log.retention.minutes", null,

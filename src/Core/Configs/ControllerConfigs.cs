@@ -14,6 +14,5 @@ internal static class ControllerConfigs
     public static readonly BoolSetting AutoLeaderRebalanceEnable = new(OfBroker, "auto.leader.rebalance.enable", true,
         "Whether the controller returns partitions to their preferred leaders.");
     public static readonly LongSetting LeaderImbalanceCheckIntervalSeconds = new(OfBroker,
-        "leader.imbalance.check.interval.seconds", 300,
-        "Interval between elections of preferred leaders.", AtLeast(1));
+        "leader.imbalance.check.interval.seconds", 300, "Interval between elections of preferred leaders.", AtLeast(1));
 }

@@ -24,8 +24,7 @@ internal static class GroupConfigs
         "How long a consumer group member may send no heartbeat before it is removed.", AtLeast(1))
     { BrokerSynonym = "group.consumer.session.timeout.ms" };
     public static readonly BoolSetting DeadLetterCopiesRecord = new(All, "errors.deadletterqueue.copy.record.enable",
-        false,
-        "Whether a dead-letter record includes the original key and value.");
+        false, "Whether a dead-letter record includes the original key and value.");
     public static readonly StringSetting DeadLetterTopic = new(All, "errors.deadletterqueue.topic.name", "",
         "The dead-letter topic of a share group; empty means none.");
     public static readonly IntSetting ShareAssignmentIntervalMs = new(All, "share.assignment.interval.ms", 1000,
@@ -62,15 +61,13 @@ internal static class GroupConfigs
         "Heartbeat interval of streams group members.", AtLeast(1))
     { BrokerSynonym = "group.streams.heartbeat.interval.ms" };
     public static readonly IntSetting StreamsInitialRebalanceDelayMs = new(All, "streams.initial.rebalance.delay.ms",
-        3000,
-        "How long a new streams group waits for more members.", AtLeast(0))
+        3000, "How long a new streams group waits for more members.", AtLeast(0))
     { BrokerSynonym = "group.streams.initial.rebalance.delay.ms" };
     public static readonly IntSetting StreamsNumStandbyReplicas = new(All, "streams.num.standby.replicas", 0,
         "Standby tasks for each task with state.", AtLeast(0))
     { BrokerSynonym = "group.streams.num.standby.replicas" };
     public static readonly ListSetting StreamsRackAwareAssignmentTags = new(All, "streams.rack.aware.assignment.tags",
-        "",
-        "Tags of clients that standby tasks are spread over.")
+        "", "Tags of clients that standby tasks are spread over.")
     { BrokerSynonym = "group.streams.rack.aware.assignment.tags" };
     public static readonly IntSetting StreamsSessionTimeoutMs = new(All, "streams.session.timeout.ms", 45_000,
         "How long a streams group member may send no heartbeat before it is removed.", AtLeast(1))

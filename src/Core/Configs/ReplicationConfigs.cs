@@ -17,8 +17,7 @@ internal static class ReplicationConfigs
         "Maximum bytes of one partition in a follower's fetch. If not set, 8 MiB in a cluster, because a follower "
         + "flushes once for each fetch.");
     public static readonly IntSetting FetchResponseMaxBytes = new(OfBroker, "replica.fetch.response.max.bytes",
-        10_485_760,
-        "Maximum bytes of all partitions in a follower's fetch.");
+        10_485_760, "Maximum bytes of all partitions in a follower's fetch.");
     public static readonly IntSetting FetchMinBytes = new(OfBroker, "replica.fetch.min.bytes", 1,
         "Bytes that a follower's fetch waits for.");
     public static readonly IntSetting FetchWaitMaxMs = new(OfBroker, "replica.fetch.wait.max.ms", 500,

@@ -17,8 +17,7 @@ internal static class SaslConfigs
     public static readonly StringSetting JaasFile = new(OfBroker, "java.security.auth.login.config", null,
         "A JAAS file with the section KafkaServer or LISTENER.KafkaServer. -D in KAFKA_OPTS sets it too.");
     public static readonly StringSetting InterBrokerMechanism = new(OfBroker, "sasl.mechanism.inter.broker.protocol",
-        null,
-        "The mechanism with which this node logs in at other brokers; by default the listener's first.");
+        null, "The mechanism with which this node logs in at other brokers; by default the listener's first.");
     public static readonly StringSetting ControllerMechanism = new(OfBroker, "sasl.mechanism.controller.protocol", null,
         "The mechanism with which this node logs in at controller listeners; by default the listener's first.");
     public static readonly PasswordSetting InitialCredentials = new(OfBroker, "sasl.scram.initial.credentials", null,
@@ -37,11 +36,9 @@ internal static class SaslConfigs
     public static readonly StringSetting JwksUrl = new(OfBroker, "sasl.oauthbearer.jwks.endpoint.url", null,
         "The identity provider's key set, as an https, http or file URL. OAUTHBEARER requires it.");
     public static readonly LongSetting JwksRefreshMs = new(OfBroker, "sasl.oauthbearer.jwks.endpoint.refresh.ms",
-        3_600_000,
-        "How often the key set is loaded again.", AtLeast(0));
+        3_600_000, "How often the key set is loaded again.", AtLeast(0));
     public static readonly LongSetting JwksBackoffMs = new(OfBroker, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
-        100,
-        "The first wait after the key set could not be loaded; it doubles with each failure.", AtLeast(0));
+        100, "The first wait after the key set could not be loaded; it doubles with each failure.", AtLeast(0));
     public static readonly LongSetting JwksMaxBackoffMs = new(OfBroker,
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10_000,
         "The longest wait after a failure, and the shortest time between loads for unknown key ids.", AtLeast(0));
@@ -62,18 +59,15 @@ internal static class SaslConfigs
     public static readonly StringSetting ClientId = new(OfBroker, "sasl.oauthbearer.client.credentials.client.id", null,
         "This node's OAuth client, instead of clientId in its JAAS line.");
     public static readonly PasswordSetting ClientSecret = new(OfBroker,
-        "sasl.oauthbearer.client.credentials.client.secret", null,
-        "The secret of this node's OAuth client.");
+        "sasl.oauthbearer.client.credentials.client.secret", null, "The secret of this node's OAuth client.");
     public static readonly StringSetting Scope = new(OfBroker, "sasl.oauthbearer.scope", null,
         "The scope that this node requests with its token.");
     public static readonly PasswordSetting TokenSecret = new(OfBroker, "delegation.token.secret.key", null,
         "Enables delegation tokens, which are derived from it. All nodes need the same value.");
     public static readonly LongSetting TokenMaxLifetimeMs = new(OfBroker, "delegation.token.max.lifetime.ms",
-        604_800_000,
-        "The age beyond which a delegation token cannot be renewed.", AtLeast(1));
+        604_800_000, "The age beyond which a delegation token cannot be renewed.", AtLeast(1));
     public static readonly LongSetting TokenExpiryMs = new(OfBroker, "delegation.token.expiry.time.ms", 86_400_000,
         "How long a delegation token is valid after its creation or renewal.", AtLeast(1));
     public static readonly LongSetting TokenCheckMs = new(OfBroker, "delegation.token.expiry.check.interval.ms",
-        3_600_000,
-        "How often expired delegation tokens are removed.", AtLeast(1));
+        3_600_000, "How often expired delegation tokens are removed.", AtLeast(1));
 }

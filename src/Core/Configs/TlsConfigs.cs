@@ -52,8 +52,7 @@ internal static class TlsConfigs
         new ConfigRule("must be a list of DEFAULT and RULE:PATTERN/REPLACEMENT/[L|U] with valid patterns",
             text => PrincipalMapping.Parse(text) is not null));
     public static readonly StringSetting InterBrokerProtocol = new(OfBroker, "security.inter.broker.protocol",
-        "PLAINTEXT",
-        "Brokers use the listener of this name between them, unless inter.broker.listener.name is set.");
+        "PLAINTEXT", "Brokers use the listener of this name between them, unless inter.broker.listener.name is set.");
 
     /// <summary>Whether the key is a TLS setting, with or without a listener's prefix.</summary>
     public static bool Has(string key) => key.StartsWith("ssl.", StringComparison.Ordinal)

@@ -66,19 +66,16 @@ internal static class TopicConfigs
         "Time after which a record must be eligible for compaction.", AtLeast(1))
     { BrokerSynonym = "log.cleaner.max.compaction.lag.ms" };
     public static readonly IntSetting MaxDecompressedMessageBytes = new(All, "max.decompressed.message.bytes",
-        2_147_483_639,
-        "Maximum decompressed size of one batch's records.", AtLeast(1))
+        2_147_483_639, "Maximum decompressed size of one batch's records.", AtLeast(1))
     { BrokerSynonym = "max.decompressed.message.bytes" };
     public static readonly IntSetting MaxMessageBytes = new(All, "max.message.bytes", 1_048_588,
         "Maximum size of a record batch, as sent (compressed).", AtLeast(0))
     { BrokerSynonym = "message.max.bytes" };
     public static readonly LongSetting MessageTimestampAfterMaxMs = new(All, "message.timestamp.after.max.ms",
-        3_600_000,
-        "How far a record's timestamp may be ahead of the broker's clock.", AtLeast(0))
+        3_600_000, "How far a record's timestamp may be ahead of the broker's clock.", AtLeast(0))
     { BrokerSynonym = "log.message.timestamp.after.max.ms" };
     public static readonly LongSetting MessageTimestampBeforeMaxMs = new(All, "message.timestamp.before.max.ms",
-        long.MaxValue,
-        "How far a record's timestamp may be behind the broker's clock.", AtLeast(0))
+        long.MaxValue, "How far a record's timestamp may be behind the broker's clock.", AtLeast(0))
     { BrokerSynonym = "log.message.timestamp.before.max.ms" };
     public static readonly StringSetting MessageTimestampType = new(All, "message.timestamp.type", "CreateTime",
         "Whether a record's timestamp is the producer's create time or the broker's append time.",

@@ -1,4 +1,3 @@
-using Millrace.Core.Configs;
 using Millrace.Protocol.Config;
 using Millrace.Protocol.Wire;
 
@@ -33,7 +32,7 @@ internal static class MetaPropertiesCheck
         string key = version == "0" ? "broker.id" : "node.id"; // version 0 dates from ZooKeeper mode
         if (!int.TryParse(properties.GetValueOrDefault(key), out int node) || node < 0)
             return $"It has no valid {key}.";
-        if (version == "1" && string.IsNullOrEmpty(properties.GetValueOrDefault(BrokerConfigs.ClusterId)))
+        if (version == "1" && string.IsNullOrEmpty(properties.GetValueOrDefault("cluster.id")))
             return "It has no cluster.id.";
         return properties.TryGetValue("directory.id", out string? directory) && !Uuid.TryParse(directory, out _)
             ? $"'{directory}' is not a valid directory.id."
