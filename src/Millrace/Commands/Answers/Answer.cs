@@ -1,7 +1,8 @@
 using System.CommandLine;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Millrace.Commands.Options;
+using System.Text.Json.Serialization;
 
 namespace Millrace.Commands.Answers;
 
@@ -20,6 +21,15 @@ internal enum AnswerForm
 /// <summary>Writes a command's result: one document in every format, whose first field is its name.</summary>
 internal sealed class Answer(AnswerForm form, TextWriter output)
 {
+    /// <summary>Serializer options for machine-readable output.</summary>
+    public static readonly JsonSerializerOptions Json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        WriteIndented = true,
+    };
+
     /// <param name="forms">The formats that the command supports; all if empty.</param>
     public static Option<AnswerForm> Option(params AnswerForm[] forms)
     {
@@ -52,11 +62,11 @@ internal sealed class Answer(AnswerForm form, TextWriter output)
             return;
         }
 
-        var node = JsonSerializer.SerializeToNode(document, CommonOptions.Json);
+        var node = JsonSerializer.SerializeToNode(document, Json);
         switch (form)
         {
             case AnswerForm.Json:
-                output.Write($"{node?.ToJsonString(CommonOptions.Json) ?? "null"}\n");
+                output.Write($"{node?.ToJsonString(Json) ?? "null"}\n");
                 break;
             case AnswerForm.Yaml:
                 YamlText.Write(output, node);

@@ -5,7 +5,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Commands.Answers;
 using Millrace.Commands.Cdc;
-using Millrace.Commands.Options;
 using Millrace.Configuration;
 
 namespace Millrace.Commands.ConnectApi;
@@ -27,7 +26,7 @@ internal sealed class RestCall(ParseResult parsed, HttpClient client, Answer ans
         : "connectors/" + Uri.EscapeDataString(connector);
 
     public static JsonObject ToObject<T>(T document) =>
-        JsonSerializer.SerializeToNode(document, CommonOptions.Json)!.AsObject();
+        JsonSerializer.SerializeToNode(document, Answer.Json)!.AsObject();
 
     /// <summary>Returns the response's body; an empty object if it has none.</summary>
     /// <exception cref="RefusedException">The server responded with an error.</exception>

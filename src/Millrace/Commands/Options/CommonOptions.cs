@@ -1,8 +1,5 @@
 using System.CommandLine;
 using System.Net;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using Millrace.Configuration;
 
 namespace Millrace.Commands.Options;
@@ -10,15 +7,6 @@ namespace Millrace.Commands.Options;
 /// <summary>Options that several commands share.</summary>
 internal static class CommonOptions
 {
-    /// <summary>Serializer options for machine-readable output.</summary>
-    public static readonly JsonSerializerOptions Json = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        WriteIndented = true,
-    };
-
     /// <summary>An option with a fixed set of values; the first is the default.</summary>
     public static Option<string> Among(string name, string alias, string description, params string[] values)
     {

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
+using Millrace.Commands.Answers;
 using Millrace.Commands.ConnectApi;
-using Millrace.Commands.Options;
 using Millrace.Connect.Pipelines;
 
 namespace Millrace.Commands.Pipelines;
@@ -24,7 +24,7 @@ internal static class PipelineCommand
     };
 
     public static async Task<T> SendAsync<T>(RestCall call, HttpMethod method, string path, object? body = null) =>
-        (await call.SendJsonAsync(method, path, body)).Deserialize<T>(CommonOptions.Json)!;
+        (await call.SendJsonAsync(method, path, body)).Deserialize<T>(Answer.Json)!;
 
     private static DocumentedCommand List() => With(
         new DocumentedCommand("list", "List pipelines with their state and lag.", "millrace pipeline list -o json"),

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Commands.Answers;
-using Millrace.Commands.Options;
 using Millrace.Streams.Postgres;
 using Millrace.Streams.Values;
 using Npgsql;
@@ -15,7 +14,7 @@ internal sealed class SqlOutput(AnswerForm form, NpgsqlDataReader reader, bool i
     /// <summary>The rows from which a table takes the widths of its columns.</summary>
     private const int MeasuredRows = 1000;
 
-    private static readonly JsonSerializerOptions OneLine = new(CommonOptions.Json) { WriteIndented = false };
+    private static readonly JsonSerializerOptions OneLine = new(Answer.Json) { WriteIndented = false };
 
     private readonly string[] _names = [.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetName)];
     private readonly SqlType[] _types =
