@@ -1,4 +1,3 @@
-using Millrace.Connect.Config;
 using MongoDB.Bson;
 using MongoDB.Driver;
 

@@ -9,13 +9,7 @@ namespace Millrace.Streams.Formats;
 /// <summary>Where a change event stands in a transaction of its database.</summary>
 /// <param name="Server">The connector's topic.prefix.</param>
 /// <param name="Order">The event's number in the transaction.</param>
-internal readonly record struct TransactionPlace(string Server, string? Table, string Id, long Order)
-{
-    /// <summary>PostgreSQL's connector appends each event's own position to the id, so that part is removed.</summary>
-    public static string IdOf(string id) =>
-        id.IndexOf(':') is > 0 and var colon && !id.AsSpan().ContainsAnyExcept("0123456789:")
-            && colon == id.LastIndexOf(':') ? id[..colon] : id;
-}
+internal readonly record struct TransactionPlace(string Server, string? Table, string Id, long Order);
 
 /// <summary>Reads the values of a relation's records in one format. Its properties describe the last value.</summary>
 internal abstract class RecordValue(Relation relation, RowFields fields)
@@ -127,7 +121,7 @@ internal abstract class RecordValue(Relation relation, RowFields fields)
             return;
         var order = place["total_order"];
         Transaction = new TransactionPlace(source?["name"].Text ?? "",
-            source?["table"].Text ?? source?["collection"].Text, TransactionPlace.IdOf(place["id"].Text ?? ""),
+            source?["table"].Text ?? source?["collection"].Text, TransactionEnd.IdOf(place["id"].Text ?? ""),
             order.IsNull ? 0 : order.AsInt64);
     }
 }

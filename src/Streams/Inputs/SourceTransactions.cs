@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Millrace.Client.Consuming;
 using Millrace.Protocol.Records;
+using Millrace.Schemas.Changes;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Streams.Formats;
@@ -146,7 +147,7 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
     }
 
     /// <summary>Returns null for a record other than an END.</summary>
-    private Struct? EndIn(ReadOnlySpan<byte> value)
+    private TransactionEnd? EndIn(ReadOnlySpan<byte> value)
     {
         Value content = default;
         if (value is [0, ..])
@@ -157,29 +158,27 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
         else
         {
             var json = _frame.Payload(value);
-            if (json.IndexOf("\"END\""u8) >= 0)
+            if (TransactionEnd.MayBeIn(json))
                 content = _json.Read(topic, json.ToArray()).Value;
         }
-        return content.Struct is { } record && record["status"].Is("END"u8) ? record : null;
+        return TransactionEnd.Read(content);
     }
 
-    private void End(Struct end, long offset)
+    private void End(TransactionEnd end, long offset)
     {
-        var id = TransactionPlace.IdOf(end["id"].Text ?? throw new FormatException("the END record has no id"));
+        var id = end.Id;
         var transaction = _open.GetValueOrDefault(id) ?? new SourceTransaction(id);
         if (transaction.HasEnded || id == _lastEnded)
             return;
         _lastEnded = id;
         var expected = 0L;
-        foreach (var table in end["data_collections"] is { Kind: DataKind.Array } all ? all.Items : [])
+        foreach (var (name, count) in end.Tables)
         {
-            var name = table.Struct?["data_collection"].Text
-                ?? throw new FormatException("an entry of data_collections has no name");
             var inputs = feed.Inputs.Where(input => IsOf(input, name)).ToList();
             transaction.EndSeen.AddRange(inputs.Select(InputMoment.Now));
-            expected += inputs.Count * table.Struct["event_count"].AsInt64;
+            expected += inputs.Count * count;
         }
-        transaction.Time = end["ts_ms"] is { IsNull: false } time ? time.AsInt64 * Times.Millisecond : feed.Now;
+        transaction.Time = end.TimeMs * Times.Millisecond ?? feed.Now;
         transaction.Expected = expected;
         transaction.EndOffset = offset;
         _newestCommit = Math.Max(_newestCommit, transaction.Time);
@@ -206,9 +205,8 @@ internal sealed class SourceTransactions(Feed feed, string topic, long start) : 
         return Members.Contains(input) || input.Relation.Topic!.StartsWith(prefix, StringComparison.Ordinal);
     }
 
-    private static bool IsTopicOf(string topic, string table) => topic.EndsWith(
-        "." + string.Concat(table.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' ? c : '_')),
-        StringComparison.Ordinal);
+    private static bool IsTopicOf(string topic, string table) =>
+        topic.EndsWith(TransactionEnd.TopicSuffixOf(table), StringComparison.Ordinal);
 
     private static void ReleaseEvents(SourceTransaction transaction)
     {

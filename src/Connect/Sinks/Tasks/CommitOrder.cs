@@ -1,4 +1,3 @@
-using Millrace.Client;
 using Millrace.Client.Consuming;
 using Millrace.Schemas.Changes;
 
