@@ -48,6 +48,7 @@ internal sealed class PipelineServer
             await using var owner = TryLock(Path.Combine(data, LockFile));
             if (owner is null)
                 return await CallAsync(result, await File.ReadAllTextAsync(address), null, action);
+            await File.WriteAllTextAsync(address, ""); // After a crash it has a port that another server may have now.
             await using var log = new StreamWriter(Path.Combine(data, LogFile), append: true) { AutoFlush = true };
             Log.Output = TextWriter.Synchronized(log);
             try
