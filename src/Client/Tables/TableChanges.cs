@@ -19,6 +19,7 @@ public sealed class TableChanges(CompactedTable table, ProducerOptions options) 
     private readonly SemaphoreSlim _turn = new(1);
     private ITableWriter? _writer;
     private int _generation;
+    private volatile bool _isDisposed;
 
     /// <summary>Runs before a writer is opened, to create or check the topic.</summary>
     public Func<CancellationToken, Task> Prepare { get; init; } = _ => Task.CompletedTask;
@@ -48,14 +49,27 @@ public sealed class TableChanges(CompactedTable table, ProducerOptions options) 
         }
         finally
         {
-            if (HasEffects)
+            if (HasEffects || _isDisposed)
                 await CloseAsync();
             _turn.Release();
         }
     }
 
-    /// <summary>The lock stays usable, because a cancelled request may still hold it.</summary>
-    public ValueTask DisposeAsync() => CloseAsync();
+    /// <summary>A change that is under way closes the writer itself, because only one thread may call it.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        _isDisposed = true;
+        if (!await _turn.WaitAsync(TimeSpan.Zero))
+            return;
+        try
+        {
+            await CloseAsync();
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
 
     private static bool IsFenced(ClusterException failure) => failure.Code is ErrorCode.ProducerFenced
         or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidTxnState or ErrorCode.InvalidProducerIdMapping
