@@ -26,7 +26,7 @@ internal abstract class ObjectServer : IAsyncDisposable
     /// <summary>Reads the objects below a prefix by the store's own client, in the order of their keys.</summary>
     public abstract IAsyncEnumerable<(string Key, byte[] Content)> ReadAsync(string prefix);
 
-    /// <summary>Creates an object by the store's own client.</summary>
+    /// <summary>Creates an object that takes conditional writes, by the store's own client.</summary>
     public abstract Task WriteAsync(string key, string content);
 
     /// <summary>Copies the objects below a prefix to files with the same endings, and returns their paths.</summary>
@@ -66,11 +66,12 @@ internal sealed class LocalFiles : ObjectServer
         .Where(path => !Path.GetFileName(path).StartsWith('.')).Order(StringComparer.Ordinal)
         .Select(path => (Path.GetRelativePath(Root, path), File.ReadAllBytes(path))).ToAsyncEnumerable();
 
-    public override Task WriteAsync(string key, string content)
+    /// <summary>Such an object is a directory with its version's content, and an empty file that names it.</summary>
+    public override async Task WriteAsync(string key, string content)
     {
-        var file = new FileInfo(Path.Join(Root, key));
-        file.Directory!.Create();
-        return File.WriteAllTextAsync(file.FullName, content, Cancellation);
+        var version = Path.Join(Directory.CreateDirectory(Path.Join(Root, key)).FullName, $"{Guid.NewGuid():N}");
+        await File.WriteAllTextAsync(version, content, Cancellation);
+        await File.WriteAllTextAsync(version + ".head", "", Cancellation);
     }
 }
 
