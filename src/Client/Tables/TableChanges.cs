@@ -195,7 +195,9 @@ public sealed class TableChanges(CompactedTable table, ProducerOptions options) 
         {
             if (time.GetElapsedTime(_began) >= changes.Timeout)
                 throw failure;
+#pragma warning disable CA5394 // Jitter needs no secrecy, and the simulator gives it a seed.
             var pause = TimeSpan.FromMilliseconds(changes.Random.NextInt64(Pauses.DelayMs(++_count)));
+#pragma warning restore CA5394
             return Task.Delay(pause, time, cancellation);
         }
     }
