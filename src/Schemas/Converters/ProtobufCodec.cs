@@ -77,8 +77,11 @@ internal sealed class ProtobufCodec : Codec
             var values = ReadFields(message, raw.Bytes, Deeper(depth), isInJson || field.IsJson);
             if (message.Known is { Unit: > 1 and var unit } && values[^1].AsInt64 % unit != 0)
                 throw new FinerTimeException(field.Descriptor);
-            var value = message.Known?.Raise(values) ?? Value.Of(new Struct(
-                field.IsJson || field.Member.IsRepeated ? message.Schema : field.Schema, values));
+
+            // The field's schema has Connect's name, such as that of a point, which the message's lacks.
+            var declared = field.Member.IsRepeated ? field.Schema.Items : field.Schema;
+            var schema = field.IsJson || declared?.Fields is null ? message.Schema : declared;
+            var value = message.Known?.Raise(values) ?? Value.Of(new Struct(schema, values));
             return field.IsJson && !isInJson ? AsJsonText(message.Schema, value) : value;
         }
         return field.Descriptor.type switch

@@ -31,7 +31,9 @@ internal sealed class SqlCells(int port) : IAsyncDisposable
         _notices.Clear();
         var value = !column.IsArray ? "v" : column.Family == Family.Json ? "to_jsonb(v::text[])" : "to_jsonb(v)";
         var cells = await QueryAsync($"SELECT {(column.SqlType is null ? "id" : "_id")}, n, {value} FROM {table}");
-        return (cells, _notices.Any(notice => notice.Contains("column \"v\"", StringComparison.Ordinal)));
+        var hasRefusal = _notices.Any(notice => notice.Contains("column \"v\"", StringComparison.Ordinal));
+        await QueryAsync($"DROP TABLE {table}"); // the whole table has more cases than a server takes objects
+        return (cells, hasRefusal);
     }
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
