@@ -25,9 +25,9 @@ internal static class MongoColumns
         Of("uuid", "bytea", Bytes, "HexData(4, '0123456789abcdef0123456789abcdef')") with { MayHaveNoType = true },
         Of("regex", "jsonb", Members, "/a.b/i"),
         Of("javascript", "text", Text, "{$code: 'f()'}"),
-        Of("object", "jsonb", Document, "{a: 1, b: {c: 'é', d: [0.5, null]}}"),
+        Of("object", "jsonb", Document, "{a: 1, b: {c: 'é', d: [0.5, null]}}", "{a: 2, b: {c: 'e', d: [1.5]}}"),
         Of("int[]", "integer[]", Integer, "[-2147483648, null]", "[]"),
-        Of("string[]", "text[]", Text, "['NULL', null, 'a,\"b']"),
+        Of("string[]", "text[]", Text, "['NULL', null, 'a,\"b']", "['plain']"),
     ];
 
     private static ColumnCase Of(string type, string sqlType, Family family, params string[] values) =>
