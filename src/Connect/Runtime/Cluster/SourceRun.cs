@@ -18,7 +18,7 @@ internal sealed class SourceRun(
     /// <summary>The run that it carries out.</summary>
     public Guid Run => _order.Run;
 
-    /// <summary>Ends when the connector has stopped; null until it is told to.</summary>
+    /// <summary>Ends when the connector has stopped; null until a stop is requested.</summary>
     public Task? Stopped { get; private set; }
 
     /// <summary>Whether it stops so that another node can run it.</summary>

@@ -21,7 +21,7 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
 
     /// <summary>A source commits events and END record together, so a wait this long means that one is absent.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromSeconds(30);
     private readonly TopicPartition _ends = new(config.TransactionTopic!, 0);
     private readonly Dictionary<TopicPartition, TransactionLane> _lanes = [];
 
@@ -104,7 +104,7 @@ internal sealed class TransactionReader(RequestRouter router, ConnectorConfig co
     /// </summary>
     private void CheckWaits(CommitOrder order, PartitionFetches fetches)
     {
-        if (Stopwatch.GetElapsedTime(_checkedAt) < Patience)
+        if (Stopwatch.GetElapsedTime(_checkedAt) < ArrivalTimeout)
             return;
         var awaited = order.AwaitedTopic ?? _ends.Topic;
         var isExhausted = _lanes.Values.Where(lane => lane.Id.Topic == awaited && lane.IsEmpty)
