@@ -37,7 +37,7 @@ public sealed class Projects
             (["Connect", "Connect.Gcp", "Connect.S3"],
                 ["Apache.Avro", "Azure.Storage.Blobs", "Google.Cloud.Storage.V1", "Parquet.Net"]),
         ["Connect.S3"] = (["Connect"], ["AWSSDK.S3", "AWSSDK.SecurityToken"]),
-        ["Streams"] = (["Client", "Schemas", "Protocol"], ["SQLitePCLRaw.bundle_e_sqlite3"]),
+        ["Streams"] = (["Client", "Schemas", "Protocol"], ["NodaTime", "SQLitePCLRaw.bundle_e_sqlite3"]),
         ["Admin"] = (["Client", "Connect", "Schemas", "Protocol"], []),
         ["Web"] = (["Admin", "Registry", "Broker", "Schemas", "Connect", "Streams"],
             [
