@@ -42,7 +42,7 @@ public sealed class Projects
         ["Web"] = (["Admin", "Registry", "Broker", "Schemas", "Connect", "Streams"],
             [
                 "Microsoft.AspNetCore.App.Internal.Assets", "Microsoft.IdentityModel.JsonWebTokens", "MudBlazor",
-                "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Apache.Arrow",
+                "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Apache.Arrow", "BlazorMonaco",
             ]),
         ["Demo"] =
             (["Protocol"],
