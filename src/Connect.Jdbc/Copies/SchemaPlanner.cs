@@ -24,6 +24,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelecti
         {
             _plan.Tables.Add(table.FullName);
             _plan.EstimatedRows += table.EstimatedRows;
+            _plan.TableRows[table.FullName] = table.EstimatedRows;
             var columns = (await source.Database.DescribeAsync(table.Name, cancellation))?.Columns ?? [];
             CheckSource(table, columns);
             if (existing.TryGetValue(table.Name, out var found))

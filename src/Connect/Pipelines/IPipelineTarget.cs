@@ -47,6 +47,9 @@ public sealed class SchemaPlan
 
     public long EstimatedRows { get; set; }
 
+    /// <summary>The estimated rows of each selected table, by its full name.</summary>
+    public Dictionary<string, long> TableRows { get; } = [];
+
     /// <summary>The statements that create the tables.</summary>
     public List<string> Before { get; } = [];
 

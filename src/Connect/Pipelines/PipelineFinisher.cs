@@ -78,7 +78,8 @@ public sealed class PipelineFinisher : IAsyncDisposable
                 await PatchAsync(name, new() { [Refused] = problem });
                 return;
             }
-            await PatchAsync(name, new() { [Stage] = null, [Rows] = null, [Statements] = null });
+            await PatchAsync(
+                name, new() { [Stage] = null, [Rows] = null, [PipelineTables.Property] = null, [Statements] = null });
             _log(Notice.Info($"pipeline {name.As("pipeline")} has finished its initial copy"));
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested) // The next attempt follows in a second.

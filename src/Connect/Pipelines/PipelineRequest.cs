@@ -68,6 +68,8 @@ public sealed record PipelineStatus(string Name, string State, string Source, st
     /// <summary>During the initial copy, the source's estimate of all rows.</summary>
     public long? EstimatedRows { get; init; }
 
+    public IReadOnlyList<PipelineTable> Tables { get; init; } = [];
+
     /// <summary>Why it retries or has failed.</summary>
     public string? Problem { get; init; }
 

@@ -52,6 +52,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
 
         // Each step can be repeated, and the sink, which makes the pipeline exist, comes last.
         (sink[Stage], sink[Rows], sink[Statements]) = (Copying, $"{schema.EstimatedRows}", Encode(schema.After));
+        sink[PipelineTables.Property] = PipelineTables.Encode(schema.TableRows);
         await copier.CreateAsync(sinkConfig, schema.Before, CancellationToken.None);
         if (shared is null)
             PipelineException.ThrowIf(await connectors.PutAsync(source["name"], source, TargetState.Started));

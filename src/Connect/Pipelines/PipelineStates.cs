@@ -50,6 +50,7 @@ public sealed class PipelineStates(IConnectors connectors)
                 .Where(it => it.Topic != properties.GetValueOrDefault("transactions.topic")).Sum(it => it.Committed),
             EstimatedRows = stage == Copying && long.TryParse(properties.GetValueOrDefault(Rows), out var rows)
                 ? rows : null,
+            Tables = PipelineTables.Of(source, sink, properties),
             Warnings = [.. both.SelectMany(it => it.Findings).Where(finding => Alarming.Contains(finding.Name))
                 .Select(finding => $"{finding.Problem}. Fix: {finding.Cure}")],
         };

@@ -141,7 +141,7 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
     internal Insertion? Insertion { get; init; }
 
     /// <summary>The topic to which the plan's result goes.</summary>
-    internal string? OutputTopic => Plan is null ? null : Insertion?.Target.Topic ?? Topic;
+    public string? OutputTopic => Plan is null ? null : Insertion?.Target.Topic ?? Topic;
 
     /// <summary>Whether another engine writes the view's topic.</summary>
     public bool IsExternal { get; init; }
