@@ -1,6 +1,7 @@
 using System.Globalization;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Migrations;
 using Npgsql;
 
 namespace Millrace.Connect.Jdbc.Copies;
@@ -44,27 +45,10 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
     {
         var present = (await ((PostgresCatalog)target).ReadAsync(PostgresQueries.Objects, cancellation))
             .Select(row => row[1]).ToHashSet();
-        var objects = (await ReadAsync(PostgresQueries.Objects, cancellation)).ToDictionary(row => row[0]!);
-        var needs = (await ReadAsync(PostgresQueries.Needs, cancellation)).ToLookup(row => row[0]!);
-        var (statements, seen) = (new List<string>(), new HashSet<string>());
-        foreach (var key in tables.SelectMany(table => _members[table.Name]))
-            Add(key);
-        return statements;
-
-        void Add(string key)
-        {
-            if (!seen.Add(key))
-                return;
-            if (needs[key].FirstOrDefault(need => need[2] == "t") is { } extension)
-            {
-                Add(extension[1]!);
-                return;
-            }
-            foreach (var need in needs[key])
-                Add(need[1]!);
-            if (objects.TryGetValue(key, out var found) && !present.Contains(found[1]))
-                statements.Add(found[2]!.TrimEnd());
-        }
+        var objects = new PostgresObjects(await ReadAsync(PostgresQueries.Objects, cancellation),
+            await ReadAsync(PostgresQueries.Needs, cancellation));
+        return [.. objects.NeededBy(tables.SelectMany(table => _members[table.Name]))
+            .Where(needed => !present.Contains(needed.Identity)).Select(needed => needed.Sql)];
     }
 
     /// <summary>A restored backup has the same system identifier, but not the same start.</summary>

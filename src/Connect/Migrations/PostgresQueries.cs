@@ -1,4 +1,4 @@
-namespace Millrace.Connect.Jdbc.Copies;
+namespace Millrace.Connect.Migrations;
 
 /// <summary>
 /// The queries that read definitions from PostgreSQL's catalog. With only pg_catalog in the search path, every name in
