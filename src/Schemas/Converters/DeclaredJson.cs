@@ -102,9 +102,18 @@ public sealed class DeclaredJson : IRecordConverter
     private static long MicrosOf(string interval)
     {
         var words = interval.Split(' ');
-        var days = words is [var count, "day" or "days", ..] ? long.Parse(count, CultureInfo.InvariantCulture) : 0;
-        var clock = words.Length == 2 ? 0 : DataType.Of(null).ReadTemporal(Value.Of(words[^1])).Micros;
-        return checked((days * Temporal.SecondsPerDay * 1_000_000) + clock);
+        var days = 0L;
+        if (words is [var count, "day" or "days", .. var rest])
+        {
+            days = long.Parse(count, CultureInfo.InvariantCulture);
+            words = rest.Length == 0 ? ["0:0:0"] : rest;
+        }
+        if (words is not [var clock] || clock.TrimStart('-', '+').Split(':') is not [var hours, var minutes, var last])
+            throw new FormatException($"the interval {interval} has no length in microseconds; cast it to text");
+        var seconds = (Number(hours) * 3600) + (Number(minutes) * 60) + Number(last);
+        return (long)((((decimal)days * Temporal.SecondsPerDay) + (clock[0] == '-' ? -seconds : seconds)) * 1_000_000);
+
+        static decimal Number(string digits) => decimal.Parse(digits, CultureInfo.InvariantCulture);
     }
 
     private Schema WithNewMembers(Schema inferred)

@@ -42,6 +42,11 @@ public sealed partial class Binder
             ("stddev" or "stddev_samp" or "stddev_pop" or "variance" or "var_samp" or "var_pop", 1)
                 when value.Type.IsNumber && !term.IsDistinct =>
                 Functions.Variance(name, value, (of, arg) => Make(of, arg)),
+            ("sum" or "avg", 1) when value.Type.Kind == TypeKind.Interval => _context.HasReleasedFunctions
+                ? Make(name, Functions.AsReleasedInterval(value))
+                : Functions.IntervalTotal(name, value, term.IsDistinct, (of, arg) => Make(of, arg)),
+            ("min" or "max", 1) when value.Type.Labels is not null => Functions.Unkeyed(
+                Make(name, Functions.Keyed(value, [new SortKey(value.AsOrdered(), false, false)]))),
             ("count" or "sum" or "avg" or "min" or "max" or "array_agg", 1) =>
                 Make(name, term.IsDistinct ? value.AsKey() : value),
             ("nth_value" or "ntile" or "percent_rank" or "cume_dist", _) =>

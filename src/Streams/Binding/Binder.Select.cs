@@ -55,7 +55,7 @@ public sealed partial class Binder
 
     private static SortKey SortKeyOf(Expr expr, OrderTerm term) => expr.Type.Kind == TypeKind.Json
         ? throw SqlException.Unsupported("ordering jsonb values", term.Term.At, "Cast the value to its type.")
-        : new SortKey(expr.AsKey(), term.IsDescending, term.NullsFirst);
+        : new SortKey(expr.AsKey().AsOrdered(), term.IsDescending, term.NullsFirst);
 
     private static string NameOf(Term term) => term.Kind switch
     {

@@ -40,11 +40,13 @@ public sealed partial class Binder
             TermKind.Parameter => BindParameter(int.Parse(term.Text, null) - 1),
             TermKind.Name => BindName(null, term.Text, term.At, scope),
             TermKind.Member => BindMember(term, scope),
-            TermKind.Cast => BindCast(term, BindTerm(term.Args[0], scope)),
+            TermKind.Cast => BindCast(term, _context.Resolve(term.Type!), scope),
             TermKind.Subquery => BindSubquery(term, scope),
             TermKind.Call => BindCall(term, scope),
             _ => throw new SqlException(SqlState.SyntaxError, "* is allowed only in the select list"),
         };
+        if (_context.HasReleasedFunctions && expr is { Type.Kind: TypeKind.Interval, Kind: not ExprKind.Column })
+            expr = Functions.AsReleasedInterval(expr);
         return expr?.Size <= Limits.Terms ? expr
             : throw new SqlException(SqlState.TooComplex, $"the statement has more than {Limits.Terms} terms");
     });
@@ -82,8 +84,8 @@ public sealed partial class Binder
         if (term.Args[0] is { Kind: TermKind.Name } name
             && (scope.HasTable(name.Text) || scope.Find(null, name.Text, name.At) is null))
             return BindName(name.Text, term.Text, term.At, scope);
-        if (term.Args[0] is { Kind: TermKind.Member, Args: [{ Kind: TermKind.Name, Text: "public" }] } table
-            && !scope.HasTable("public") && scope.HasTable(table.Text))
+        if (term.Args[0] is { Kind: TermKind.Member } table && scope.HasTable(table.Text)
+            && IsSchema(table.Args[0], scope))
             return BindName(table.Text, term.Text, term.At, scope);
         var value = BindTerm(term.Args[0], scope);
         var fields = value.Type.Fields.Select(field => field.Name).ToList();
@@ -92,6 +94,12 @@ public sealed partial class Binder
             : Expr.Call("field", value.Type.Fields[index].Type, [value], Functions.Strict(it => it.Items[index]),
                 index);
     }
+
+    /// <summary>Whether what precedes a table's name is its schema, alone or after the database.</summary>
+    private static bool IsSchema(Term term, Scope scope) => term.Kind == TermKind.Member
+        ? term.Args[0] is { Kind: TermKind.Name, Text: "millrace" } && IsSchema(term.Args[0], scope)
+        : term.Kind == TermKind.Name && !scope.HasTable(term.Text)
+            && (term.Text == "public" || scope.Find(null, term.Text, term.At) is null);
 
     /// <summary>In PostgreSQL, text[] takes a literal of any number of dimensions.</summary>
     private static SqlType WithDimensionsOf(Expr value, SqlType type)
@@ -106,13 +114,14 @@ public sealed partial class Binder
         return type;
     }
 
-    private static Expr BindCast(Term term, Expr value)
+    private Expr BindCast(Term term, SqlType type, Scope scope)
     {
+        var value = BindTerm(term.Args[0], scope);
         if (term.Text == "cast")
-            return value.Cast(WithDimensionsOf(value, term.Type!));
+            return _context.Cast?.Invoke(value, type) ?? value.Cast(WithDimensionsOf(value, type));
         value = value.Typed();
-        var cast = Expr.Column(0, value.Type, "").Cast(term.Type!).Compile();
-        return Expr.Call(term.Text, term.Type!, [value], Functions.Strict(it =>
+        var cast = Expr.Column(0, value.Type, "").Cast(type).Compile();
+        return Expr.Call(term.Text, type, [value], Functions.Strict(it =>
         {
             try
             {

@@ -234,6 +234,8 @@ public sealed partial class Binder
         var value = expr.Compile()([]);
         if (value.IsNull && mayBeNull)
             return (long?)null;
+        if (type.Kind == TypeKind.Interval && value.Interval.FixedLength is null)
+            throw SqlException.Unsupported("an interval of months or years in this place", hint: "Use days.");
         if (value.IsNull || value.Long < min)
             throw new SqlException(
                 SqlState.InvalidParameter, min == 0 ? "the value must not be negative" : "the value must be positive");

@@ -59,6 +59,9 @@ public sealed record CatalogEntry(
     internal string Changelog => $"millrace-sql-{Id}-changelog";
 
     public static string NewId() => Guid.NewGuid().ToString("N")[^16..];
+
+    internal BindContext WithRules(BindContext context) =>
+        context with { OrdersJoins = OrdersJoins, HasReleasedFunctions = Rules < JoinOrderRules };
 }
 
 public sealed record StoredColumn(string Name, string Type, bool IsKey);

@@ -31,14 +31,15 @@ internal static class Definitions
 
     public static Relation Of(CreateStatement statement, CatalogEntry entry, BindContext context) => statement switch
     {
-        CreateView view => OfView(view, entry, context),
-        CreateRelation relation => WithColumns(WithRules(OfOptions(relation), entry), relation, entry.Columns, context),
+        CreateView view => OfView(view, entry, entry.WithRules(context)),
+        CreateRelation relation =>
+            WithColumns(WithRules(OfOptions(relation), entry), relation, entry.Columns, entry.WithRules(context)),
         _ => new Relation(entry.Name, entry.Kind, []),
     };
 
     public static Relation OfInsert(InsertStatement statement, CatalogEntry entry, BindContext context)
     {
-        var insertion = InsertBinder.Bind(statement, context with { OrdersJoins = entry.OrdersJoins });
+        var insertion = InsertBinder.Bind(statement, entry.WithRules(context));
         return new Relation(entry.Name, ObjectKind.Query, [])
         {
             Insertion = insertion,
@@ -61,7 +62,8 @@ internal static class Definitions
             if (!isDebezium && options.Text(name) is not null)
                 throw options.Invalid(name, "has an effect only with a debezium format");
         }
-        var idle = options.Value("idle_timeout", SqlType.Interval)?.Long;
+        var idle = options.Value("idle_timeout", SqlType.Interval) is { } timeout
+            ? timeout.Interval.FixedLength ?? throw options.Invalid("idle_timeout", "cannot have months") : (long?)null;
         if (idle < 0 || (idle is not null && statement.Watermark is null))
             throw options.Invalid("idle_timeout", "must not be negative, and needs a WATERMARK");
         var relation = new Relation(statement.Name.Text, statement.Kind, [])
@@ -117,7 +119,10 @@ internal static class Definitions
         ];
         CheckNames([.. declared.Select(column => column.Name)], at);
         var columns = declared.ConvertAll(it =>
-            new Column(it.Computed is null ? it.Name.Text : "", it.Type ?? SqlType.Text) { IsNotNull = it.IsNotNull });
+            new Column(it.Computed is null ? it.Name.Text : "", context.Resolve(it.Type ?? SqlType.Text))
+            {
+                IsNotNull = it.IsNotNull,
+            });
         var stored = (relation with { Columns = columns }).AllColumns;
         foreach (var (index, column) in declared.Index().Where(it => it.Item.Computed is not null))
         {
@@ -170,7 +175,7 @@ internal static class Definitions
         var options = new Options(view.Options, isMaterialized ? ["topic", "format", "allow_partial"] : []);
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
-        context = context with { IsBatch = !isMaterialized, OrdersJoins = entry.OrdersJoins };
+        context = context with { IsBatch = !isMaterialized };
         var plan = Binder.Plan(view.Query, view.Emit, context);
         if (view.Columns.Count > plan.Columns.Count)
             throw new SqlException(SqlState.SyntaxError, "there are more names than columns", view.Columns[^1].At);

@@ -32,7 +32,7 @@ public static class Coercions
     /// <summary>Converts as INSERT does: also to a narrower number, and to text that must fit.</summary>
     public static Expr Assign(this Expr value, SqlType to, string column)
     {
-        if (to.Kind == TypeKind.Text)
+        if (to.Kind == TypeKind.Text && to.Labels is null)
             return Expr.Call("cast", to, [value.Cast(SqlType.Text)], Functions.Strict(text => Casts.Fit(text, to)));
         return Casts.IsImplicit(value.Type, to) || Casts.IsImplicit(to, value.Type) ? value.Cast(to)
             : throw new SqlException(SqlState.DatatypeMismatch,
@@ -47,8 +47,21 @@ public static class Coercions
     {
         { Kind: TypeKind.Numeric, Precision: null } => Functions.Call("trim_scale", value),
         { IsPadded: true, Precision: null } => value.Cast(SqlType.Text).Cast(value.Type),
+        { Kind: TypeKind.Interval } => Functions.Folded(value),
         _ => value.Typed(),
     };
+
+    /// <summary>Replaces the labels of an enum by their positions, by which they sort.</summary>
+    public static Expr AsOrdered(this Expr value)
+    {
+        if ((value.Type.Element ?? value.Type) is not { Labels: not null } type || value.Type.Kind == TypeKind.Map)
+            return value;
+        var position = Enums.Positions(type);
+        return value.Type.Element is null
+            ? Expr.Call("enum_position", SqlType.Integer, [value], Functions.Strict(position))
+            : Expr.Call("enum_position", SqlType.ArrayOf(SqlType.Integer), [value], Functions.Strict(
+                all => Datum.Of(Array.ConvertAll(all.Items, label => label.IsNull ? label : position(label)))));
+    }
 
     /// <summary>Makes character(n) text with its padding, for the few functions that see it.</summary>
     internal static Expr WithPadding(this Expr value) =>
@@ -66,6 +79,8 @@ public static class Coercions
                 return a;
             if (a.Kind == TypeKind.Unknown)
                 return b;
+            if (a.Kind == b.Kind && (a.Labels ?? b.Labels) is not null)
+                return SqlType.Text;
             if (Casts.IsImplicit(b, a))
                 return a.Plain;
             return Casts.IsImplicit(a, b) ? b.Plain

@@ -145,7 +145,9 @@ public sealed class Expr
             return false;
         var hasSameName = Kind == ExprKind.Column || Name == other.Name;
         var hasSameDetail = Detail is null ? other.Detail is null : other.Detail is { } detail && Detail.IsSame(detail);
-        return hasSameName && hasSameDetail && Datum.Compare(Value, other.Value) == 0
+        var hasSameValue = Datum.Compare(Value, other.Value) == 0
+            && (Type.Kind != TypeKind.Interval || Value.Interval == other.Value.Interval);
+        return hasSameName && hasSameDetail && hasSameValue
             && Args.Length == other.Args.Length && Args.Zip(other.Args).All(pair => pair.First.IsSame(pair.Second));
     }
 
@@ -163,6 +165,9 @@ public sealed class Expr
         ExprKind.Literal when Type.IsNumber => SqlText.Format(Value, Type)!,
         ExprKind.Literal when Type.Kind == TypeKind.Boolean => Value.IsTrue ? "true" : "false",
         ExprKind.Literal => $"'{SqlText.Format(Value, Type)}'",
+
+        // Views declare their state with this text, and those of release 0.2.0 lacked these calls.
+        _ when Is(Functions.FoldedName) || Is(Functions.LengthName) => $"{Args[0]}",
         _ when Is("cast") => $"{Args[0]}::{Type}",
         _ when Is("field") => $"({Args[0]}).{Args[0].Type.Fields[Index].Name}",
         _ when Args.Length > 1 && (!char.IsLetter(Name[0]) || Name is "and" or "or") =>

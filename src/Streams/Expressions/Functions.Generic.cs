@@ -96,7 +96,7 @@ public static partial class Functions
             throw SqlException.Unsupported("ordering jsonb values", hint: "Cast the value to its type.");
         if (type.Kind == TypeKind.Real && args.Any(arg => arg.Type.IsNumber && !arg.Type.IsFloat))
             type = SqlType.Double;
-        return Array.ConvertAll(args, arg => arg.Widen(type));
+        return Array.ConvertAll(args, arg => name is "=" or "<>" ? arg.Widen(type) : arg.Widen(type).AsOrdered());
     }
 
     /// <summary>Beside character(n), the trailing spaces of a literal or a varchar do not count either.</summary>
@@ -183,12 +183,14 @@ public static partial class Functions
     private static Expr Extreme(string name, Expr[] args, SqlType type) => Expr.Call(name, type, args, all =>
     {
         var sign = name == "least" ? -1 : 1;
+        var rank = type.Labels is null ? value => value : Enums.Positions(type);
         return row =>
         {
             Datum best = default;
             foreach (var arg in all)
             {
-                if (arg(row) is { IsNull: false } value && (best.IsNull || sign * Datum.Compare(value, best) > 0))
+                if (arg(row) is { IsNull: false } value
+                    && (best.IsNull || sign * Datum.Compare(rank(value), rank(best)) > 0))
                     best = value;
             }
             return best;

@@ -14,46 +14,41 @@ public static partial class Functions
         ("a", "tt"),
     ];
 
-    private static IEnumerable<Overload> TimeFunctions()
+    private static IEnumerable<Overload> TimeFunctions() =>
+        new[] { SqlType.Timestamp, SqlType.TimestampTz }.SelectMany(TimestampFunctions).Concat(DateFunctions())
+            .Concat(ZoneFunctions(SqlType.Timestamp, SqlType.TimestampTz)).Concat(TimeConstructors());
+
+    private static Overload[] DateFunctions()
     {
         var date = SqlType.Date;
         var span = SqlType.Interval;
         var number = SqlType.Integer;
-        var real = SqlType.Double;
         var clock = SqlType.Time;
-        return new[] { SqlType.Timestamp, SqlType.TimestampTz }.SelectMany(TimestampFunctions).Concat(
+        return
         [
             Of("+", date, number, date, (a, b) => Days(a.Long + b.Long)),
+            Of("+", number, date, date, (a, b) => Days(a.Long + b.Long)),
             Of("-", date, number, date, (a, b) => Days(a.Long - b.Long)),
             Of("-", date, date, number, (a, b) => Datum.Of(a.Long - b.Long)),
-            Of("+", span, span, span, (a, b) => Span((Int128)a.Long + b.Long)),
-            Of("-", span, span, span, (a, b) => Span((Int128)a.Long - b.Long)),
-            Of("-", span, span, a => Datum.Of(-a.Long)),
-            Of("*", span, real, span, (a, b) => Span((Int128)Math.Round(a.Long * b.Double))),
-            Of("*", real, span, span, (a, b) => Span((Int128)Math.Round(a.Double * b.Long))),
-            Of("/", span, real, span, (a, b) => Span((Int128)Math.Round(a.Long / NonZero(b.Double)))),
             Of("+", date, clock, SqlType.Timestamp, (a, b) => Moment((a.Long * Times.Day) + b.Long)),
-            Of("+", clock, span, clock, (a, b) => TimeOfDay(a.Long + b.Long)),
-            Of("-", clock, span, clock, (a, b) => TimeOfDay(a.Long - b.Long)),
-            Of("-", clock, clock, span, (a, b) => Datum.Of(a.Long - b.Long)),
-            .. Extracting(span, ExtractFromSpan),
-            .. Extracting(clock, ExtractFromSpan),
-            Of("to_timestamp", real, SqlType.TimestampTz, a => double.IsNaN(a.Double)
-                ? throw Invalid("timestamp cannot be NaN") : Moment((Int128)Math.Round(a.Double * Times.Second))),
+            Of("+", clock, date, SqlType.Timestamp, (a, b) => Moment((b.Long * Times.Day) + a.Long)),
+            Of("-", date, clock, SqlType.Timestamp, (a, b) => Moment((a.Long * Times.Day) - b.Long)),
+            Of("+", clock, span, clock, (a, b) => TimeOfDay(a.Long + (b.Interval.Micros % Times.Day))),
+            Of("+", span, clock, clock, (a, b) => TimeOfDay(b.Long + (a.Interval.Micros % Times.Day))),
+            Of("-", clock, span, clock, (a, b) => TimeOfDay(a.Long - (b.Interval.Micros % Times.Day))),
+            Of("-", clock, clock, span, (a, b) => Datum.Of(new SqlInterval(0, 0, a.Long - b.Long))),
+            .. Extracting(clock, (unit, a) => TimeFields.OfTime(unit, a.Long)),
             Prepared("to_timestamp", SqlType.Text, SqlType.TimestampTz, text => new DatePattern(text),
                 (pattern, a) => Datum.Of(pattern.Parse(a.Text))),
             Prepared("to_date", SqlType.Text, date, text => new DatePattern(text),
                 (pattern, a) => Datum.Of(Times.Floor(pattern.Parse(a.Text), Times.Day) / Times.Day)),
-            ByName("timezone", SqlType.TimestampTz, SqlType.Timestamp, Local),
-            ByName("timezone", SqlType.Timestamp, SqlType.TimestampTz,
-                (zone, micros) => Moment(TimeZones.InstantOf(zone, micros))),
 
             // PostgreSQL converts a date to timestamptz, where the nearest type would be timestamp.
-            ByName("timezone", date, SqlType.Timestamp, (zone, days) => Local(zone, days * Times.Day)),
-            ByName("date_trunc", date, SqlType.TimestampTz, (unit, days) => Truncate(Unit(unit), days * Times.Day)),
-        ]);
-
-        static Datum Local(string zone, long micros) => Moment(micros + TimeZones.OffsetAt(zone, micros));
+            ByName("timezone", date, SqlType.Timestamp, SqlTimeZone.Parse,
+                (zone, a) => Datum.Of(zone.LocalOf(a.Long * Times.Day))),
+            ByName("date_trunc", date, SqlType.TimestampTz, TimeUnits.Parse,
+                (unit, a) => Datum.Of(TimeFields.Truncate(unit, a.Long * Times.Day))),
+        ];
 
         static Datum TimeOfDay(long micros) => Datum.Of(micros - Times.Floor(micros, Times.Day));
 
@@ -62,98 +57,126 @@ public static partial class Functions
 
     private static Overload[] TimestampFunctions(SqlType time) =>
     [
-        Of("+", time, SqlType.Interval, time, (a, b) => Moment((Int128)a.Long + b.Long)),
-        Of("+", SqlType.Interval, time, time, (a, b) => Moment((Int128)a.Long + b.Long)),
-        Of("-", time, SqlType.Interval, time, (a, b) => Moment((Int128)a.Long - b.Long)),
+        Of("+", time, SqlType.Interval, time, (a, b) => Moved(a, b, 1)),
+        Of("+", SqlType.Interval, time, time, (a, b) => Moved(b, a, 1)),
+        Of("-", time, SqlType.Interval, time, (a, b) => Moved(a, b, -1)),
         Of("-", time, time, SqlType.Interval, (a, b) => Datum.Of(a.Long - b.Long)),
-        Of("add_months", time, SqlType.Integer, time, (a, b) => AddMonths(Times.ToDateTime(a.Long), b.Long)),
-        ByName("date_trunc", time, time, (unit, micros) => Truncate(Unit(unit), micros)),
-        Of("date_bin", [SqlType.Interval, time, time], time, a => a[0].Long > 0
-            ? Moment(a[2].Long + Times.Floor(a[1].Long - a[2].Long, a[0].Long))
-            : throw Invalid("stride must be greater than zero")),
-        .. Extracting(time, Extract),
-        .. new[] { "year", "month", "hour", "minute", "second" }.Select(part => Of(part, time, SqlType.BigInt,
-            a => Datum.Of(
-                Extract(part, Times.Floor(a.Long, Times.Second)).Long / (part == "second" ? Times.Second : 1)))),
+        Of("add_months", time, SqlType.Integer, time, (a, b) => Datum.Of(Times.AddMonths(a.Long, b.Long))),
+        Of("age", time, time, SqlType.Interval, (a, b) => Datum.Of(TimeFields.Age(a.Long, b.Long))),
+        Of("isfinite", time, SqlType.Boolean, _ => Datum.Of(true)),
+        ByName("date_trunc", time, time, TimeUnits.Parse, (unit, a) => Datum.Of(TimeFields.Truncate(unit, a.Long))),
+        Of("date_bin", [SqlType.Interval, time, time], time,
+            a => Moment((Int128)a[2].Long + Times.Floor(a[1].Long - a[2].Long, Stride(a[0])))),
+        .. Extracting(time, (unit, a) => TimeFields.OfTimestamp(unit, a.Long, time)),
+        .. new[] { TimeUnit.Year, TimeUnit.Month, TimeUnit.Hour, TimeUnit.Minute, TimeUnit.Second }.Select(unit =>
+            Of(unit.ToString().ToLowerInvariant(), time, SqlType.BigInt, a => Datum.Of(
+                TimeFields.OfTimestamp(unit, a.Long, time).Long / (unit == TimeUnit.Second ? Times.Second : 1)))),
         Prepared("to_char", time, SqlType.Text, text => new DatePattern(text),
             (pattern, a) => Datum.Of(pattern.Format(Times.ToDateTime(a.Long)))),
         Prepared("date_format", time, SqlType.Text, DateFormat, FormatDate),
     ];
 
-    /// <summary>A function whose first argument names a unit or a zone.</summary>
-    private static Overload ByName(string name, SqlType time, SqlType result, Func<string, long, Datum> function) =>
-        Of(name, SqlType.Text, time, result, (how, a) => function(how.Text, a.Long)) with { Subject = 1 };
-
-    private static Overload[] Extracting(SqlType time, Func<string, long, Datum> extract) =>
+    private static Overload[] ZoneFunctions(SqlType local, SqlType instant) =>
     [
-        ByName("extract", time, SqlType.Numeric, (unit, micros) => extract(Unit(unit), micros)),
-        ByName("date_part", time, SqlType.Double,
-            (unit, micros) => Datum.Of(extract(Unit(unit), micros).Numeric.ToDouble())),
+        ByName("timezone", instant, local, SqlTimeZone.Parse, (zone, a) => Datum.Of(zone.LocalOf(a.Long))),
+        ByName("timezone", local, instant, SqlTimeZone.Parse, (zone, a) => Datum.Of(zone.InstantOf(a.Long))),
+        Of("timezone", SqlType.Interval, instant, local, (zone, a) => Moment((Int128)a.Long + OffsetOf(zone))),
+        Of("timezone", SqlType.Interval, local, instant, (zone, a) => Moment((Int128)a.Long - OffsetOf(zone))),
+        new("date_trunc", [SqlType.Text, instant, SqlType.Text], instant, args =>
+        {
+            var units = Remembering(TimeUnits.Parse);
+            var zones = Remembering(SqlTimeZone.Parse);
+            return Strict(args, a => Datum.Of(TimeFields.Truncate(units(a[0]), a[1].Long, zones(a[2]))));
+        }, Subject: 1),
     ];
 
-    /// <summary>A unit in lower case and in the singular.</summary>
-    private static string Unit(string name) =>
-        name.ToLowerInvariant() is var unit && unit is [_, _, _, .., 's'] ? unit[..^1] : unit;
-
-    private static Datum ExtractFromSpan(string unit, long micros) => unit switch
+    private static Overload[] TimeConstructors()
     {
-        "day" => Datum.OfScaled(micros / Times.Day, 0),
-        "hour" => Datum.OfScaled(micros % Times.Day / Times.Hour, 0),
-        "minute" => Datum.OfScaled(micros % Times.Hour / Times.Minute, 0),
-        "second" => Datum.OfScaled(micros % Times.Minute, 6),
-        "millisecond" => Datum.OfScaled(micros % Times.Minute, 3),
-        "epoch" => Datum.OfScaled(micros, 6),
-        _ => throw Invalid($"unit \"{unit}\" not recognized for an interval or a time of day"),
+        SqlType[] date = [SqlType.Integer, SqlType.Integer, SqlType.Integer];
+        SqlType[] time = [SqlType.Integer, SqlType.Integer, SqlType.Double];
+        return
+        [
+            Of("to_timestamp", SqlType.Double, SqlType.TimestampTz, a => Moment(MicrosOf(a))),
+            Of("make_date", date, SqlType.Date, a => Datum.Of(Times.DaysOf(a[0].Long, a[1].Long, a[2].Long))),
+            Of("make_time", time, SqlType.Time, a => Datum.Of(Time(a))),
+            Of("make_timestamp", [.. date, .. time], SqlType.Timestamp, a => Moment(Local(a))),
+            Of("make_timestamptz", [.. date, .. time], SqlType.TimestampTz, a => Moment(Local(a))),
+            Of("make_timestamptz", [.. date, .. time, SqlType.Text], SqlType.TimestampTz,
+                a => Datum.Of(Zone(a[6].Text).InstantOf(Local(a)))),
+        ];
+
+        static long Time(ReadOnlySpan<Datum> a) =>
+            Times.TimeOf(a[0].Long, a[1].Long, long.CreateSaturating(MicrosOf(a[2])));
+
+        static long Local(Datum[] a) => (Times.DaysOf(a[0].Long, a[1].Long, a[2].Long) * Times.Day) + Time(a.AsSpan(3));
+
+        // Unlike in AT TIME ZONE, a bare offset is positive east of UTC.
+        static SqlTimeZone Zone(string name) => name is [>= '0' and <= '9', ..]
+            ? throw Invalid($"the time zone \"{name}\" must begin with + or -")
+            : DateTimeText.ParseOffset(name) ?? SqlTimeZone.Parse(name);
+    }
+
+    /// <summary>Binds the calls on times that an overload cannot describe; null for any other.</summary>
+    private static Expr? TimeCall(string name, Expr[] args) => (name, args) switch
+    {
+        ("+" or "-", [{ Type.Kind: TypeKind.Date } or { Type.IsTimestamp: true }, var by])
+            when WholeMonths(by) is { } months => Call("add_months", args[0], Integer(name == "+" ? months : -months)),
+        ("+", [var by, { Type.Kind: TypeKind.Date } or { Type.IsTimestamp: true }]) when WholeMonths(by) is not null =>
+            Call(name, args[1], by),
+        ("timezone", [_, { Type.Kind: TypeKind.Unknown }]) => Call(name, args[0], args[1].Cast(SqlType.TimestampTz)),
+        ("overlaps", [var a, var b, var c, var d]) => Overlaps(a, EndOf(a, b), c, EndOf(c, d)),
+        _ => null,
     };
+
+    /// <summary>A constant of only months becomes add_months, which Flink has.</summary>
+    private static int? WholeMonths(Expr span) => span is { Kind: ExprKind.Literal, Type.Kind: TypeKind.Interval }
+        && span.Value.Interval is { Months: not (0 or int.MinValue), Days: 0, Micros: 0 } whole ? whole.Months : null;
+
+    private static Expr EndOf(Expr start, Expr end) => end.Type.Kind == TypeKind.Interval ? Call("+", start, end) : end;
+
+    /// <summary>A period includes only its start. If one of its bounds is NULL, the other is the start.</summary>
+    private static Expr Overlaps(params Expr[] bounds) =>
+        Expr.Call("overlaps", SqlType.Boolean, Comparable("<", bounds), all => row =>
+        {
+            var first = Ordered(all[0](row), all[1](row));
+            var second = Ordered(all[2](row), all[3](row));
+            if (first.Start.IsNull || second.Start.IsNull)
+                return default;
+            var order = Datum.Compare(first.Start, second.Start);
+            var (earlier, later) = order < 0 ? (first, second) : (second, first);
+            if (order != 0 && !earlier.End.IsNull && Datum.Compare(later.Start, earlier.End) < 0)
+                return Datum.Of(true);
+            return earlier.End.IsNull || later.End.IsNull ? default : Datum.Of(order == 0);
+
+            static (Datum Start, Datum End) Ordered(Datum a, Datum b) => Datum.Compare(a, b) <= 0 ? (a, b) : (b, a);
+        });
+
+    private static Overload[] Extracting(SqlType time, Func<TimeUnit, Datum, Datum> extract) =>
+    [
+        ByName("extract", time, SqlType.Numeric, TimeUnits.Parse, extract),
+        ByName("date_part", time, SqlType.Double, TimeUnits.Parse,
+            (unit, a) => Datum.Of(extract(unit, a).Numeric.ToDouble())),
+    ];
 
     private static Datum Moment(Int128 micros) => Datum.Of(Times.Checked(micros));
 
-    private static Datum Span(Int128 micros) => micros > long.MinValue / 8 && micros < long.MaxValue / 8
-        ? Datum.Of((long)micros) : throw new SqlException(SqlState.DateTimeOverflow, "interval out of range");
+    private static Datum Moved(Datum time, Datum by, int sign) => by.Kind == DatumKind.Long
+        ? Moment(time.Long + ((Int128)sign * by.Long)) : Datum.Of(by.Interval.AddTo(time.Long, sign));
 
-    private static Datum AddMonths(DateTime time, long months) => (time.Year * 12) + time.Month - 1 + months
-        is >= 12 and < 10_000 * 12 ? Datum.Of(Times.Of(time.AddMonths((int)months))) : Moment(Int128.MaxValue);
+    private static Int128 MicrosOf(Datum seconds) => double.IsNaN(seconds.Double)
+        ? throw new SqlException(SqlState.DateTimeOverflow, "the seconds of a time cannot be NaN")
+        : (Int128)Math.Round(seconds.Double * Times.Second);
 
-    private static Datum Truncate(string unit, long micros)
+    private static long Stride(Datum stride) => stride.Interval switch
     {
-        var time = Times.ToDateTime(micros);
-        return Moment(unit switch
-        {
-            "year" => Times.Of(new DateTime(time.Year, 1, 1)),
-            "quarter" => Times.Of(new DateTime(time.Year, time.Month - ((time.Month - 1) % 3), 1)),
-            "month" => Times.Of(new DateTime(time.Year, time.Month, 1)),
-            "week" => Times.Of(time.Date) - (((int)time.DayOfWeek + 6) % 7 * Times.Day),
-            _ => Times.Floor(micros, Times.UnitOf(unit) ?? throw Invalid($"unit \"{unit}\" not recognized")),
-        });
-    }
+        { Months: not 0 } => throw SqlException.Unsupported("a stride of months or years", hint: "Use date_trunc."),
+        _ when stride.Long <= 0 =>
+            throw new SqlException(SqlState.DateTimeOverflow, "stride must be greater than zero"),
+        var span => span.ToDuration(),
+    };
 
-    private static Datum Extract(string unit, long micros)
-    {
-        var time = Times.ToDateTime(micros);
-        var seconds = micros - Times.Floor(micros, Times.Minute);
-        return unit switch
-        {
-            "epoch" => Datum.OfScaled(micros, 6),
-            "second" => Datum.OfScaled(seconds, 6),
-            "millisecond" => Datum.OfScaled(seconds, 3),
-            _ => Datum.OfScaled(unit switch
-            {
-                "year" => time.Year,
-                "isoyear" => ISOWeek.GetYear(time),
-                "quarter" => (time.Month + 2) / 3,
-                "month" => time.Month,
-                "week" => ISOWeek.GetWeekOfYear(time),
-                "day" => time.Day,
-                "dow" => (int)time.DayOfWeek,
-                "isodow" => (((int)time.DayOfWeek + 6) % 7) + 1,
-                "doy" => time.DayOfYear,
-                "hour" => time.Hour,
-                "minute" => time.Minute,
-                "microsecond" => seconds,
-                _ => throw Invalid($"unit \"{unit}\" not recognized"),
-            }, 0),
-        };
-    }
+    private static long OffsetOf(Datum zone) => zone.Interval is { Months: 0, Days: 0 } span ? span.Micros
+        : throw Invalid($"the time zone \"{zone.Interval}\" must not have months or days");
 
     private static Datum FormatDate((string Format, byte[] Buffer) pattern, Datum time)
     {

@@ -19,7 +19,8 @@ public static partial class Functions
     private static long _textBytes;
 
     private static readonly ILookup<string, Overload> Table =
-        NumberFunctions().Concat(TextFunctions()).Concat(TimeFunctions()).Concat(JsonFunctions())
+        NumberFunctions().Concat(TextFunctions()).Concat(TimeFunctions()).Concat(IntervalFunctions())
+            .Concat(JsonFunctions())
             .SelectMany(overload => overload.Names.Split(' '), (overload, name) => (name, overload))
             .ToLookup(pair => pair.name, pair => pair.overload);
 
@@ -28,8 +29,8 @@ public static partial class Functions
     /// <exception cref="SqlException">There is no such function for these types.</exception>
     public static Expr Call(string name, params Expr[] args)
     {
-        if (Generic(name, args) is { } generic)
-            return generic;
+        if ((Generic(name, args) ?? TimeCall(name, args)) is { } special)
+            return special;
         if (args.Length > 0 && name is "like" or "ilike" or "~" or "~*" or "!~" or "!~*" or "octet_length")
             args = [args[0].WithPadding(), .. args[1..]];
         var best = Table[name].Where(overload => overload.Parameters.Length == args.Length)
@@ -95,7 +96,8 @@ public static partial class Functions
     private static void CheckConstants(Overload overload, Expr[] args, int subject)
     {
         var evals = Array.ConvertAll(args, arg => arg.Compile());
-        evals[subject] = _ => overload.Parameters[subject] == SqlType.Text ? Datum.Of(""u8) : Datum.Of(0);
+        evals[subject] = _ => overload.Parameters[subject] == SqlType.Text ? Datum.Of(""u8)
+            : overload.Parameters[subject] == SqlType.Numeric ? Datum.OfScaled(0, 0) : Datum.Of(0);
         try
         {
             overload.Compiler(evals)([]);
@@ -111,14 +113,30 @@ public static partial class Functions
         string names, SqlType subject, SqlType result, Func<string, T> prepare, Func<T, Datum, Datum> function) =>
         new(names, [subject, SqlType.Text], result, args =>
         {
-            (Datum Text, T Value) last = default;
-            return Strict(args, a =>
-            {
-                if (Datum.Compare(last.Text, a[1]) != 0)
-                    last = (a[1], prepare(a[1].Text));
-                return function(last.Value, a[0]);
-            });
+            var prepared = Remembering(prepare);
+            return Strict(args, a => function(prepared(a[1]), a[0]));
         }, Subject: 0);
+
+    /// <summary>The same for a function whose first argument names a unit or a zone.</summary>
+    private static Overload ByName<T>(
+        string names, SqlType subject, SqlType result, Func<string, T> prepare, Func<T, Datum, Datum> function) =>
+        new(names, [SqlType.Text, subject], result, args =>
+        {
+            var prepared = Remembering(prepare);
+            return Strict(args, a => function(prepared(a[0]), a[1]));
+        }, Subject: 1);
+
+    /// <summary>Keeps the result for the last text.</summary>
+    private static Func<Datum, T> Remembering<T>(Func<string, T> prepare)
+    {
+        (Datum Text, T Value) last = default;
+        return text =>
+        {
+            if (Datum.Compare(last.Text, text) != 0)
+                last = (text, prepare(text.Text));
+            return last.Value;
+        };
+    }
 
     /// <summary>Prefers exact types, then near ones. An untyped value prefers another argument's type, then text.
     /// </summary>

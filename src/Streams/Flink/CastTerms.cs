@@ -20,6 +20,8 @@ internal static class CastTerms
             return from.Kind != TypeKind.Text || !isExact ? null : new(
                 $"CASE WHEN {IsNumber(value, to)} THEN TRY_CAST({Trimmed(value)} AS {Type(to)}) END", to.Scale ?? 0);
         }
+        if (to.Labels is not null)
+            return null;
         if (to.Kind == TypeKind.Numeric)
             return ToNumeric(value, from, to);
         var text = to.Kind == TypeKind.Text ? ToText(value, from, to) : ToOther(value, from, to);

@@ -10,6 +10,7 @@ public sealed partial class FlinkScript
     /// <summary>Flink's sum has the type of its argument, so the argument is widened first.</summary>
     private static SqlType ArgumentType(AggregateCall call) => call.Name switch
     {
+        _ when OrderedValue(call)?.Type.Labels is not null => throw Refused("the order of an enum"),
         _ when OrderedValue(call) is not null => throw Refused(
             call.Name == "array_agg" ? "ORDER BY in an aggregate" : "first_value or last_value without event time"),
         "sum" or "avg" when call.Type.Kind != TypeKind.Interval || call.Name == "sum" =>

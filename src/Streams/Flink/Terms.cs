@@ -25,6 +25,8 @@ internal static class Terms
             throw Refused("a scalar subquery that can return several rows", "Use an aggregate, or add LIMIT 1.");
         if (expr.Name == "copies")
             throw Refused("INTERSECT ALL or EXCEPT ALL");
+        if (expr.Name == "enum_position")
+            throw Refused("the order of an enum");
         if (TimeTerms.EpochMillis(expr) is { } millis)
             return new(TimeTerms.FromMillis(Of(millis, column).Text));
         if (expr is { Name: "unkeyed", Args: [{ Type.Kind: TypeKind.Struct } first] })
@@ -73,7 +75,8 @@ internal static class Terms
             TypeKind.Integer => text[0] == '-' ? $"({text})" : text,
             TypeKind.Numeric when scale > 0 => $"({text})",
             TypeKind.SmallInt or TypeKind.BigInt or TypeKind.Numeric => $"CAST({text} AS {Type(type)})",
-            TypeKind.Interval => $"CAST({value.Long} AS BIGINT)",
+            TypeKind.Interval => value.Interval.FixedLength is { } length ? $"CAST({length} AS BIGINT)"
+                : throw Refused($"the interval '{text}'", "Add its months to a time by themselves."),
             TypeKind.Bytea => $"CAST(X'{Convert.ToHexString(value.Bytes)}' AS BYTES)",
             TypeKind.Array when value.Items.Length > 0 =>
                 $"CAST(ARRAY[{List(value.Items.Select(item => Literal(item, type.Element!)))}] AS {Type(type)})",

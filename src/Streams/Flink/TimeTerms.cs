@@ -17,10 +17,8 @@ internal static class TimeTerms
 
     public static FlinkTerm? Of(FlinkCall call) => call.Name switch
     {
-        "extract" when call.Text(0) is { } unit => Extract(Singular(unit), call[1].Text, call.TypeOf(1)),
-        "date_part" when call.Text(0) is { } unit =>
-            Extract(Singular(unit), call[1].Text, call.TypeOf(1)) is { } part
-                ? new FlinkTerm($"CAST({part} AS DOUBLE)") : null,
+        "extract" => Extract(call),
+        "date_part" => Extract(call) is { } part ? new FlinkTerm($"CAST({part} AS DOUBLE)") : null,
         _ => (Arithmetic(call) ?? Function(call)) is { } text ? new FlinkTerm(text) : null,
     };
 
@@ -69,7 +67,8 @@ internal static class TimeTerms
     private static string Rest(string number, long unit) =>
         $"MOD(MOD({number}, CAST({unit} AS BIGINT)) + {unit}, CAST({unit} AS BIGINT))";
 
-    private static string Singular(string unit) => (unit.Length > 3 ? unit.TrimEnd('s', 'S') : unit).ToLowerInvariant();
+    private static string? UnitOf(FlinkCall call) =>
+        call.Text(0) is { } name ? TimeUnits.Find(name)?.ToString().ToLowerInvariant() : null;
 
     private static string AsTimestamp(FlinkCall call, int index) =>
         call.TypeOf(index).IsTimestamp ? call[index].Text : $"CAST({call[index]} AS TIMESTAMP(6))";
@@ -108,7 +107,13 @@ internal static class TimeTerms
         "year" => $"({Field("YEAR", call[0].Text)} - {CycleYears})",
         "month" or "hour" or "minute" or "second" => Field(call.Name.ToUpperInvariant(), call[0].Text),
         "add_months" => $"TIMESTAMPADD(MONTH, CAST({call[1]} AS INT), {call[0]})",
-        "date_trunc" when call.Text(0) is { } unit => Truncated(Singular(unit), AsTimestamp(call, 1)),
+        "date_trunc" when call.Args.Length == 2 && call.Type.IsTimestamp && UnitOf(call) is { } unit =>
+            Truncated(unit, AsTimestamp(call, 1)),
+
+        // On Flink an interval is only its microseconds.
+        Functions.FoldedName or Functions.LengthName or "interval_micros" => call[0].Text,
+        "interval_months" or "interval_days" => "CAST(0 AS BIGINT)",
+        "interval_of" => call[2].Text,
         "date_bin" when call.Long(0) is > 0 and long stride && Micros(call[2].Text) is var origin =>
             FromMicros($"({origin} + {Floor($"({Micros(call[1].Text)} - {origin})", stride)})"),
         "to_timestamp" when call.Args.Length == 1 =>
@@ -119,6 +124,16 @@ internal static class TimeTerms
             $"DATE_FORMAT({call[0]}, {Quoted(DatePatterns.ToJava(pattern, isPostgres: call.Name == "to_char"))})",
         _ => null,
     };
+
+    /// <summary>An interval's length determines its fields only if it is the difference of two timestamps.</summary>
+    private static FlinkTerm? Extract(FlinkCall call)
+    {
+        var hasKnownFields = call.TypeOf(1).Kind != TypeKind.Interval || call.Expr.Args[1]
+            is { Name: Functions.FoldedName or Functions.LengthName }
+            or { Name: "-", Args: [{ Type.IsTimestamp: true }, _] };
+        return UnitOf(call) is { } unit && (hasKnownFields || unit == "epoch")
+            ? Extract(unit, call[1].Text, call.TypeOf(1)) : null;
+    }
 
     private static FlinkTerm? Extract(string unit, string value, SqlType type)
     {
@@ -154,7 +169,7 @@ internal static class TimeTerms
             $"TIMESTAMPADD(MONTH, - CAST(MOD({Field("MONTH", time)} - 1, 3) AS INT), {Truncated("month", time)})",
         "month" => $"CAST(DATE_FORMAT({time}, 'yyyy-MM') || '-01' AS TIMESTAMP(6))",
         "week" => $"TIMESTAMPADD(DAY, 1 - CAST({Field("ISODOW", time)} AS INT), {Truncated("day", time)})",
-        _ => Times.UnitOf(unit) is not { } size ? null
+        _ => TimeUnits.Find(unit)?.Length() is not { } size ? null
             : size < Times.Millisecond ? time : FromMillis($"{Floor(Micros(time), size)} / 1000"),
     };
 
@@ -163,10 +178,9 @@ internal static class TimeTerms
     {
         if (zone.Equals("UTC", StringComparison.OrdinalIgnoreCase))
             return time;
-        if (!zone.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '_' or '-' or '+') || !zone.Contains('/')
-            || !char.IsUpper(zone[0]) || !TimeZoneInfo.TryFindSystemTimeZoneById(zone, out var known))
+        if (SqlTimeZone.Find(zone)?.Region is not { } region || !region.Contains('/'))
             throw Refused($"the time zone \"{zone}\"", "Name a region, such as Europe/Paris.");
-        var zones = isToLocal ? $"'UTC', '{known.Id}'" : $"'{known.Id}', 'UTC'";
+        var zones = isToLocal ? $"'UTC', '{region}'" : $"'{region}', 'UTC'";
         return $"CAST(CONVERT_TZ(DATE_FORMAT({time}, {Seconds}), {zones}) || DATE_FORMAT({time}, '.SSSSSS')"
             + " AS TIMESTAMP(6))";
     }

@@ -9,8 +9,7 @@ namespace Millrace.Streams.Formats;
 /// <summary>Maps between SQL's types and the logical types of records.</summary>
 internal static class LogicalMapping
 {
-    /// <summary>The type of a column that is inferred from a field. SQL's intervals have no months, so those are text.
-    /// </summary>
+    /// <summary>The type of a column that is inferred from a field.</summary>
     public static SqlType TypeOf(Schema schema) => schema.Logical switch
     {
         { Kind: LogicalKind.Boolean } => SqlType.Boolean,
@@ -25,10 +24,11 @@ internal static class LogicalMapping
         { Kind: LogicalKind.Time } => SqlType.Time,
         { Kind: LogicalKind.Timestamp } => SqlType.Timestamp,
         { Kind: LogicalKind.ZonedTimestamp } => SqlType.TimestampTz,
-        { Kind: LogicalKind.Duration } => SqlType.Interval,
-        { Kind: LogicalKind.Interval or LogicalKind.ZonedTime or LogicalKind.Bits } => SqlType.Text,
+        { Kind: LogicalKind.Duration or LogicalKind.Interval } => SqlType.Interval,
+        { Kind: LogicalKind.ZonedTime or LogicalKind.Bits } => SqlType.Text,
         { Kind: LogicalKind.Uuid } => SqlType.Uuid,
         { Kind: LogicalKind.Json } => SqlType.Json,
+        _ when LabelsOf(schema) is { } labels => SqlType.Enum(labels),
         _ when schema.Items is { } items => SqlType.ArrayOf(TypeOf(items)),
         _ when schema.Values is { } values => SqlType.MapOf(TypeOf(values)),
         _ when schema.Fields is { } fields => fields.Count > 0 ? SqlType.StructOf(FieldsOf(schema)) : SqlType.Json,
@@ -87,6 +87,12 @@ internal static class LogicalMapping
 
     /// <param name="name">A type of the package io.debezium.time.</param>
     public static Schema Time(Schema physical, string name) => physical.Named($"io.debezium.time.{name}");
+
+    /// <summary>Debezium lists an enum's labels with commas between them, and for MySQL escapes those within.
+    /// </summary>
+    private static IEnumerable<string>? LabelsOf(Schema schema) => schema.Name == "io.debezium.data.Enum"
+        && schema.Parameters?.FirstOrDefault(it => it.Key == "allowed").Value is [_, ..] allowed
+        ? allowed.Replace(@"\,", "\0").Split(',').Select(label => label.Replace('\0', ',')).Distinct() : null;
 
     private static Schema SchemaOf(SqlType type, string name) => (type.Kind switch
     {

@@ -78,6 +78,7 @@ internal sealed class TypedEncoder : IRowEncoder
             TypeKind.Double => Value.OfDouble(value.Double),
             TypeKind.Bytea => Value.OfBytes(value.Bytes.ToArray()),
             TypeKind.TimestampTz => Value.Of($"{Times.FormatTimestamp(value.Long).Replace(' ', 'T')}Z"),
+            TypeKind.Interval => Value.Of(value.Interval.ToDuration()),
             TypeKind.Array =>
                 Value.OfItems(Array.ConvertAll(value.Items, item => ValueOf(item, type.Element!, schema.Items!))),
             TypeKind.Map => Value.OfEntries([.. value.Items.Chunk(2).Select(entry => KeyValuePair.Create(

@@ -171,10 +171,10 @@ internal sealed class ValueReader(SqlType type, Relation relation, EventModes? m
 
     private Datum ReadInterval(Interval interval)
     {
-        if (interval.Months != 0)
-            throw new FormatException("the interval has months, whose length varies; declare the column as text");
-        var micros = (interval.Days * (Int128)Times.Day) + (interval.Nanos / 1000);
-        return Int128.Abs(micros) < long.MaxValue / 8 ? Datum.Of((long)micros) : throw Casts.OutOfRange(type);
+        if (interval.Infinity != 0)
+            throw Casts.OutOfRange(type);
+        var span = SqlInterval.Of(interval.Months, interval.Days, interval.Nanos / 1000);
+        return Casts.Fit(Datum.Of(relation.IsLenient ? span.JustifyHours() : span), type);
     }
 
     private Datum ReadArray(Schema? schema, IReadOnlyList<Value> values)

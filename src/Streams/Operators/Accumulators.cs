@@ -196,9 +196,24 @@ internal sealed class Accumulators
     private RowWriter Prefix(ReadOnlySpan<byte> group, int index) => _key.Reset().Raw(group).Long(index);
 
     /// <summary>Counts a value, with the best one first, and returns how many copies there are.</summary>
-    private long Remember(ReadOnlySpan<byte> group, int index, Datum value, long count) => _values.Add(
-        Prefix(group, index).Sorted(value, _calls[index].Method == Method.Max, nullsFirst: false).Span, count,
-        _calls[index].Method == Method.Max ? _value.Reset().Value(value).Span : default);
+    private long Remember(ReadOnlySpan<byte> group, int index, Datum value, long count)
+    {
+        var isMax = _calls[index].Method == Method.Max;
+        var key = Prefix(group, index).Sorted(value, isMax, nullsFirst: false);
+
+        // Intervals sort by their length, which does not determine their parts.
+        if (value.Kind == DatumKind.Interval)
+            key.Value(value);
+        return _values.Add(key.Span, count, isMax ? _value.Reset().Value(value).Span : default);
+    }
+
+    /// <summary>Reads the value of an ascending key of <see cref="Remember"/>.</summary>
+    private static Datum Remembered(ReadOnlySpan<byte> key)
+    {
+        var reader = new RowReader(key);
+        var sorted = reader.Value();
+        return reader.Rest.IsEmpty ? sorted : reader.Value();
+    }
 
     /// <summary>Returns 1 for a value's first copy, -1 when its last is retracted, and otherwise 0.</summary>
     private long DistinctCount(ReadOnlySpan<byte> group, int index, Datum value, long count)
@@ -221,10 +236,9 @@ internal sealed class Accumulators
             best = default;
             if (!_cursor.Seek(Prefix(group, index).Span).MoveNext())
                 return;
-            var reader = new RowReader(isMax ? _cursor.Value : _cursor.Suffix);
-            if (isMax)
-                reader.Long();
-            best = reader.Value();
+            var copiesAndValue = new RowReader(_cursor.Value);
+            copiesAndValue.Long();
+            best = isMax ? copiesAndValue.Value() : Remembered(_cursor.Suffix);
         }
     }
 
@@ -239,7 +253,7 @@ internal sealed class Accumulators
             var copies = call.IsDistinct ? 1 : _cursor.Count;
             if (items.Count + copies > MaxItems)
                 throw new SqlException(SqlState.LimitExceeded, $"{call.Name} would have more than {MaxItems} values");
-            items.AddRange(Enumerable.Repeat(new RowReader(_cursor.Suffix).Value(), (int)copies));
+            items.AddRange(Enumerable.Repeat(Remembered(_cursor.Suffix), (int)copies));
         }
         return items.Count == 0 ? default
             : call.Name == "array_agg" ? Datum.Of(items.ToArray()) : Functions.Join(call.Constant, items.ToArray());

@@ -20,6 +20,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Whether joins may be reordered. The state of a view from before that rule forbids it.</summary>
     public bool OrdersJoins { get; init; } = true;
 
+    /// <summary>Whether functions have the results of release 0.2.0, which a view's state from then holds.</summary>
+    public bool HasReleasedFunctions { get; init; }
+
     public IReadOnlyList<SqlParameter> Parameters { get; init; } = [];
 
     /// <summary>Receives the zero-based index and the inferred type of each parameter that has none.</summary>
@@ -27,4 +30,26 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
 
     /// <summary>Binds the functions of the session, such as now() and current_user; null for any other.</summary>
     public Func<string, Expr[], Expr?>? Function { get; init; }
+
+    /// <summary>Returns the type with a name that the parser does not know, or null.</summary>
+    public Func<string, SqlType?> FindType { get; init; } = _ => null;
+
+    /// <summary>Binds an explicit cast that needs the catalog, such as one to regclass; null for any other.</summary>
+    public Func<Expr, SqlType, Expr?>? Cast { get; init; }
+
+    /// <summary>Looks up the names in a type.</summary>
+    /// <exception cref="SqlException">A type does not exist.</exception>
+    public SqlType Resolve(SqlType type) => type switch
+    {
+        { Kind: TypeKind.Unknown, Name: { } name } => FindType(name) ?? name switch
+        {
+            "oid" => SqlType.BigInt,
+            "name" => SqlType.Text,
+            "char" => SqlType.Text with { IsPadded = true, Precision = 1 },
+            _ => throw SqlException.Unknown(SqlState.UndefinedObject, "type", name, Parser.KnownTypes, type.At),
+        },
+        { Element: { } element } => type with { Element = Resolve(element) },
+        { Kind: TypeKind.Struct } => SqlType.StructOf(type.Fields.Select(it => it with { Type = Resolve(it.Type) })),
+        _ => type,
+    };
 }

@@ -68,8 +68,8 @@ public abstract class PlanNode(params PlanNode[] inputs)
         { Name: "cast", Type.IsTimestamp: true, Type.Precision: null, Args: [{ Type.IsTimestamp: true } inner] } =>
             Shifted(inner),
         { Name: "+" or "-", Args: [var inner, { Kind: ExprKind.Literal, Type.Kind: TypeKind.Interval } by] }
-            when !by.Value.IsNull && Shifted(inner) is var (column, offset) =>
-            (column, offset + (time.Name == "+" ? by.Value.Long : -by.Value.Long)),
+            when by.Value is { IsNull: false, Interval.FixedLength: { } length }
+            && Shifted(inner) is var (column, offset) => (column, offset + (time.Name == "+" ? length : -length)),
         _ => null,
     };
 

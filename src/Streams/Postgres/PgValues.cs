@@ -84,7 +84,7 @@ internal static class PgValues
         TypeKind.Json => to.Byte(1).Bytes(value.Bytes),
         TypeKind.Date => to.Int((int)(value.Long - EpochDays)),
         TypeKind.Timestamp or TypeKind.TimestampTz => to.Long(value.Long - EpochMicros),
-        TypeKind.Interval => to.Long(value.Long % Times.Day).Int((int)(value.Long / Times.Day)).Int(0),
+        TypeKind.Interval => to.Long(value.Interval.Micros).Int(value.Interval.Days).Int(value.Interval.Months),
         TypeKind.Array => WriteArray(to, value.Items, type.Element!),
         _ => to.Bytes(value.Bytes),
     };
@@ -134,8 +134,7 @@ internal static class PgValues
         TypeKind.Date => Datum.Of(Times.Checked(((Int128)from.Int() + EpochDays) * Times.Day) / Times.Day),
         TypeKind.Time => from.Long() is >= 0 and <= Times.Day and var time ? Datum.Of(time) : default,
         TypeKind.Timestamp or TypeKind.TimestampTz => Datum.Of(Times.Checked((Int128)from.Long() + EpochMicros)),
-        TypeKind.Interval => SqlText.Parse($"{from.Long()} microseconds {from.Int()} days"
-            + (from.Int() is not 0 and var months ? $" {months} months" : ""), type),
+        TypeKind.Interval => Datum.Of(new SqlInterval(Micros: from.Long(), Days: from.Int(), Months: from.Int())),
         TypeKind.Array => ReadArray(from, wire.Element!, type.Element!),
         _ when wire.Oid == PgType.Jsonb && from.Byte() != 1 => default,
         _ => Parse(from.Bytes(from.Remaining).Span, type),

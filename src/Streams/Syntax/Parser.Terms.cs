@@ -172,6 +172,8 @@ public sealed partial class Parser
             "exists" when Is("(") => new Term(TermKind.Subquery, word, at) { Query = InParentheses(ParseExists) },
             "array" => ParseArray(at),
             "interval" when Current.Kind is TokenKind.String or TokenKind.Number => ParseInterval(at),
+            "interval" when Is("(") && Is(")", 2) && _tokens[_index + 3].Kind == TokenKind.String =>
+                ParseTypedLiteral(at),
             "extract" when Is("(") => InParentheses(() =>
             {
                 var field = new Term(TermKind.String, Advance().Text, at);
@@ -224,18 +226,6 @@ public sealed partial class Parser
             return Term.Call(name, at, ParseTerm());
         var first = Separated(ParseTerm);
         return Term.Call(name, at, Accept("from") ? [ParseTerm(), .. first] : [.. first]);
-    }
-
-    /// <summary>Parses '10 seconds', '10' SECOND or 10 SECONDS.</summary>
-    private Term ParseInterval(Position at)
-    {
-        var text = Current.Kind is TokenKind.String or TokenKind.Number ? Advance().Text : throw Unexpected("a length");
-        if (Current.Kind == TokenKind.Word && Current.Text.TrimEnd('s')
-            is "millisecond" or "second" or "minute" or "hour" or "day" or "week" or "month" or "year")
-            text += " " + Advance().Text;
-        if (Is("to") && (Is("hour", 1) || Is("minute", 1) || Is("second", 1) || Is("month", 1)))
-            throw SqlException.Unsupported("an interval with TO", Current.At, "Write INTERVAL '1 day 02:30:00'.");
-        return new Term(TermKind.Cast, "cast", at, new Term(TermKind.String, text, at)) { Type = SqlType.Interval };
     }
 
     /// <summary>Returns conditions and results in turn, and then the result of ELSE.</summary>

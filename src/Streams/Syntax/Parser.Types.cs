@@ -7,35 +7,65 @@ public sealed partial class Parser
     private static readonly Dictionary<string, SqlType> TypeNames = new (string Names, SqlType Type)[]
     {
         ("boolean bool", SqlType.Boolean), ("smallint int2 tinyint", SqlType.SmallInt),
-        ("integer int int4", SqlType.Integer), ("bigint int8 oid", SqlType.BigInt),
+        ("integer int int4", SqlType.Integer), ("bigint int8", SqlType.BigInt),
         ("numeric decimal dec", SqlType.Numeric), ("real float4", SqlType.Real),
-        ("double float8 float", SqlType.Double), ("text varchar string character name", SqlType.Text),
+        ("double float8 float", SqlType.Double), ("text varchar string character", SqlType.Text),
         ("bytea bytes varbinary", SqlType.Bytea), ("uuid", SqlType.Uuid), ("jsonb json", SqlType.Json),
         ("date", SqlType.Date), ("time", SqlType.Time), ("timestamp", SqlType.Timestamp),
         ("timestamptz timestamp_ltz", SqlType.TimestampTz), ("interval", SqlType.Interval),
+        ("oid", SqlType.Unresolved("oid")), ("name", SqlType.Unresolved("name")),
     }.SelectMany(row => row.Names.Split(' '), (row, name) => (name, row.Type)).ToDictionary();
+
+    /// <summary>The names of types that the current statement has, and that only the catalog knows.</summary>
+    private readonly HashSet<string> _namedTypes = [];
+
+    internal static IEnumerable<string> KnownTypes => TypeNames.Keys;
 
     private SqlType ParseType() => Nested(() =>
     {
         var type = ParseElementType();
-        for (var depth = _depth; Accept("[", "]"); depth++)
+        var isArray = Accept("array");
+        if (isArray && !Is("["))
+            return SqlType.ArrayOf(type);
+        for (var depth = _depth; AcceptDimension(); depth++)
             type = depth < Limits.Depth ? SqlType.ArrayOf(type) : throw Limits.TooDeep(Current.At);
         return type;
     });
 
+    /// <summary>As in PostgreSQL, the size of a dimension has no effect.</summary>
+    private bool AcceptDimension()
+    {
+        if (!Is("[") || _tokens[_index + 1].Kind != TokenKind.Number || !Is("]", 2))
+            return Accept("[", "]");
+        _index += 3;
+        return true;
+    }
+
     private SqlType ParseElementType()
     {
-        Accept("pg_catalog", ".");
+        _ = Accept("pg_catalog", ".") || Accept("public", ".");
+        var isQuoted = Current.Kind == TokenKind.QuotedName;
         var name = ParseLabel();
         if (name.Text is "array" or "map" or "struct" or "row")
             return ParseComposite(name);
-        if (name.Text is "char" or "bpchar" || (name.Text == "character" && !Accept("varying")))
+        if (name.Text == "enum" && Is("("))
+            return ParseLabels();
+        if (name.Text == "char" && Accept("varying"))
+            name = name with { Text = "varchar" };
+        if ((name.Text == "char" && !isQuoted) || name.Text == "bpchar"
+            || (name.Text == "character" && !Accept("varying")))
             return ParsePadded(name);
         if (!TypeNames.TryGetValue(name.Text, out var type))
-            throw SqlException.Unknown(SqlState.UndefinedObject, "type", name.Text, TypeNames.Keys, name.At);
+        {
+            _namedTypes.Add(name.Text);
+            return SqlType.Unresolved(name.Text, name.At);
+        }
+        if (name.Text == "float" && Is("("))
+            return InParentheses(() => ParseInteger(1, 53)) <= 24 ? SqlType.Real : SqlType.Double;
         if (name.Text == "double")
             Accept("precision");
-        if ((type.Kind is TypeKind.Numeric or TypeKind.Text or TypeKind.Time || type.IsTimestamp) && Accept("("))
+        if ((type.Kind is TypeKind.Numeric or TypeKind.Text or TypeKind.Time or TypeKind.Interval || type.IsTimestamp)
+            && Accept("("))
         {
             type = type with
             {
@@ -51,6 +81,15 @@ public sealed partial class Parser
             return type;
         return type.Kind == TypeKind.Timestamp ? type with { Kind = TypeKind.TimestampTz }
             : throw SqlException.Unsupported("time with time zone", name.At);
+    }
+
+    private SqlType ParseLabels()
+    {
+        var at = Current.At;
+        var labels = InParentheses(() => Separated(
+            () => Current.Kind == TokenKind.String ? Advance().Text : throw Unexpected("a label in single quotes")));
+        return labels.Distinct().Count() == labels.Count ? SqlType.Enum(labels)
+            : throw new SqlException(SqlState.InvalidDefinition, "the labels of an enum must differ", at);
     }
 
     private SqlType ParsePadded(Name name)
@@ -79,7 +118,12 @@ public sealed partial class Parser
             "map" => SqlType.MapOf(ParseType()),
             _ => SqlType.StructOf(Separated(() => new SqlField(ParseLabel().Text, ParseType()))),
         };
-        Expect(close);
+
+        // The lexer takes the end of array<array<int>> for an operator.
+        if (close == ">" && Is(">>"))
+            _tokens[_index] = Current with { Text = ">" };
+        else
+            Expect(close);
         return type;
     }
 }

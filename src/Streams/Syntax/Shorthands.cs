@@ -1,19 +1,15 @@
-using System.Globalization;
-using System.Text.RegularExpressions;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Syntax;
 
 /// <summary>Writes out the operators whose meaning depends on how their operands are written.</summary>
-internal static partial class Shorthands
+internal static class Shorthands
 {
     public static Term Operator(string name, Position at, Term left, Term right) => name switch
     {
         "=" or "<>" or "<" or "<=" or ">" or ">=" when IsRow(left) && IsRow(right) =>
             left.Args.Length == right.Args.Length ? CompareRows(name, at, left.Args, right.Args)
                 : throw new SqlException(SqlState.SyntaxError, "unequal number of entries in row expressions", at),
-        "+" or "-" when Months(right) is { } months => AddMonths(left, name == "-" ? -months : months, at),
-        "+" when Months(left) is { } months => AddMonths(right, months, at),
         _ => Term.Call(name, at, left, right),
     };
 
@@ -44,17 +40,4 @@ internal static partial class Shorthands
 
         Term Compare(string how, (Term First, Term Second) pair) => Term.Call(how, at, pair.First, pair.Second);
     }
-
-    /// <summary>An interval has no months, but a constant of whole months can move a time.</summary>
-    private static int? Months(Term term) =>
-        term is { Kind: TermKind.Cast, Type.Kind: TypeKind.Interval, Args: [{ Kind: TermKind.String } text] }
-        && MonthsOrYears().Match(text.Text) is { Success: true } found
-            ? int.Parse(found.Groups[1].ValueSpan, CultureInfo.InvariantCulture) * (found.Groups[2].Success ? 12 : 1)
-            : null;
-
-    private static Term AddMonths(Term time, int months, Position at) => Term.Call(
-        "add_months", at, time, new Term(TermKind.Number, months.ToString(CultureInfo.InvariantCulture), at));
-
-    [GeneratedRegex("^ *([-+]?[0-9]{1,6}) *(?:mon|month|(year))s? *$", RegexOptions.IgnoreCase)]
-    private static partial Regex MonthsOrYears();
 }

@@ -7,7 +7,7 @@ namespace Millrace.Streams.Values;
 public static class Casts
 {
     /// <summary>The microseconds in the last digit of a timestamp, by its precision.</summary>
-    private static ReadOnlySpan<long> TimeUnits => [1_000_000, 100_000, 10_000, 1000, 100, 10];
+    private static ReadOnlySpan<long> LastDigits => [1_000_000, 100_000, 10_000, 1000, 100, 10];
 
     /// <summary>Whether a value converts without being asked to.</summary>
     public static bool IsImplicit(SqlType from, SqlType to) => from.Kind == TypeKind.Unknown
@@ -19,9 +19,9 @@ public static class Casts
     /// <summary>Returns null if there is no such conversion.</summary>
     public static Func<Datum, Datum>? Find(SqlType from, SqlType to)
     {
-        if (from.Kind is TypeKind.Text or TypeKind.Unknown && to.Kind != TypeKind.Text)
+        if (from.Kind is TypeKind.Text or TypeKind.Unknown && (to.Kind != TypeKind.Text || to.Labels is not null))
             return value => SqlText.Parse(value.Bytes, to);
-        if (to.Kind == TypeKind.Text)
+        if (to is { Kind: TypeKind.Text, Labels: null })
         {
             Func<Datum, Datum> text = from.Kind switch
             {
@@ -60,8 +60,12 @@ public static class Casts
                 && value.Text.EnumerateRunes().Count() > length:
                 throw new SqlException(SqlState.StringTooLong, $"value too long for type {type}");
             case TypeKind.Timestamp or TypeKind.TimestampTz when type.Precision is < 6 and var digits && !value.IsNull:
-                var unit = TimeUnits[digits];
+                var unit = LastDigits[digits];
                 return Datum.Of(Times.Checked(Times.Floor(value.Long + (unit / 2), unit)));
+            case TypeKind.Interval when type.Precision is < 6 and var digits && !value.IsNull:
+                var span = value.Interval;
+                var rounded = span.Micros + ((Int128)Math.Sign(span.Micros) * LastDigits[digits] / 2);
+                return Datum.Of(SqlInterval.Of(span.Months, span.Days, rounded - (rounded % LastDigits[digits])));
             default:
                 return value;
         }
@@ -81,7 +85,10 @@ public static class Casts
         (TypeKind.Map, TypeKind.Map) => value => JsonValues.Read(JsonValues.ToJson(value, from).Bytes, to),
         _ when from.Kind == to.Kind || (from.IsInteger && to.IsInteger) || (from.IsFloat && to.IsFloat)
             || (from.IsTimestamp && to.IsTimestamp) => value => value,
-        (TypeKind.Boolean, TypeKind.Integer) or (TypeKind.Time, TypeKind.Interval) => value => value,
+        (TypeKind.Boolean, TypeKind.Integer) => value => value,
+        (TypeKind.Time, TypeKind.Interval) => value => Datum.Of(new SqlInterval(0, 0, value.Long)),
+        (TypeKind.Interval, TypeKind.Time) => value =>
+            Datum.Of(((value.Interval.Micros % Times.Day) + Times.Day) % Times.Day),
         (TypeKind.Integer, TypeKind.Boolean) => value => Datum.Of(value.Long != 0),
         (_, TypeKind.Numeric) when from.IsInteger => value => Datum.OfScaled(value.Long, 0),
         (_, TypeKind.Numeric) when from.IsFloat => value => Datum.Of(Numeric.Of(double.Parse(

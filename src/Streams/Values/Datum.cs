@@ -18,6 +18,9 @@ public enum DatumKind
 
     /// <summary>Arrays; structs; maps as keys and values in turn, ordered by key.</summary>
     List,
+
+    /// <summary>An interval that its length does not determine. The others are held as <see cref="Long"/>.</summary>
+    Interval,
 }
 
 /// <summary>
@@ -56,14 +59,18 @@ public readonly struct Datum
         Tag tag => tag.Kind,
         _ when _reference.GetType() == typeof(byte[]) => DatumKind.Bytes,
         Numeric _ => DatumKind.Numeric,
+        SqlInterval _ => DatumKind.Interval,
         _ => DatumKind.List,
     };
 
+    /// <summary>For an interval, its length.</summary>
     public long Long => _bits;
 
     public double Double => BitConverter.Int64BitsToDouble(_bits);
 
     public Numeric Numeric => _reference is Tag tag ? new Numeric(_bits, tag.Scale) : (Numeric)_reference!;
+
+    public SqlInterval Interval => _reference is SqlInterval span ? span : SqlInterval.OfLength(_bits);
 
     public ReadOnlySpan<byte> Bytes => ((byte[])_reference!).AsSpan((int)(_bits >> 32), (int)_bits);
 
@@ -81,6 +88,9 @@ public readonly struct Datum
         value.Scale <= MaxInlineScale && value.Unscaled >= long.MinValue && value.Unscaled <= long.MaxValue
             ? new((long)value.Unscaled, ScaleTags[value.Scale])
             : new(0, value);
+
+    public static Datum Of(SqlInterval value) => value.IsLength ? Of((long)value.Length)
+        : new((long)Int128.Clamp(value.Length, long.MinValue, long.MaxValue), value);
 
     public static Datum Of(Datum[] items) => new(0, items);
 
@@ -117,6 +127,8 @@ public readonly struct Datum
                 return left.IsInline(out var scale) && right.IsInline(out var other) && Math.Abs(scale - other) < 19
                     ? Scaled(left._bits, other - scale).CompareTo(Scaled(right._bits, scale - other))
                     : Numeric.Compare(left.Numeric, right.Numeric);
+            case DatumKind.Long or DatumKind.Interval:
+                return left.Interval.Length.CompareTo(right.Interval.Length);
             case DatumKind.Bytes:
                 return left.Bytes.SequenceCompareTo(right.Bytes);
             default:

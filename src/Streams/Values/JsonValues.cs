@@ -26,7 +26,7 @@ public static class JsonValues
         if (value.IsNull)
             output.Null();
         else if (type.IsInteger)
-            output.Long(value.Long);
+            output.Long(value.Kind == DatumKind.Interval ? value.Interval.ToDuration() : value.Long);
         else if (type.Kind is TypeKind.Text or TypeKind.Uuid or TypeKind.Unknown)
             output.String(value.Bytes);
         else if (type.IsTimestamp)

@@ -44,6 +44,8 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
                 return Datum.Of(BitConverter.Int64BitsToDouble(bits < 0 ? bits ^ long.MinValue : ~bits));
             case ZeroTag:
                 return Datum.OfScaled(0, (int)Long());
+            case IntervalTag:
+                return Datum.Of(new SqlInterval((int)Long(), (int)Long(), Long()));
             case ListTag:
                 var items = new List<Datum>();
                 while (Rest[0] != End)

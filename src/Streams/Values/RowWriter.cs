@@ -5,13 +5,13 @@ namespace Millrace.Streams.Values;
 
 /// <summary>
 /// Encodes values for the state store. The encoding is stored in changelogs, so it must not change.
-/// 1. Values of one type sort by their bytes as they do in SQL.
+/// 1. Values of one type sort by their bytes as they do in SQL. Intervals do so only in <see cref="Sorted"/>.
 /// 2. No encoded value is a prefix of another, so the leading columns of a key select a range.
 /// </summary>
 internal sealed class RowWriter
 {
     internal const byte End = 0, Escape = 1, Zero = 0x20, DoubleTag = 0x30, NegativeTag = 0x31, ZeroTag = 0x32,
-        PositiveTag = 0x33, BytesTag = 0x34, ListTag = 0x35, NullTag = 0xF0;
+        PositiveTag = 0x33, BytesTag = 0x34, ListTag = 0x35, IntervalTag = 0x36, NullTag = 0xF0;
 
     private const byte NullFirstTag = 2;
 
@@ -74,6 +74,8 @@ internal sealed class RowWriter
         DatumKind.Null => Raw(NullTag),
         DatumKind.Double => Double(value.Double),
         DatumKind.Numeric => Numeric(value),
+        DatumKind.Interval =>
+            Raw(IntervalTag).Long(value.Interval.Months).Long(value.Interval.Days).Long(value.Interval.Micros),
         _ => Raw(ListTag).Values(value.Items).Raw(End),
     };
 
@@ -83,7 +85,7 @@ internal sealed class RowWriter
         if (value.IsNull)
             return Raw(nullsFirst ? NullFirstTag : NullTag);
         var start = Length;
-        Value(value);
+        Value(value.Kind == DatumKind.Interval ? Datum.Of(value.Long) : value);
         return isDescending ? Invert(start) : this;
     }
 

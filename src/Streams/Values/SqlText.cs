@@ -11,6 +11,7 @@ public static class SqlText
     /// <summary>Returns null for NULL.</summary>
     public static string? Format(Datum value, SqlType type) => value.IsNull ? null : type.Kind switch
     {
+        _ when type.Output is { } output => output(value),
         TypeKind.Boolean => value.IsTrue ? "t" : "f",
         TypeKind.SmallInt or TypeKind.Integer or TypeKind.BigInt => value.Long.ToString(CultureInfo.InvariantCulture),
         TypeKind.Numeric => value.Numeric.ToString(),
@@ -21,7 +22,7 @@ public static class SqlText
         TypeKind.Time => Times.FormatTime(value.Long),
         TypeKind.Timestamp => Times.FormatTimestamp(value.Long),
         TypeKind.TimestampTz => Times.FormatTimestamp(value.Long) + "+00",
-        TypeKind.Interval => Times.FormatInterval(value.Long),
+        TypeKind.Interval => value.Interval.ToString(),
         TypeKind.Array => $"{{{string.Join(',', value.Items.Select(item => Element(item, type.Element!)))}}}",
         TypeKind.Map or TypeKind.Struct => JsonValues.ToJson(value, type).Text,
         _ => value.Text,
@@ -30,6 +31,7 @@ public static class SqlText
     /// <exception cref="SqlException">The text is no value of the type.</exception>
     public static Datum Parse(ReadOnlySpan<byte> utf8, SqlType type) => Casts.Fit(type.Kind switch
     {
+        TypeKind.Text when type.Labels is not null => Enums.Checked(Datum.Of(utf8), type),
         TypeKind.Text or TypeKind.Unknown => Datum.Of(utf8),
         TypeKind.Json => JsonValues.Normalize(utf8),
         TypeKind.Map or TypeKind.Struct => JsonValues.Read(utf8, type),
@@ -38,6 +40,9 @@ public static class SqlText
     } is { IsNull: false } value ? value : throw Invalid(utf8, type), type);
 
     public static Datum Parse(string text, SqlType type) => Parse(Encoding.UTF8.GetBytes(text), type);
+
+    /// <summary>Writes text as a string constant.</summary>
+    public static string Quote(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
 
     internal static SqlException Invalid(ReadOnlySpan<byte> utf8, SqlType type) => new(
         type.Kind is >= TypeKind.Time and <= TypeKind.TimestampTz ? SqlState.InvalidDateTime : SqlState.InvalidText,
@@ -60,7 +65,7 @@ public static class SqlText
         if (type.Kind is TypeKind.Date or TypeKind.Timestamp or TypeKind.TimestampTz)
         {
             if (!Times.TryParseTimestamp(utf8, out var micros, out var offset))
-                return default;
+                return DateTimeText.Parse(Encoding.UTF8.GetString(utf8), type);
             return Datum.Of(type.Kind switch
             {
                 TypeKind.Date => Times.Floor(micros, Times.Day) / Times.Day,
@@ -85,8 +90,8 @@ public static class SqlText
             _ when type.IsFloat && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var x) =>
                 double.IsInfinity(x) && text.Any(char.IsAsciiDigit) ? throw Casts.OutOfRange(type) : Datum.Of(x),
             TypeKind.Uuid when Guid.TryParse(text, out var id) => Datum.Of(id.ToString()),
-            TypeKind.Time when Times.TryParseTime(utf8, out var time) => Datum.Of(time),
-            TypeKind.Interval when Times.TryParseInterval(text, out var length) => Datum.Of(length),
+            TypeKind.Time => Times.TryParseTime(utf8, out var time) ? Datum.Of(time) : DateTimeText.Parse(text, type),
+            TypeKind.Interval when IntervalText.Parse(text) is { } span => Datum.Of(span),
             TypeKind.Array when text is ['{', .., '}'] => ParseArray(text[1..^1], type.Element!),
             TypeKind.Array when text is ['[', ..] => JsonValues.Read(utf8, type),
             _ => default,

@@ -52,6 +52,18 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>Whether it is character(n): its values end in spaces, which comparisons and casts ignore.</summary>
     public bool IsPadded { get; init; }
 
+    /// <summary>The name of an enum or of a type of the catalog, whose values are held like its kind's.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>The labels of an enum, in their order; null for any other type. Its values are text.</summary>
+    public IReadOnlyList<string>? Labels { get; init; }
+
+    /// <summary>Writes a value of a type of the catalog whose text is not its kind's, such as regclass.</summary>
+    public Func<Datum, string>? Output { get; init; }
+
+    /// <summary>Where the name of an unresolved type is written.</summary>
+    internal Position At { get; init; }
+
     public bool HasJson => Kind == TypeKind.Json || Element?.HasJson == true || Fields.Any(it => it.Type.HasJson);
 
     public bool IsInteger => Kind is >= TypeKind.SmallInt and <= TypeKind.BigInt;
@@ -65,6 +77,11 @@ public sealed record SqlType(TypeKind Kind)
     /// <summary>The type without precision and scale.</summary>
     public SqlType Plain => Precision is null ? this : new SqlType(Kind) { IsPadded = IsPadded };
 
+    public static SqlType Enum(IEnumerable<string> labels) => Text with { Labels = [.. labels] };
+
+    /// <summary>A name that the parser does not know. The binder looks it up.</summary>
+    public static SqlType Unresolved(string name, Position at = default) => Unknown with { Name = name, At = at };
+
     public static SqlType ArrayOf(SqlType element) => new(TypeKind.Array) { Element = element };
 
     public static SqlType MapOf(SqlType value) => new(TypeKind.Map) { Element = value };
@@ -76,7 +93,7 @@ public sealed record SqlType(TypeKind Kind)
 
     public bool Equals(SqlType? other) => other is not null && Kind == other.Kind && Precision == other.Precision
         && Scale == other.Scale && IsPadded == other.IsPadded && Element == other.Element
-        && Fields.SequenceEqual(other.Fields);
+        && Fields.SequenceEqual(other.Fields) && Name == other.Name && (Labels ?? []).SequenceEqual(other.Labels ?? []);
 
     public override int GetHashCode() => HashCode.Combine(Kind, Precision, Scale);
 
@@ -86,6 +103,8 @@ public sealed record SqlType(TypeKind Kind)
         var size = Precision is null ? "" : Scale is null ? $"({Precision})" : $"({Precision},{Scale})";
         return Kind switch
         {
+            _ when Name is not null => Name,
+            _ when Labels is not null => $"enum({string.Join(", ", Labels.Select(SqlText.Quote))})",
             TypeKind.Double => "double precision",
             TypeKind.Text when IsPadded => Precision is null ? "bpchar" : "character" + size,
             TypeKind.Text when Precision is not null => "character varying" + size,

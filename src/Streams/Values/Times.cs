@@ -3,12 +3,14 @@ using System.Text;
 
 namespace Millrace.Streams.Values;
 
-/// <summary>Parses and formats dates, times and intervals. Years are from 1 to 9999, and the time zone is UTC.
+/// <summary>Builds, parses and formats dates and times. Years are from 1 to 9999, and the time zone is UTC.
 /// </summary>
 public static class Times
 {
     public const long Millisecond = 1000, Second = 1000 * Millisecond, Minute = 60 * Second, Hour = 60 * Minute,
         Day = 24 * Hour, Week = 7 * Day;
+
+    internal const long JulianDayOfEpoch = 2_440_588;
 
     private const long MinTimestamp = -62_135_596_800 * Second, MaxTimestamp = (253_402_300_800 * Second) - 1;
 
@@ -17,7 +19,7 @@ public static class Times
     public static DateTime ToDateTime(long micros) => new((Checked(micros) - MinTimestamp) * 10, DateTimeKind.Utc);
 
     public static long Checked(Int128 micros) => micros >= MinTimestamp && micros <= MaxTimestamp
-        ? (long)micros : throw new SqlException(SqlState.DateTimeOverflow, "timestamp out of range");
+        ? (long)micros : throw YearOutOfRange();
 
     public static long Clamp(long micros) => Math.Clamp(micros, MinTimestamp, MaxTimestamp);
 
@@ -57,63 +59,14 @@ public static class Times
     public static bool TryParseTime(ReadOnlySpan<byte> text, out long micros) =>
         Clock(ref text, out micros) && text.IsEmpty && micros <= Day;
 
-    /// <summary>Parses the forms "1 day 2 hours", "90s", "01:30:00", "1 02:30:00" and "P1DT2H".</summary>
-    /// <exception cref="SqlException">The interval has months or years, whose length varies.</exception>
+    /// <summary>Parses an interval that has a fixed length, such as a timeout.</summary>
+    /// <exception cref="SqlException">The interval is out of range.</exception>
     public static bool TryParseInterval(string text, out long micros)
     {
-        var rest = text.AsSpan().Trim();
-        if (rest is ['P', _, ..])
-            rest = FromIso(text.Trim());
-        micros = 0;
-        var total = 0m;
-        do
-        {
-            var number = rest[..(rest.IndexOfAnyExcept("+-.:0123456789") is >= 0 and var end ? end : rest.Length)];
-            rest = rest[number.Length..].TrimStart();
-            if (number.Contains(':'))
-            {
-                ReadOnlySpan<byte> clock = Encoding.ASCII.GetBytes(number.TrimStart("+-").ToString());
-                if (!Clock(ref clock, out var time) || !clock.IsEmpty)
-                    return false;
-                total += number[0] == '-' ? -time : time;
-                continue;
-            }
-            var word = rest[..(rest.IndexOfAny(" +-0123456789") is >= 0 and var stop ? stop : rest.Length)];
-            rest = rest[word.Length..].TrimStart();
-
-            // A number without a unit is seconds at the end, and days before a time of day.
-            var length = word switch
-            {
-                [_, ..] => UnitOf(word.ToString()),
-                _ when rest.IsEmpty => Second,
-                _ when rest.Contains(':') && !rest.Contains(' ') => Day,
-                _ => null,
-            };
-            if (!decimal.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var count)
-                || Math.Abs(count) > 1e15m || length is not { } unit)
-                return false;
-            total += count * unit;
-        }
-        while (!rest.IsEmpty && Math.Abs(total) < MaxTimestamp);
-        micros = Math.Abs(total) < MaxTimestamp ? (long)Math.Round(total) : 0;
-        return Math.Abs(total) < MaxTimestamp;
+        var length = IntervalText.Parse(text)?.FixedLength;
+        micros = length ?? 0;
+        return length is not null;
     }
-
-    /// <summary>The length of a unit; null if the word is none.</summary>
-    public static long? UnitOf(string word) => word.ToLowerInvariant() switch
-    {
-        "us" or "microsecond" or "microseconds" => 1,
-        "ms" or "millisecond" or "milliseconds" => Millisecond,
-        "s" or "sec" or "secs" or "second" or "seconds" => Second,
-        "m" or "min" or "mins" or "minute" or "minutes" => Minute,
-        "h" or "hr" or "hrs" or "hour" or "hours" => Hour,
-        "d" or "day" or "days" => Day,
-        "w" or "week" or "weeks" => Week,
-        "mon" or "mons" or "month" or "months" or "year" or "years" => throw SqlException.Unsupported(
-            "an interval of months or years", hint: "Use days. Only time + INTERVAL 'N months' (or years), and "
-                + "the same with a minus, can have them."),
-        _ => null,
-    };
 
     /// <summary>Writes "2024-01-31 10:00:00.5", which takes at most 26 bytes, and returns the length.</summary>
     public static int FormatTimestamp(long micros, Span<byte> to)
@@ -137,29 +90,42 @@ public static class Times
     public static string FormatTime(long micros) =>
         $"{micros / Hour:00}{FormatTimestamp(micros % Hour).AsSpan("1970-01-01 00".Length)}";
 
-    public static string FormatInterval(long micros)
+    public static string FormatInterval(long micros) => SqlInterval.OfLength(micros).ToString();
+
+    /// <summary>The days since 1970 of a date.</summary>
+    /// <exception cref="SqlException">There is no such date.</exception>
+    internal static long DaysOf(long year, long month, long day)
     {
-        var (days, rest) = Math.DivRem(micros, Day);
-        var clock = (rest < 0 ? "-" : "") + FormatTime(Math.Abs(rest));
-        if (days == 0)
-            return clock;
-        var wholeDays = days == 1 ? "1 day" : $"{days} days";
-        return rest == 0 ? wholeDays : $"{wholeDays} {clock}";
+        if (year is < 0 or > 9999)
+            throw YearOutOfRange();
+        if (year == 0 || month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth((int)year, (int)month))
+            throw FieldOutOfRange();
+        return Of(new DateTime((int)year, (int)month, (int)day)) / Day;
     }
 
-    /// <summary>A number without a unit is years before the T of ISO 8601, and hours after it.</summary>
-    private static string FromIso(string text)
+    /// <summary>A time of day, which can be 24:00:00 and can have a leap second.</summary>
+    /// <exception cref="SqlException">There is no such time.</exception>
+    internal static long TimeOf(long hours, long minutes, long micros)
     {
-        var parts = text[1..].Split('T', 2);
-        var date = parts[0].Replace("M", "mon").Replace("Y", "year");
-        var time = parts.ElementAtOrDefault(1) ?? "";
-        if (date is [.., >= '0' and <= '9'])
-            date += "year";
-        if (time.Length == 6 && time.All(char.IsAsciiDigit))
-            return $"{date}{time[..2]}h{time[2..4]}m{time[4..]}s";
-        var isBare = time is [.., >= '0' and <= '9'] && !time.Contains(':');
-        return date + time + (isBare ? "h" : "");
+        var areFieldsValid = hours is >= 0 and <= 24 && minutes is >= 0 and < 60 && micros is >= 0 and <= Minute;
+        return areFieldsValid && (hours * Hour) + (minutes * Minute) + micros is <= Day and var time ? time
+            : throw FieldOutOfRange();
     }
+
+    internal static int YearOfTwoDigits(int year) => year + (year < 70 ? 2000 : 1900);
+
+    internal static long AddMonths(long micros, long months)
+    {
+        var time = ToDateTime(micros);
+        return (time.Year * 12) + time.Month - 1 + months is >= 12 and < 10_000 * 12 ? Of(time.AddMonths((int)months))
+            : throw YearOutOfRange();
+    }
+
+    internal static SqlException FieldOutOfRange() =>
+        new(SqlState.DateTimeOverflow, "date/time field value out of range");
+
+    internal static SqlException YearOutOfRange() =>
+        new(SqlState.DateTimeOverflow, "timestamp out of range") { Hint = "Years are from 1 to 9999." };
 
     private static bool Clock(ref ReadOnlySpan<byte> text, out long micros)
     {

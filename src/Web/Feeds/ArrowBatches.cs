@@ -87,6 +87,7 @@ internal static class ArrowBatches
             MapType => [Offsets(values, it => it.Items.Length / 2)],
             ListType => [Offsets(values, it => it.Items.Length)],
             StructType => [],
+            DurationType => [Fixed(values, it => it.Interval.ToDuration())],
             _ => [Fixed(values, it => it.Long)],
         };
         ArrayData[]? children = type switch
