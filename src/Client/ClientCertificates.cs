@@ -44,6 +44,7 @@ internal sealed class ClientCertificates
         using var key = (AsymmetricAlgorithm?)_own[0].GetRSAPrivateKey() ?? _own[0].GetECDsaPrivateKey();
         client["ssl.certificate.pem"] = _own.ExportCertificatePems();
         client["ssl.key.pem"] = key?.ExportPkcs8PrivateKeyPem()
-            ?? throw new ClientSettingException("ssl.keystore.location", null, "must hold an RSA or ECDSA key");
+            ?? throw new ClientSettingException(ClientProperties.KeystoreLocation, null,
+                "must hold an RSA or ECDSA key");
     }
 }

@@ -11,10 +11,6 @@ namespace Millrace.Client;
 /// <summary>What a client logs in with: a password, a delegation token, or an OAuth client. Thread-safe.</summary>
 internal sealed partial class ClientCredentials
 {
-    private const string JaasConfig = "sasl.jaas.config";
-    private const string TokenUrl = "sasl.oauthbearer.token.endpoint.url";
-    private const string ClientId = "sasl.oauthbearer.client.credentials.client.id";
-    private const string ClientSecret = "sasl.oauthbearer.client.credentials.client.secret";
     private const string ExtensionPrefix = "extension_";
 
     private readonly Func<string, string> _setting;
@@ -28,25 +24,27 @@ internal sealed partial class ClientCredentials
     public ClientCredentials(Func<string, string> setting, HttpFactory? http)
     {
         _setting = setting;
-        var jaas = setting(JaasConfig);
+        var jaas = setting(ClientProperties.SaslJaasConfig);
 
         // Unlike the server's parser, this one accepts a line that lacks its flag or semicolon.
         _options = JaasOption().Matches(jaas).DistinctBy(match => match.Groups["name"].Value).ToDictionary(
             match => match.Groups["name"].Value, match => Regex.Replace(match.Groups["value"].Value, @"\\(.)", "$1"));
         if (Mechanism == SaslClient.OAuthBearer)
         {
-            (User, _secret) = (Either(ClientId, "clientId"), Either(ClientSecret, "clientSecret"));
+            (User, _secret) =
+                (Either(ClientProperties.ClientId, "clientId"), Either(ClientProperties.ClientSecret, "clientSecret"));
             _tokens = Tokens(http ?? HttpFactory.Unrestricted);
             return;
         }
 
         (User, _secret) = jaas.Length > 0 ? (Option("username"), Option("password"))
-            : (setting("sasl.username"), setting("sasl.password"));
+            : (setting(ClientProperties.SaslUsername), setting(ClientProperties.SaslPassword));
         if (User.Length == 0 || _secret.Length == 0)
         {
             throw new ClientSettingException(
-                jaas.Length > 0 ? JaasConfig : User.Length == 0 ? "sasl.username" : "sasl.password", null,
-                $"{setting("security.protocol")} needs a user and a password; Kafka's form is "
+                jaas.Length > 0 ? ClientProperties.SaslJaasConfig : User.Length == 0 ? "sasl.username"
+                    : "sasl.password", null,
+                $"{setting(ClientProperties.SecurityProtocol)} needs a user and a password; Kafka's form is "
                 + "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"...\" "
                 + "password=\"...\";");
         }
@@ -59,11 +57,11 @@ internal sealed partial class ClientCredentials
         ? "set sasl.username and sasl.password, or sasl.jaas.config, to valid credentials"
         : "use a provider and a scope whose tokens have the issuer and audience that the brokers expect";
 
-    private string Mechanism => _setting("sasl.mechanism");
+    private string Mechanism => _setting(ClientProperties.SaslMechanism);
 
     private bool IsDelegationToken => Option("tokenauth").Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    private string Scope => Either("sasl.oauthbearer.scope", "scope");
+    private string Scope => Either(ClientProperties.Scope, "scope");
 
     private IEnumerable<string> Extensions => _options
         .Where(option => option.Key.StartsWith(ExtensionPrefix, StringComparison.Ordinal))
@@ -87,7 +85,8 @@ internal sealed partial class ClientCredentials
         {
             // The provider may be down for a moment, so the error is retriable.
             throw new ClusterUnreachableException(
-                $"Cannot get an OAuth token: {failure.Message}; check {TokenUrl} and the client's id and secret",
+                $"Cannot get an OAuth token: {failure.Message}; check {ClientProperties.TokenUrl} and "
+                + "the client's id and secret",
                 ClusterException.Of(ErrorCode.SaslAuthenticationFailed, User, failure.Message))
             {
                 HasRemedy = true,
@@ -117,7 +116,8 @@ internal sealed partial class ClientCredentials
             return;
         }
 
-        (client["sasl.oauthbearer.method"], client[TokenUrl]) = ("oidc", _setting(TokenUrl));
+        (client["sasl.oauthbearer.method"], client[ClientProperties.TokenUrl]) =
+            ("oidc", _setting(ClientProperties.TokenUrl));
         (client["sasl.oauthbearer.client.id"], client["sasl.oauthbearer.client.secret"]) = (User, _secret);
         if (Scope.Length > 0)
             client["sasl.oauthbearer.scope"] = Scope;
@@ -128,12 +128,15 @@ internal sealed partial class ClientCredentials
     /// <summary>A file: URL is refused, because it would send a file of this machine to the broker.</summary>
     private TokenSource Tokens(HttpFactory http)
     {
-        if (!Uri.TryCreate(_setting(TokenUrl), UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
-            throw new ClientSettingException(TokenUrl, null, "OAUTHBEARER needs the https URL of a token endpoint");
+        if (!Uri.TryCreate(_setting(ClientProperties.TokenUrl), UriKind.Absolute, out var url)
+            || url.Scheme is not ("http" or "https"))
+            throw new ClientSettingException(ClientProperties.TokenUrl, null,
+                "OAUTHBEARER needs the https URL of a token endpoint");
         if (User.Length == 0 || _secret.Length == 0)
         {
-            throw new ClientSettingException(User.Length == 0 ? ClientId : ClientSecret, null,
-                $"OAUTHBEARER needs this property, or clientId and clientSecret in {JaasConfig}");
+            throw new ClientSettingException(User.Length == 0 ? ClientProperties.ClientId
+                : ClientProperties.ClientSecret, null,
+                "OAUTHBEARER needs this property, or clientId and clientSecret in sasl.jaas.config");
         }
 
         var provider = new IdentityProvider(

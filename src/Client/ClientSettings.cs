@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.Security;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Io.Http;
 
 namespace Millrace.Client;
@@ -25,15 +26,16 @@ public sealed record ClientSettings
         BootstrapServers = bootstrapServers;
         _certificates = SecurityProtocol.EndsWith("SSL", StringComparison.Ordinal) ? new(Text) : null;
         Credentials = SecurityProtocol.StartsWith("SASL", StringComparison.Ordinal) ? new(Text, http) : null;
-        RequestTimeout = Time("request.timeout.ms");
-        ConnectTimeout = Time("socket.connection.setup.timeout.ms");
-        ApiTimeout = Time("default.api.timeout.ms");
-        DeliveryTimeout = Time("delivery.timeout.ms");
-        MinBackoff = Time("retry.backoff.ms");
-        MaxBackoff = Time("retry.backoff.max.ms");
-        MetadataMaxAge = Time("metadata.max.age.ms");
-        MaxIdle = Number("connections.max.idle.ms") > 0 ? Time("connections.max.idle.ms") : TimeSpan.MaxValue;
-        MaxInFlight = (int)Math.Clamp(Number("max.in.flight.requests.per.connection"), 1, InFlightLimit);
+        RequestTimeout = Time(ClientProperties.RequestTimeoutMs);
+        ConnectTimeout = Time(ClientProperties.ConnectionSetupTimeoutMs);
+        ApiTimeout = Time(ClientProperties.DefaultApiTimeoutMs);
+        DeliveryTimeout = Time(ClientProperties.DeliveryTimeoutMs);
+        MinBackoff = Time(ClientProperties.RetryBackoffMs);
+        MaxBackoff = Time(ClientProperties.RetryBackoffMaxMs);
+        MetadataMaxAge = Time(ClientProperties.MetadataMaxAgeMs);
+        MaxIdle = Number(ClientProperties.ConnectionsMaxIdleMs) > 0 ? Time(ClientProperties.ConnectionsMaxIdleMs)
+            : TimeSpan.MaxValue;
+        MaxInFlight = (int)Math.Clamp(Number(ClientProperties.MaxInFlight), 1, InFlightLimit);
     }
 
     public string BootstrapServers { get; }
@@ -44,7 +46,7 @@ public sealed record ClientSettings
     /// <summary>The size of each socket's receive buffer; null lets the kernel adapt it.</summary>
     public int? ReceiveBufferBytes { get; init; }
 
-    public string SecurityProtocol => Text("security.protocol");
+    public string SecurityProtocol => Text(ClientProperties.SecurityProtocol);
 
     public bool UsesTls => _certificates is not null;
 
@@ -73,9 +75,9 @@ public sealed record ClientSettings
     /// <summary>Null without SASL.</summary>
     internal ClientCredentials? Credentials { get; }
 
-    internal string Mechanism => Text("sasl.mechanism");
+    internal string Mechanism => Text(ClientProperties.SaslMechanism);
 
-    private bool ChecksHost => Text("ssl.endpoint.identification.algorithm") is not ("" or "none");
+    private bool ChecksHost => Text(ClientProperties.EndpointIdentificationAlgorithm) is not ("" or "none");
 
     /// <summary>Returns the address, security and given timing settings by librdkafka's names, with secrets.</summary>
     public Dictionary<string, string> ForLibrdkafka(bool isProducer = false)
@@ -92,21 +94,21 @@ public sealed record ClientSettings
             client["ssl.endpoint.identification.algorithm"] = ChecksHost ? "https" : "none";
             _certificates.AddForLibrdkafka(client);
         }
-        Pass("socket.connection.setup.timeout.ms", 1000, int.MaxValue);
-        Pass("retry.backoff.ms", 1, 300_000);
-        Pass("retry.backoff.max.ms", 1, 300_000);
-        Pass("metadata.max.age.ms", 1000, 86_400_000);
-        Pass("connections.max.idle.ms", 0, int.MaxValue);
-        Pass("max.in.flight.requests.per.connection", 1, InFlightLimit);
+        Pass(ClientProperties.ConnectionSetupTimeoutMs, 1000, int.MaxValue);
+        Pass(ClientProperties.RetryBackoffMs, 1, 300_000);
+        Pass(ClientProperties.RetryBackoffMaxMs, 1, 300_000);
+        Pass(ClientProperties.MetadataMaxAgeMs, 1000, 86_400_000);
+        Pass(ClientProperties.ConnectionsMaxIdleMs, 0, int.MaxValue);
+        Pass(ClientProperties.MaxInFlight, 1, InFlightLimit);
         if (isProducer)
         {
-            Pass("request.timeout.ms", 1, 900_000);
-            Pass("delivery.timeout.ms", 100, int.MaxValue);
+            Pass(ClientProperties.RequestTimeoutMs, 1, 900_000);
+            Pass(ClientProperties.DeliveryTimeoutMs, 100, int.MaxValue);
         }
         return client;
 
         // librdkafka refuses values outside its ranges.
-        void Pass(string name, long min, long max)
+        void Pass(LongSetting name, long min, long max)
         {
             if (IsGiven(name))
                 client[name] = Math.Clamp(Number(name), min, max).ToString(CultureInfo.InvariantCulture);
@@ -135,9 +137,10 @@ public sealed record ClientSettings
     private string Text(string name) =>
         _values.GetValueOrDefault(name) ?? ClientProperties.All.First(property => property.Name == name).Default!;
 
-    private long Number(string name) => long.Parse(Text(name), CultureInfo.InvariantCulture);
+    private long Number(LongSetting setting) => long.Parse(Text(setting), CultureInfo.InvariantCulture);
 
-    private TimeSpan Time(string name) => TimeSpan.FromMilliseconds(Math.Clamp(Number(name), 1, int.MaxValue));
+    private TimeSpan Time(LongSetting setting) =>
+        TimeSpan.FromMilliseconds(Math.Clamp(Number(setting), 1, int.MaxValue));
 }
 
 /// <summary>A client property that cannot be used: its name, its value, and what to do about it.</summary>

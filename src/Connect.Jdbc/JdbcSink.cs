@@ -42,7 +42,7 @@ public sealed class JdbcSink(JdbcFlavor flavor) : ISink, IPipelineTarget
 
     public bool KeysByOffset(ConnectorConfig config) => new JdbcSettings(config, flavor).Keys == KeyMode.Kafka;
 
-    public bool DeletesFlaggedRows(ConnectorConfig config) => config.Bool("delete.enabled");
+    public bool DeletesFlaggedRows(ConnectorConfig config) => config[JdbcProperties.DeleteEnabled];
 
     public bool KeepsAbsentFields => true;
 

@@ -19,7 +19,7 @@ internal sealed class MongoConnection : IDisposable
         if (options.SocketTimeout == TimeSpan.Zero)
             options.SocketTimeout = TimeSpan.FromMinutes(2);
         Client = new MongoClient(options);
-        (Settings, Database) = (settings, Client.GetDatabase(settings.Config.String("database")));
+        (Settings, Database) = (settings, Client.GetDatabase(settings.Config[MongoProperties.Database]));
     }
 
     public MongoSettings Settings { get; }

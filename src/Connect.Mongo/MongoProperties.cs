@@ -26,11 +26,9 @@ internal enum MongoEvents
 internal static class MongoProperties
 {
     public const string Ids = "com.mongodb.kafka.connect.sink.processor.id.strategy.";
-    public const string Handler = "change.data.capture.handler";
     public const string Override = "topic.override.";
     public const string InsertOne = Models + "InsertOneDefaultStrategy";
     public const string Copier = Cdc + "debezium.mongodb.ChangeStreamHandler";
-    public const string OverwritesId = "document.id.strategy.overwrite.existing";
     public const string Models = "com.mongodb.kafka.connect.sink.writemodel.strategy.";
     private const string Cdc = "com.mongodb.kafka.connect.sink.cdc.";
     private const string Handlers = Cdc + "debezium.rdbms.";
@@ -42,30 +40,39 @@ internal static class MongoProperties
         [Cdc + "mongodb.ChangeStreamHandler"] = MongoEvents.ChangeStream,
     };
 
+    private static readonly SettingList All = new();
+
+    public static readonly StringSetting ConnectionUri = new(All, "connection.uri", null,
+        "The connection string: mongodb://... or mongodb+srv://...")
+    { Required = true, Aliases = ["mongodb.connection.string"] };
+    public static readonly StringSetting Database = new(All, "database", null,
+        "The database.")
+    { Required = true, Aliases = ["sink.database"] };
+    public static readonly StringSetting Collection = new(All, "collection", "${topic}",
+        "The collection; ${topic} is the topic's name.")
+    { Aliases = ["collection.name.format", "table.name.format"] };
+    public static readonly StringSetting Handler = new(All, "change.data.capture.handler", "",
+        "Each handler keeps one document for each key, and applies deletes. Those for MongoDB copy documents.",
+        Among(["", Handlers + "RdbmsHandler", Handlers + "postgres.PostgresHandler",
+            Handlers + "mysql.MysqlHandler", .. DocumentHandlers.Keys]));
+    public static readonly StringSetting DocumentIdStrategy = new(All, "document.id.strategy", Ids + "BsonOidStrategy",
+        "Without a handler, where _id comes from. With an ObjectId or Kafka's coordinates, each record is a new "
+        + "document.",
+        Among(Ids + "BsonOidStrategy", Ids + "KafkaMetaDataStrategy", Ids + "FullKeyStrategy",
+            Ids + "ProvidedInKeyStrategy", Ids + "ProvidedInValueStrategy"));
+    public static readonly BoolSetting OverwritesId = new(All, "document.id.strategy.overwrite.existing", false,
+        "Whether an ObjectId or Kafka's coordinates replace the _id that a value has. Other strategies always do.");
+    public static readonly StringSetting WritemodelStrategy = new(All, "writemodel.strategy",
+        Models + "DefaultWriteModelStrategy", "Documents are replaced whole, or inserted if each record has a new _id.",
+        Among(Models + "DefaultWriteModelStrategy", Models + "ReplaceOneDefaultStrategy", InsertOne));
+    public static readonly BoolSetting DeleteOnNullValues = new(All, "delete.on.null.values", false,
+        "Whether a tombstone deletes its document. With a handler it always does.");
+    public static readonly StringSetting OffsetsCollection = new(All, "offsets.collection", "millrace_sink_offsets",
+        "The collection that keeps the offsets in the documents' transaction.");
+
     public static IEnumerable<ConfigDefinition> Of(MongoFlavor flavor) =>
     [
-        new("connection.uri", ConfigType.String, null, "The connection string: mongodb://... or mongodb+srv://...")
-        { Required = true, Aliases = ["mongodb.connection.string"] },
-        new("database", ConfigType.String, null, "The database.") { Required = true, Aliases = ["sink.database"] },
-        new("collection", ConfigType.String, "${topic}", "The collection; ${topic} is the topic's name.")
-        { Aliases = ["collection.name.format", "table.name.format"] },
-        new(Handler, ConfigType.String, flavor == MongoFlavor.Debezium ? Handlers + "RdbmsHandler" : "",
-            "Each handler keeps one document for each key, and applies deletes. Those for MongoDB copy documents.",
-            Among(["", Handlers + "RdbmsHandler", Handlers + "postgres.PostgresHandler",
-                Handlers + "mysql.MysqlHandler", .. DocumentHandlers.Keys])),
-        new("document.id.strategy", ConfigType.String, Ids + "BsonOidStrategy", "Without a handler, where _id comes "
-            + "from. With an ObjectId or Kafka's coordinates, each record is a new document.",
-            Among(Ids + "BsonOidStrategy", Ids + "KafkaMetaDataStrategy", Ids + "FullKeyStrategy",
-                Ids + "ProvidedInKeyStrategy", Ids + "ProvidedInValueStrategy")),
-        new(OverwritesId, ConfigType.Boolean, "false",
-            "Whether an ObjectId or Kafka's coordinates replace the _id that a value has. Other strategies always do."),
-        new("writemodel.strategy", ConfigType.String, Models + "DefaultWriteModelStrategy",
-            "Documents are replaced whole, or inserted if each record has a new _id.",
-            Among(Models + "DefaultWriteModelStrategy", Models + "ReplaceOneDefaultStrategy", InsertOne)),
-        new("delete.on.null.values", ConfigType.Boolean, "false",
-            "Whether a tombstone deletes its document. With a handler it always does."),
-        new("offsets.collection", ConfigType.String, "millrace_sink_offsets",
-            "The collection that keeps the offsets in the documents' transaction."),
+        .. flavor == MongoFlavor.Debezium ? All.With(Handler with { Default = Handlers + "RdbmsHandler" }) : All,
         .. TimeSeries.Properties,
     ];
 

@@ -17,25 +17,29 @@ internal sealed class MongoSettings
     /// <exception cref="ConfigException">The connection string or a name is invalid.</exception>
     public MongoSettings(ConnectorConfig config, MongoFlavor flavor)
     {
-        var hasHandler = config.String(MongoProperties.Handler).Length > 0;
-        (Config, _flavor, _appliesTombstones) = (config, flavor, hasHandler || config.Bool("delete.on.null.values"));
-        Events = MongoProperties.DocumentHandlers.GetValueOrDefault(config.String(MongoProperties.Handler));
-        _keepsOwnId = !config.Bool(MongoProperties.OverwritesId);
+        var hasHandler = config[MongoProperties.Handler].Length > 0;
+        (Config, _flavor, _appliesTombstones) =
+            (config, flavor, hasHandler || config[MongoProperties.DeleteOnNullValues]);
+        Events = MongoProperties.DocumentHandlers.GetValueOrDefault(config[MongoProperties.Handler]);
+        _keepsOwnId = !config[MongoProperties.OverwritesId];
         _strategy = hasHandler ? "FullKeyStrategy"
-            : config.String("document.id.strategy")[MongoProperties.Ids.Length..];
+            : config[MongoProperties.DocumentIdStrategy][MongoProperties.Ids.Length..];
         try
         {
-            Url = new MongoUrl(config.String("connection.uri"));
+            Url = new MongoUrl(config[MongoProperties.ConnectionUri]);
         }
         catch (Exception e) when (e is MongoConfigurationException or ArgumentException or FormatException)
         {
             // The driver's message quotes the string.
-            throw new ConfigException("connection.uri", null, "must be a connection string: mongodb://host:27017");
+            throw new ConfigException(MongoProperties.ConnectionUri, null,
+                "must be a connection string: mongodb://host:27017");
         }
         if (Url.AuthenticationMechanism?.ToUpperInvariant() is "MONGODB-AWS" or "MONGODB-OIDC" or "GSSAPI")
-            throw new ConfigException("connection.uri", null, "has an authMechanism that is not supported; use SCRAM");
-        if (config.String("database").AsSpan().ContainsAny("/\\. \"$\0"))
-            throw new ConfigException("database", config.String("database"), "must not have / \\ . \" $ or a space");
+            throw new ConfigException(MongoProperties.ConnectionUri, null,
+                "has an authMechanism that is not supported; use SCRAM");
+        if (config[MongoProperties.Database].AsSpan().ContainsAny("/\\. \"$\0"))
+            throw new ConfigException(MongoProperties.Database, config[MongoProperties.Database],
+                "must not have / \\ . \" $ or a space");
         foreach (var (key, name) in config.All.Where(property => property.Key.Split('.')[^1] == "collection"))
         {
             if ((name.Length > 0 || key != "collection") && !IsName(NameTemplate.WithTopic(name, "t")))
@@ -59,11 +63,11 @@ internal sealed class MongoSettings
 
     public string CollectionOf(string topic) => NameTemplate.WithTopic(
         FormatOf(topic), _flavor == MongoFlavor.Debezium ? topic.Replace('.', '_') : topic)
-        is var name && IsName(name) && name != Config.String("offsets.collection")
+        is var name && IsName(name) && name != Config[MongoProperties.OffsetsCollection]
             ? name : throw new SinkRecordException("the topic's name is not valid for a collection");
 
     /// <summary>Whether no other topic has the same collection.</summary>
-    public bool OwnsCollection(string topic) => Config.List("topics") is [_, ..] topics
+    public bool OwnsCollection(string topic) => Config[SinkProperties.Topics] is [_, ..] topics
         ? topics.Count(other => CollectionOf(other) == CollectionOf(topic)) <= 1
             && (topics.Count == 1 || topics.Contains(topic)
                 || NameTemplate.HasTopic(FormatOf(topic)))
@@ -112,5 +116,5 @@ internal sealed class MongoSettings
 
     private string FormatOf(string topic) =>
         Config.All.GetValueOrDefault($"{MongoProperties.Override}{topic}.collection")
-        ?? (Config.String("collection") is { Length: > 0 } format ? format : NameTemplate.OfTopic);
+        ?? (Config[MongoProperties.Collection] is { Length: > 0 } format ? format : NameTemplate.OfTopic);
 }

@@ -32,14 +32,16 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
             report.Add(key, null, "is not supported; only a topic's collection can be overridden, so give the topic a "
                 + "connector of its own");
         TimeSeries.Check(new MongoSettings(config, flavor), report);
-        if (!IsKeyed(config) && config.Bool("delete.on.null.values"))
-            report.Add("delete.on.null.values", "true", "needs a document.id.strategy that takes _id from the key");
-        if (config.String("writemodel.strategy") != MongoProperties.InsertOne)
+        if (!IsKeyed(config) && config[MongoProperties.DeleteOnNullValues])
+            report.Add(MongoProperties.DeleteOnNullValues, "true",
+                "needs a document.id.strategy that takes _id from the key");
+        if (config[MongoProperties.WritemodelStrategy] != MongoProperties.InsertOne)
             return;
-        if (config.String(MongoProperties.Handler).Length > 0)
-            report.Warn("writemodel.strategy", $"{MongoProperties.Handler} decides how documents are written");
+        if (config[MongoProperties.Handler].Length > 0)
+            report.Warn(MongoProperties.WritemodelStrategy,
+                $"{MongoProperties.Handler} decides how documents are written");
         else if (IsKeyed(config))
-            report.Add("writemodel.strategy", MongoProperties.InsertOne, "needs BsonOidStrategy or "
+            report.Add(MongoProperties.WritemodelStrategy, MongoProperties.InsertOne, "needs BsonOidStrategy or "
                 + "KafkaMetaDataStrategy as document.id.strategy; with the others, documents are replaced");
     }
 
@@ -54,7 +56,7 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
         new MongoSettings(config, flavor).Events == MongoEvents.Debezium;
 
     public bool DeletesFlaggedRows(ConnectorConfig config) =>
-        flavor == MongoFlavor.Debezium || config.String(MongoProperties.Handler).Length > 0 || !IsKeyed(config);
+        flavor == MongoFlavor.Debezium || config[MongoProperties.Handler].Length > 0 || !IsKeyed(config);
 
     public bool IsTransient(Exception error) => error switch
     {
@@ -72,17 +74,18 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         using var mongo = await MongoConnection.OpenAsync(new MongoSettings(config, flavor), cancellation);
-        await mongo.Collection(config.String("offsets.collection")).Find(new BsonDocument()).AnyAsync(cancellation);
+        await mongo.Collection(config[MongoProperties.OffsetsCollection]).Find(new BsonDocument())
+            .AnyAsync(cancellation);
         var findings = new List<Finding>();
         var status = new BsonDocument { ["connectionStatus"] = 1, ["showPrivileges"] = true };
         var login = (await mongo.AdminAsync(status, cancellation))["authInfo"];
         var missing = ((string[])["insert", "update", "remove"]).Except(login["authenticatedUserPrivileges"].AsBsonArray
             .Where(right => right["resource"].AsBsonDocument.GetValue("db", "").AsString is var database
-                && (database.Length == 0 || database == config.String("database")))
+                && (database.Length == 0 || database == config[MongoProperties.Database]))
             .SelectMany(right => right["actions"].AsBsonArray.Select(action => action.AsString))).ToList();
         if (login["authenticatedUsers"].AsBsonArray.Count > 0 && missing.Count > 0)
             findings.Add(new Finding("mongodb_privileges", $"the user may not {string.Join(", ", missing)} documents",
-                $"grant the role readWrite on {config.String("database")}"));
+                $"grant the role readWrite on {config[MongoProperties.Database]}"));
         if (!mongo.HasTransactions)
             findings.Add(Hint("offsets_not_in_target", "the server has no transactions, so records may be written "
                 + "twice after a crash, and a frozen task is not fenced",
@@ -119,10 +122,10 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
     private static async Task<bool> WritesTimeSeriesAsync(MongoConnection mongo, CancellationToken cancellation)
     {
         var config = mongo.Settings.Config;
-        var writes = config.String(TimeSeries.TimeField).Length > 0;
+        var writes = config[TimeSeries.TimeField].Length > 0;
 
         // Transforms may change the topics' names.
-        foreach (var topic in config.List("transforms") is [] ? config.List("topics") : [])
+        foreach (var topic in config[SinkProperties.Transforms] is [] ? config[SinkProperties.Topics] : [])
             writes |= await new TimeSeries(mongo).KindOfAsync(mongo.Settings.CollectionOf(topic), cancellation)
                 == "timeseries";
         return writes;

@@ -28,7 +28,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
     private readonly MongoSettings _settings = mongo.Settings;
     private readonly TimeSeries _series = new(mongo);
     private readonly IMongoCollection<BsonDocument> _offsets =
-        mongo.Collection(context.Config.String("offsets.collection"));
+        mongo.Collection(context.Config[MongoProperties.OffsetsCollection]);
 
     public IOriginStore? Origins => mongo.HasTransactions ? new MongoOrigins(_offsets, context.Name) : null;
 
@@ -60,7 +60,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
     public SinkTargetName TargetOf(string topic, Struct? source) =>
         new(_settings.CollectionOf(topic), _settings.GivenCollectionOf(topic))
         {
-            Address = $"{string.Join(',', _settings.Url.Servers)}/{context.Config.String("database")}",
+            Address = $"{string.Join(',', _settings.Url.Servers)}/{context.Config[MongoProperties.Database]}",
             AppliesTruncates = _settings.IsKeyed,
         };
 

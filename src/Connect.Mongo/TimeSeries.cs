@@ -13,39 +13,36 @@ namespace Millrace.Connect.Mongo;
 /// </summary>
 internal sealed class TimeSeries(MongoConnection mongo)
 {
-    public const string TimeField = "timeseries.timefield";
-    private const string MetaField = "timeseries.metafield";
-    private const string Granularity = "timeseries.granularity";
-    private const string Expiry = "timeseries.expire.after.seconds";
-    private const string Converts = "timeseries.timefield.auto.convert";
     private const int NamespaceExists = 48;
     private const int MaxCollections = 10_000;
 
     private static readonly string[] TimeFormats =
         ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mm:ss.FFFK", "yyyy-MM-dd HH:mm:ss.FFFK"];
 
+    public static readonly SettingList Properties = new();
+
+    public static readonly StringSetting TimeField = new(Properties, "timeseries.timefield", "",
+        "Creates missing collections as time series with this field as time.");
+    public static readonly StringSetting MetaField = new(Properties, "timeseries.metafield", "",
+        "The field that names the series, in a new time series collection.");
+    public static readonly StringSetting Granularity = new(Properties, "timeseries.granularity", "",
+        "The usual time between the measurements of a new time series.",
+        ConfigRule.Among("", "seconds", "minutes", "hours"));
+    public static readonly LongSetting Expiry = new(Properties, "timeseries.expire.after.seconds", 0,
+        "The age at which a new time series drops documents; 0 for never.", ConfigRule.AtLeast(0));
+    public static readonly BoolSetting Converts = new(Properties, "timeseries.timefield.auto.convert", false,
+        "Whether milliseconds or ISO 8601 text in the time field become a date.");
+
     private readonly ConnectorConfig _config = mongo.Settings.Config;
     private readonly Dictionary<string, bool> _isTimeSeries = [];
 
-    public static IReadOnlyList<ConfigDefinition> Properties { get; } =
-    [
-        new(TimeField, ConfigType.String, "", "Creates missing collections as time series with this field as time."),
-        new(MetaField, ConfigType.String, "", "The field that names the series, in a new time series collection."),
-        new(Granularity, ConfigType.String, "", "The usual time between the measurements of a new time series.",
-            ConfigRule.Among("", "seconds", "minutes", "hours")),
-        new(Expiry, ConfigType.Long, "0", "The age at which a new time series drops documents; 0 for never.",
-            ConfigRule.AtLeast(0)),
-        new(Converts, ConfigType.Boolean, "false",
-            "Whether milliseconds or ISO 8601 text in the time field become a date."),
-    ];
-
     public static void Check(MongoSettings settings, ConfigReport report)
     {
-        var hasTimeField = settings.Config.String(TimeField).Length > 0;
+        var hasTimeField = settings.Config[TimeField].Length > 0;
         if (hasTimeField && settings.IsKeyed)
             report.Add(TimeField, null, $"needs a document for each record: remove {MongoProperties.Handler} and "
                 + "document.id.strategy");
-        foreach (var set in Properties.Where(it => !hasTimeField && settings.Config.String(it.Name) != it.Default))
+        foreach (var set in Properties.Where(it => !hasTimeField && settings.Config.TextOf(it) != it.Default))
             report.Warn(set.Name, $"it needs {TimeField}");
     }
 
@@ -70,7 +67,7 @@ internal sealed class TimeSeries(MongoConnection mongo)
     {
         if (_isTimeSeries.TryGetValue(name, out var known))
             return known;
-        var isWanted = _config.String(TimeField).Length > 0;
+        var isWanted = _config[TimeField].Length > 0;
         if (isWanted && await KindOfAsync(name, cancellation) is null)
             await CreateAsync(name, cancellation);
         var isTimeSeries = await KindOfAsync(name, cancellation) == "timeseries";
@@ -95,8 +92,8 @@ internal sealed class TimeSeries(MongoConnection mongo)
     /// <summary>Another form stays, and the server refuses it.</summary>
     private BsonDocument WithDate(BsonDocument document)
     {
-        var field = _config.String(TimeField);
-        var date = !_config.Bool(Converts) ? null : document.GetValue(field, BsonNull.Value) switch
+        var field = _config[TimeField];
+        var date = !_config[Converts] ? null : document.GetValue(field, BsonNull.Value) switch
         {
             (BsonInt32 or BsonInt64) and var millis => new BsonDateTime(millis.ToInt64()),
             BsonString text when DateTimeOffset.TryParseExact(text.Value, TimeFormats, CultureInfo.InvariantCulture,
@@ -108,11 +105,11 @@ internal sealed class TimeSeries(MongoConnection mongo)
 
     private async Task CreateAsync(string name, CancellationToken cancellation)
     {
-        var series = new BsonDocument("timeField", _config.String(TimeField))
-            .Add("metaField", _config.String(MetaField), _config.String(MetaField).Length > 0)
-            .Add("granularity", _config.String(Granularity), _config.String(Granularity).Length > 0);
+        var series = new BsonDocument("timeField", _config[TimeField])
+            .Add("metaField", _config[MetaField], _config[MetaField].Length > 0)
+            .Add("granularity", _config[Granularity], _config[Granularity].Length > 0);
         var create = new BsonDocument("create", name).Add("timeseries", series)
-            .Add("expireAfterSeconds", _config.Long(Expiry), _config.Long(Expiry) > 0);
+            .Add("expireAfterSeconds", _config[Expiry], _config[Expiry] > 0);
         try
         {
             await mongo.Database.RunCommandAsync<BsonDocument>(create, cancellationToken: cancellation);

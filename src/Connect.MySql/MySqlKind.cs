@@ -47,7 +47,7 @@ internal sealed class MySqlKind(string product, string connectorClass) : SourceK
             1820 or 1862 or 3118 or 4151 => "unlock the account, or give it a new password",
             3159 => "set database.ssl.mode=required",
             1044 or 1142 or 1143 or 1227 => "GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "
-                + $"the user {config.String("database.user")}",
+                + $"the user {config[MySqlProperties.User]}",
             _ when HasSameId(server) => "give each connector and replica its own database.server.id, or remove it",
             _ when Gaps.Of(server) is { Name: "gtid_mode_changed" } =>
                 "set gtid_mode to ON_PERMISSIVE or OFF_PERMISSIVE until the connector has read these transactions",

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Sessions;
@@ -57,7 +58,7 @@ public sealed class PostgresConnector : CaptureConnector
     private protected override ConnectorException? Permanent(Exception error) => !IsPermanentlyUndefined(error) ? null
         : new ConnectorException(
             $"replication needs an object that did not exist at the slot's position: {PostgresErrors.Quote(error)}",
-            $"SELECT pg_drop_replication_slot('{Config.String("slot.name")}'); and start with "
+            $"SELECT pg_drop_replication_slot('{Config[PostgresProperties.SlotName]}'); and start with "
             + "snapshot.mode=when_needed to take a new snapshot", error);
 
     private protected override string Describe(Exception error) =>
@@ -74,7 +75,7 @@ public sealed class PostgresConnector : CaptureConnector
         if (!PostgresErrors.IsUndefined(error))
             return false;
         _progress.Starts.LackedPublication = error.Message.Contains(
-            $"\"{Config.String("publication.name")}\"", StringComparison.Ordinal);
+            $"\"{Config[PostgresProperties.PublicationName]}\"", StringComparison.Ordinal);
         var before = _gapsWhenUndefined;
         _gapsWhenUndefined = Status.Gaps.Values.Sum();
         return before == _gapsWhenUndefined;
@@ -88,7 +89,7 @@ public sealed class PostgresConnector : CaptureConnector
         {
             return await PrimaryServer.FindAsync(endpoint, cancellation);
         }
-        catch (Exception e) when (PostgresErrors.Fatal(e, endpoint, Config.String("slot.name")) is { } refused)
+        catch (Exception e) when (PostgresErrors.Fatal(e, endpoint, Config[PostgresProperties.SlotName]) is { } refused)
         {
             throw refused;
         }
@@ -106,7 +107,7 @@ public sealed class PostgresConnector : CaptureConnector
     {
         try
         {
-            if (Config.Bool("slot.drop.on.stop") && Lease?.IsLost != true)
+            if (Config[PostgresProperties.SlotDropOnStop] && Lease?.IsLost != true)
                 await DropSlotAsync(CancellationToken.None);
         }
         catch (Exception e)

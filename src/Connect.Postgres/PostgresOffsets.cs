@@ -14,7 +14,8 @@ namespace Millrace.Connect.Postgres;
 internal static class PostgresOffsets
 {
     public static StoredPosition Of(ConnectorConfig config, string bootstrapServers) => new(
-        config, bootstrapServers, StoredState.Keys(config), new() { ["server"] = config.String("topic.prefix") })
+        config, bootstrapServers, StoredState.Keys(config),
+            new() { ["server"] = config[CaptureProperties.TopicPrefix] })
     {
         Checked = Checked,
         KeepsState = true,

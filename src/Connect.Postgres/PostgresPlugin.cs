@@ -22,7 +22,7 @@ public sealed class PostgresPlugin : ICapturePlugin
 
     /// <summary>A socket directory counts as localhost.</summary>
     public IEnumerable<string> Hosts(ConnectorConfig config) =>
-        HostList.Parse(config.String("database.hostname"), config.Int("database.port"))
+        HostList.Parse(config[PostgresProperties.Hostname], config[PostgresProperties.Port])
             .Select(entry => HostList.IsSocketDirectory(entry.Host) ? "localhost" : entry.Host);
 
     public IConnector Create(

@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks.Io;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
@@ -23,7 +24,7 @@ namespace Millrace.Connect.Postgres;
 public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapServers)
 {
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
-    private readonly string _slot = config.String("slot.name");
+    private readonly string _slot = config[PostgresProperties.SlotName];
 
     public async Task<IReadOnlyList<Finding>> RunAsync(CancellationToken cancellation)
     {
@@ -48,7 +49,7 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
             if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
                 found.AddRange(await kafka.TopicsAsync(filter.Captured(tables), cancellation));
             var isNew = stored is null ? slot is null : stored.Offset is not { SnapshotCompleted: true };
-            var takesSnapshot = config.String("snapshot.mode") is var mode and not "no_data"
+            var takesSnapshot = config[PostgresProperties.SnapshotMode] is var mode and not "no_data"
                 && (isNew || mode == "always");
             found.AddRange((await new SessionChecks(sql, config).ObstaclesAsync(takesSnapshot, cancellation))
                 .ExceptBy([.. found.Select(f => f.Name)], f => f.Name));
@@ -103,16 +104,16 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
     {
         if (stored.Offset is null)
             return slot is null ? [] : await OfForeignSlotAsync(sql, slot, cancellation);
-        if (!stored.Offset.SnapshotCompleted || config.String("snapshot.mode") == "initial_only")
+        if (!stored.Offset.SnapshotCompleted || config[PostgresProperties.SnapshotMode] == "initial_only")
             return [];
         var gaps = new List<Gap>();
         if (Gaps.OfSlot(stored.Offset, slot, server, _slot) is { } lost)
             gaps.Add(lost);
         gaps.AddRange(selected.GapsOf(config));
-        if (slot is { Active: false } && gaps.TrueForAll(gap => gap.IsWarning(config.String("gap.policy")))
+        if (slot is { Active: false } && gaps.TrueForAll(gap => gap.IsWarning(config[SnapshotProperties.GapPolicy]))
             && selected is { Before: { } before, Now: { } now } && (before.IsRecreated || before.Oid != now.Oid)
             && await SlotPeek.LacksPublicationAsync(sql, config, cancellation))
-            gaps = [Gaps.Recreated(config.String("publication.name"))];
+            gaps = [Gaps.Recreated(config[PostgresProperties.PublicationName])];
         return [.. gaps.Select(gap => SlotStart.Missing(config, gap))];
     }
 
@@ -124,11 +125,11 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
     {
         if (SlotStart.Unknown(config) is { } unknown)
             return [unknown];
-        return config.String("snapshot.mode") != "no_data" || slot.Active
+        return config[PostgresProperties.SnapshotMode] != "no_data" || slot.Active
             || !await SlotPeek.LacksPublicationAsync(sql, config, cancellation) ? [] :
         [
             new Finding("slot_older_than_publication", $"replication slot {_slot} holds changes that were made "
-                + $"while publication {config.String("publication.name")} did not exist, and cannot send them",
+                + $"while publication {config[PostgresProperties.PublicationName]} did not exist, and cannot send them",
                 $"SELECT pg_drop_replication_slot('{_slot}'); or name the publication that the slot was read with"),
         ];
     }

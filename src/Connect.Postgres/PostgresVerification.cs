@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Verification;
 using Millrace.Connect.Postgres.Verification.Io;
 
@@ -24,7 +25,8 @@ public sealed class PostgresVerification(ConnectorConfig config, string bootstra
             yield return table;
 
         // Without an include list, the user has not requested the tables that cannot be captured.
-        if (Config.String("table.include.list").Length + Config.String("schema.include.list").Length == 0)
+        if (Config.TextOf(CaptureProperties.TableIncludeList).Length
+            + Config.TextOf(PostgresProperties.SchemaIncludeList).Length == 0)
             yield break;
         var facts = new SourceFacts(scanner.Session.Sql);
         foreach (var table in (await facts.WithoutTopicAsync(scanner.Filter, scanner.Tables.ToHashSet(), cancellation))

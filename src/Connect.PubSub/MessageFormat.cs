@@ -23,11 +23,11 @@ internal sealed class MessageFormat(ConnectorConfig config)
     private const int MaxNameBytes = 256;
     private const int MaxValueBytes = 1024;
     private const int MaxMessageBytes = 9_999_000;
-    private readonly string _bodyName = config.String("messageBodyName");
-    private readonly string _ordering = config.String("orderingKeySource");
-    private readonly bool _isJson = config.String("request.body.format") == "json";
-    private readonly bool _hasMetadata = config.Bool("metadata.publish");
-    private readonly bool _hasHeaders = config.Bool("headers.publish");
+    private readonly string _bodyName = config[PubSubProperties.MessageBodyName];
+    private readonly string _ordering = config[PubSubProperties.OrderingKeySource];
+    private readonly bool _isJson = config[PubSubProperties.RequestBodyFormat] == "json";
+    private readonly bool _hasMetadata = config[PubSubProperties.MetadataPublish];
+    private readonly bool _hasHeaders = config[PubSubProperties.HeadersPublish];
     private readonly JsonOutput _json = new();
 
     /// <exception cref="SinkRecordException">The message would exceed a limit.</exception>

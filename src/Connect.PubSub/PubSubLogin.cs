@@ -10,8 +10,6 @@ namespace Millrace.Connect.PubSub;
 internal sealed class PubSubLogin(ConnectorConfig config)
 {
     private const string Audience = "https://pubsub.googleapis.com/";
-    private const string FileKey = "gcp.credentials.file.path";
-    private const string JsonKey = "gcp.credentials.json";
     private const string NoKey = "is not a service account's key: JSON with client_email and private_key. "
         + "Other kinds of credentials work as Application Default Credentials";
 
@@ -19,25 +17,29 @@ internal sealed class PubSubLogin(ConnectorConfig config)
 
     public static void Check(ConnectorConfig config, ConfigReport report)
     {
-        var given = new[] { FileKey, JsonKey }.Where(key => config.String(key).Length > 0).ToList();
-        if (config.Bool("cps.useEmulator"))
+        var given = new[] { PubSubProperties.CredentialsFilePath, PubSubProperties.CredentialsJson }.Where(key =>
+            config[key].Length > 0).ToList();
+        if (config[PubSubProperties.UseEmulator])
             given.ForEach(key => report.Warn(key, "an emulator gets no credentials"));
         else if (given.Count == 2)
-            report.Add(JsonKey, null, $"excludes {FileKey}; give only one of them");
-        else if (given is [JsonKey])
-            Parse(config.String(JsonKey));
+            report.Add(PubSubProperties.CredentialsJson, null,
+                "excludes gcp.credentials.file.path; give only one of them");
+        else if (given.Contains(PubSubProperties.CredentialsJson))
+            Parse(config[PubSubProperties.CredentialsJson]);
         else if (given is []
             && !PubSubTopic.AddressOf(config).IdnHost.EndsWith(".googleapis.com", StringComparison.Ordinal))
-            report.Add("cps.endpoint", config.String("cps.endpoint"), "is not Google's, so it does not get the "
-                + $"server's default credentials; set {JsonKey}, or cps.useEmulator=true");
+            report.Add(PubSubProperties.Endpoint, config[PubSubProperties.Endpoint],
+                "is not Google's, so it does not get the "
+                + "server's default credentials; set gcp.credentials.json, or cps.useEmulator=true");
     }
 
     /// <exception cref="ConfigException">The key cannot be read.</exception>
     /// <exception cref="ConnectorException">There is no key, and there are no default credentials.</exception>
     public async Task<string> TokenAsync(CancellationToken cancellation)
     {
-        _access ??= config.String(JsonKey) is { Length: > 0 } json ? Parse(json).Credential(config.Context.Http)
-            : config.String(FileKey) is { Length: > 0 } path
+        _access ??= config[PubSubProperties.CredentialsJson] is { Length: > 0 } json
+            ? Parse(json).Credential(config.Context.Http)
+            : config[PubSubProperties.CredentialsFilePath] is { Length: > 0 } path
                 ? (await ReadAsync(path, cancellation)).Credential(config.Context.Http)
             : await DefaultAsync(cancellation);
         return await _access.GetAccessTokenForRequestAsync(Audience, cancellation);
@@ -52,7 +54,7 @@ internal sealed class PubSubLogin(ConnectorConfig config)
         }
         catch (InvalidOperationException none)
         {
-            throw new ConnectorException(none.Message, $"set {FileKey} or {JsonKey}", none);
+            throw new ConnectorException(none.Message, "set gcp.credentials.file.path or gcp.credentials.json", none);
         }
     }
 
@@ -64,11 +66,11 @@ internal sealed class PubSubLogin(ConnectorConfig config)
         }
         catch (IOException e)
         {
-            throw new ConfigException(FileKey, path, $"cannot be read: {e.Message}");
+            throw new ConfigException(PubSubProperties.CredentialsFilePath, path, $"cannot be read: {e.Message}");
         }
         catch (FormatException)
         {
-            throw new ConfigException(FileKey, null, NoKey);
+            throw new ConfigException(PubSubProperties.CredentialsFilePath, null, NoKey);
         }
     }
 
@@ -80,7 +82,7 @@ internal sealed class PubSubLogin(ConnectorConfig config)
         }
         catch (FormatException)
         {
-            throw new ConfigException(JsonKey, null, NoKey);
+            throw new ConfigException(PubSubProperties.CredentialsJson, null, NoKey);
         }
     }
 }

@@ -13,8 +13,8 @@ internal sealed class PubSubTask(ConnectorConfig config) : ISinkTask
     private const int MaxParallelRequests = 32;
     private readonly PubSubTopic _topic = new(config);
     private readonly MessageFormat _format = new(config);
-    private readonly int _maxMessages = Math.Min(1000, config.Int("maxBufferSize"));
-    private readonly int _maxBytes = config.Int("maxBufferBytes");
+    private readonly int _maxMessages = Math.Min(1000, config[PubSubProperties.MaxBufferSize]);
+    private readonly int _maxBytes = config[PubSubProperties.MaxBufferBytes];
 
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {

@@ -21,8 +21,9 @@ internal sealed class PubSubTopic : IDisposable
 
     public PubSubTopic(ConnectorConfig config)
     {
-        (_config, Name) = (config, $"projects/{config.String("cps.project")}/topics/{config.String("cps.topic")}");
-        _login = config.Bool("cps.useEmulator") ? null : new PubSubLogin(config);
+        (_config, Name) =
+            (config, $"projects/{config[PubSubProperties.Project]}/topics/{config[PubSubProperties.Topic]}");
+        _login = config[PubSubProperties.UseEmulator] ? null : new PubSubLogin(config);
 
         // Given a whole client, gRPC leaves connecting to its handler, which checks the allowed hosts.
         _channel = GrpcChannel.ForAddress(AddressOf(config), new GrpcChannelOptions
@@ -36,7 +37,7 @@ internal sealed class PubSubTopic : IDisposable
     public string Name { get; }
 
     public static Uri AddressOf(ConnectorConfig config) =>
-        new($"{(config.Bool("cps.useEmulator") ? "http" : "https")}://{config.String("cps.endpoint")}");
+        new($"{(config[PubSubProperties.UseEmulator] ? "http" : "https")}://{config[PubSubProperties.Endpoint]}");
 
     public Task DescribeAsync(CancellationToken cancellation) =>
         CallAsync(options => _client.GetTopicAsync(new GetTopicRequest { Topic = Name }, options), cancellation);
@@ -55,9 +56,9 @@ internal sealed class PubSubTopic : IDisposable
             var headers = new Metadata { { "x-goog-request-params", $"topic={Uri.EscapeDataString(Name)}" } };
             if (_login is not null)
                 headers.Add("authorization", $"Bearer {await _login.TokenAsync(cancellation)}");
-            if (_config.Bool("enableCompression"))
+            if (_config[PubSubProperties.EnableCompression])
                 headers.Add("grpc-internal-encoding-request", "gzip");
-            var deadline = DateTime.UtcNow.AddMilliseconds(_config.Int("maxRequestTimeoutMs"));
+            var deadline = DateTime.UtcNow.AddMilliseconds(_config[PubSubProperties.MaxRequestTimeoutMs]);
             using var call = start(new CallOptions(headers, deadline, cancellation));
             await call.ResponseAsync;
         }

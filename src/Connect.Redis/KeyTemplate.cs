@@ -26,9 +26,10 @@ internal sealed partial class KeyTemplate
             : keyspace + (keyspace.Length > 0 ? separator : "") + "${key}";
         _parts = [.. new NameTemplate(template).Parts];
         if (!_parts.All(IsValid))
-            throw new ConfigException("redis.keyspace", keyspace, "may have only ${topic}, ${key} and ${key.FIELD}");
+            throw new ConfigException(RedisProperties.Keyspace, keyspace,
+                "may have only ${topic}, ${key} and ${key.FIELD}");
         if (_parts.Length == 0)
-            throw new ConfigException("redis.keyspace", null, "must name the stream, for example as ${topic}");
+            throw new ConfigException(RedisProperties.Keyspace, null, "must name the stream, for example as ${topic}");
     }
 
     public bool UsesKey => _parts.Any(IsKey);

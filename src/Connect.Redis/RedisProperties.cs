@@ -16,42 +16,57 @@ public enum RedisFlavor
 /// <summary>The properties of the Redis sink.</summary>
 internal static class RedisProperties
 {
-    public static IEnumerable<ConfigDefinition> Of(RedisFlavor flavor) =>
-    [
-        new("redis.uri", ConfigType.String, "", "redis://user:password@host:port/database, or rediss:// for TLS."),
-        new("redis.host", ConfigType.List, "localhost", "Without redis.uri: the server, or nodes of a cluster, each "
-            + "as host or host:port.") { Aliases = ["redis.hosts"] },
-        new("redis.port", ConfigType.Int, "6379", "The port of hosts that have none.", Between(1, 65535)),
-        new("redis.database", ConfigType.Int, flavor == RedisFlavor.Redis ? "0" : "1",
-            "The database's number, unless redis.uri has one. A cluster has only database 0.", AtLeast(0)),
-        new("redis.username", ConfigType.String, "", "The ACL user."),
-        new("redis.password", ConfigType.Password, "", "The password."),
-        new("redis.cluster", ConfigType.Boolean, "false", "Whether the server is a cluster."),
-        new("redis.tls", ConfigType.Boolean, "false", "Connects with TLS.") { Aliases = ["redis.ssl.enabled"] },
-        new("redis.cacert", ConfigType.String, "", "A file of the authorities to trust; the system's if empty.")
-        { Aliases = ["redis.ssl.truststore.path"] },
-        new("redis.ssl.truststore.password", ConfigType.Password, "", "The password of that file."),
-        new("redis.key.cert", ConfigType.String, "", "A file with the client's certificate.")
-        { Aliases = ["redis.ssl.keystore.path"] },
-        new("redis.key.file", ConfigType.String, "", "A file with the client's private key, if it is separate."),
-        new("redis.key.password", ConfigType.Password, "", "The password of the client's key or keystore.")
-        { Aliases = ["redis.ssl.keystore.password"] },
-        new("redis.timeout", ConfigType.Int, "60", "Seconds to wait for a response.", Between(1, 86_400)),
-        new("redis.type", ConfigType.String, flavor == RedisFlavor.Redis ? "STREAM" : "STRING",
-            "STRING, HASH or JSON keeps each row under its key; DEL deletes the key at each change; STREAM appends "
-            + "each record.", Among("STRING", "HASH", "JSON", "DEL", "STREAM", "SET", "HSET", "JSONSET", "XADD"))
-        {
-            Instead = "is not supported; use STRING, HASH, JSON, DEL or STREAM",
-        },
-        new("redis.keyspace", ConfigType.String, flavor == RedisFlavor.Redis ? "${topic}" : "", "The keys' prefix, or "
-            + "their whole template if it has ${key} or ${key.FIELD}. It may have ${topic}.")
-        { Aliases = ["redis.key"] },
-        new("redis.separator", ConfigType.String, ":", "Follows the prefix, and separates the fields of a key."),
-        new("redis.key.ttl", ConfigType.Int, "-1", "Seconds from a key's last change until it expires; -1 or 0 for "
-            + "never. A record's header of this name overrides it.", AtLeast(-1)),
-        new("redis.wait.replicas", ConfigType.Int, "0", "Replicas that must acknowledge each write.", AtLeast(0)),
-        new("redis.wait.timeout", ConfigType.Int, "1000", "Milliseconds to wait for those replicas.", AtLeast(1)),
-    ];
+    private static readonly SettingList All = new();
+
+    public static readonly StringSetting Uri = new(All, "redis.uri", "",
+        "redis://user:password@host:port/database, or rediss:// for TLS.");
+    public static readonly ListSetting Host = new(All, "redis.host", "localhost",
+        "Without redis.uri: the server, or nodes of a cluster, each as host or host:port.")
+    { Aliases = ["redis.hosts"] };
+    public static readonly IntSetting Port = new(All, "redis.port", 6379,
+        "The port of hosts that have none.", Between(1, 65535));
+    public static readonly IntSetting Database = new(All, "redis.database", 0,
+        "The database's number, unless redis.uri has one. A cluster has only database 0.", AtLeast(0));
+    public static readonly StringSetting Username = new(All, "redis.username", "", "The ACL user.");
+    public static readonly PasswordSetting Password = new(All, "redis.password", "", "The password.");
+    public static readonly BoolSetting Cluster = new(All, "redis.cluster", false, "Whether the server is a cluster.");
+    public static readonly BoolSetting Tls = new(All, "redis.tls", false,
+        "Connects with TLS.")
+    { Aliases = ["redis.ssl.enabled"] };
+    public static readonly StringSetting CaCert = new(All, "redis.cacert", "",
+        "A file of the authorities to trust; the system's if empty.")
+    { Aliases = ["redis.ssl.truststore.path"] };
+    public static readonly PasswordSetting SslTruststorePassword = new(All, "redis.ssl.truststore.password", "",
+        "The password of that file.");
+    public static readonly StringSetting KeyCert = new(All, "redis.key.cert", "",
+        "A file with the client's certificate.")
+    { Aliases = ["redis.ssl.keystore.path"] };
+    public static readonly StringSetting KeyFile = new(All, "redis.key.file", "",
+        "A file with the client's private key, if it is separate.");
+    public static readonly PasswordSetting KeyPassword = new(All, "redis.key.password", "",
+        "The password of the client's key or keystore.")
+    { Aliases = ["redis.ssl.keystore.password"] };
+    public static readonly IntSetting Timeout = new(All, "redis.timeout", 60,
+        "Seconds to wait for a response.", Between(1, 86_400));
+    public static readonly StringSetting Type = new(All, "redis.type", "STREAM",
+        "STRING, HASH or JSON keeps each row under its key; DEL deletes the key at each change; STREAM appends each "
+        + "record.", Among("STRING", "HASH", "JSON", "DEL", "STREAM", "SET", "HSET", "JSONSET", "XADD"))
+    { Instead = "is not supported; use STRING, HASH, JSON, DEL or STREAM" };
+    public static readonly StringSetting Keyspace = new(All, "redis.keyspace", "${topic}",
+        "The keys' prefix, or their whole template if it has ${key} or ${key.FIELD}. It may have ${topic}.")
+    { Aliases = ["redis.key"] };
+    public static readonly StringSetting Separator = new(All, "redis.separator", ":",
+        "Follows the prefix, and separates the fields of a key.");
+    public static readonly IntSetting KeyTtl = new(All, "redis.key.ttl", -1,
+        "Seconds from a key's last change until it expires; -1 or 0 for never. A record's header of this name "
+        + "overrides it.", AtLeast(-1));
+    public static readonly IntSetting WaitReplicas = new(All, "redis.wait.replicas", 0,
+        "Replicas that must acknowledge each write.", AtLeast(0));
+    public static readonly IntSetting WaitTimeout = new(All, "redis.wait.timeout", 1000,
+        "Milliseconds to wait for those replicas.", AtLeast(1));
+
+    public static IEnumerable<ConfigDefinition> Of(RedisFlavor flavor) => flavor == RedisFlavor.Redis ? All
+        : All.With(Database with { Default = "1" }, Type with { Default = "STRING" }, Keyspace with { Default = "" });
 
     public static Dictionary<string, string> Translate(IReadOnlyDictionary<string, string> given)
     {
@@ -60,7 +75,7 @@ internal static class RedisProperties
             properties.TryAdd("redis.cluster", $"{mode.Trim().Equals("Cluster", StringComparison.OrdinalIgnoreCase)}");
         if (properties.Remove("redis.command", out var command))
             properties.TryAdd("redis.type", command);
-        else if (properties.GetValueOrDefault("redis.type")?.Trim().ToUpperInvariant() == "SET")
+        else if (properties.GetValueOrDefault(Type)?.Trim().ToUpperInvariant() == "SET")
             properties["redis.type"] = "SET (a collection)"; // SET is a string only as the name of a command
         return properties;
     }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Io.Certificates;
 using Millrace.Schemas.Types;
 using StackExchange.Redis;
@@ -30,10 +31,10 @@ internal sealed class RedisSettings
     public RedisSettings(ConnectorConfig config)
     {
         Config = config;
-        IsCluster = config.Bool("redis.cluster");
-        Ttl = config.Int(TtlProperty) is var ttl and > 0 ? ttl : -1;
+        IsCluster = config[RedisProperties.Cluster];
+        Ttl = config[RedisProperties.KeyTtl] is var ttl and > 0 ? ttl : -1;
         AllowedLosses = config.AllowedLosses;
-        Mode = config.String("redis.type") switch
+        Mode = config[RedisProperties.Type] switch
         {
             "DEL" => RedisMode.Invalidate,
             "HASH" or "HSET" => RedisMode.Hash,
@@ -41,15 +42,17 @@ internal sealed class RedisSettings
             "STREAM" or "XADD" => RedisMode.Stream,
             _ => RedisMode.String,
         };
-        Keys = new(config.String("redis.keyspace"), config.String("redis.separator"), config.List("topics").Count == 1,
+        Keys = new(config[RedisProperties.Keyspace], config[RedisProperties.Separator],
+            config[SinkProperties.Topics].Count == 1,
             appendsKey: Mode != RedisMode.Stream);
-        Uri = config.String("redis.uri") is { Length: > 0 } uri ? RedisUri.Parse("redis.uri", uri) : null;
+        Uri = config[RedisProperties.Uri] is { Length: > 0 } uri ? RedisUri.Parse(RedisProperties.Uri, uri) : null;
         Uri[] servers = Uri is not null ? [Uri.Address]
-            : [.. config.List("redis.host").Select(host => RedisUri.Parse("redis.host", "redis://" + host).Address)];
-        Servers = [.. servers.Select(at => (at.IdnHost, at.Port > 0 ? at.Port : config.Int("redis.port")))];
+            : [.. config[RedisProperties.Host].Select(host =>
+                RedisUri.Parse(RedisProperties.Host, "redis://" + host).Address)];
+        Servers = [.. servers.Select(at => (at.IdnHost, at.Port > 0 ? at.Port : config[RedisProperties.Port]))];
         if (servers.Length == 0)
-            throw new ConfigException("redis.host", null, "is required, unless redis.uri is given");
-        Database = IsCluster ? 0 : Uri?.Database ?? config.Int("redis.database");
+            throw new ConfigException(RedisProperties.Host, null, "is required, unless redis.uri is given");
+        Database = IsCluster ? 0 : Uri?.Database ?? config[RedisProperties.Database];
     }
 
     public ConnectorConfig Config { get; }
@@ -90,11 +93,11 @@ internal sealed class RedisSettings
     public ConfigurationOptions Options()
     {
         var login = (Uri?.Address.UserInfo ?? "").Split(':', 2).Select(System.Uri.UnescapeDataString).ToArray();
-        var usesTls = Config.Bool("redis.tls") || Uri?.Address.Scheme is "rediss" or "valkeys";
+        var usesTls = Config[RedisProperties.Tls] || Uri?.Address.Scheme is "rediss" or "valkeys";
         var options = new ConfigurationOptions
         {
-            User = Given("redis.username") ?? (login is [{ Length: > 0 } user, _] ? user : null),
-            Password = Given("redis.password") ?? (login[^1].Length > 0 ? login[^1] : null),
+            User = Given(RedisProperties.Username) ?? (login is [{ Length: > 0 } user, _] ? user : null),
+            Password = Given(RedisProperties.Password) ?? (login[^1].Length > 0 ? login[^1] : null),
             Ssl = usesTls,
             SslClientAuthenticationOptions = Tls,
             DefaultDatabase = Database,
@@ -103,7 +106,7 @@ internal sealed class RedisSettings
             AbortOnConnectFail = true,
             ConnectRetry = 1,
             ConnectTimeout = 10_000,
-            AsyncTimeout = Config.Int("redis.timeout") * 1000,
+            AsyncTimeout = Config[RedisProperties.Timeout] * 1000,
             BacklogPolicy = BacklogPolicy.FailFast,
             IncludeDetailInExceptions = false, // the details have keys
             TieBreaker = "",
@@ -120,14 +123,15 @@ internal sealed class RedisSettings
         return options;
     }
 
-    private string? Given(string key) => Config.String(key) is { Length: > 0 } value ? value : null;
+    private string? Given(StringSetting key) => Config[key] is { Length: > 0 } value ? value : null;
 
     private SslClientAuthenticationOptions Tls(string host)
     {
-        var truststore = new Truststore(Config.Tls("redis.cacert"), Config.Tls("redis.ssl.truststore.password"));
-        var keystore = new Keystore(Config.Tls("redis.key.cert"), Config.Tls("redis.key.password"))
+        var truststore =
+            new Truststore(Config.Tls(RedisProperties.CaCert), Config.Tls(RedisProperties.SslTruststorePassword));
+        var keystore = new Keystore(Config.Tls(RedisProperties.KeyCert), Config.Tls(RedisProperties.KeyPassword))
         {
-            KeyLocation = Config.Tls("redis.key.file"),
+            KeyLocation = Config.Tls(RedisProperties.KeyFile),
         };
         try
         {

@@ -39,9 +39,9 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
     {
         var settings = new RedisSettings(config);
         if (settings is { Mode: RedisMode.Invalidate, Ttl: > 0 })
-            report.Warn("redis.key.ttl", "redis.type=DEL stores no keys");
+            report.Warn(RedisProperties.KeyTtl, "redis.type=DEL stores no keys");
         if (settings.Uri?.IgnoredParameters is [_, ..] ignored)
-            report.Warn("redis.uri", $"parameters without effect: {string.Join(", ", ignored)}");
+            report.Warn(RedisProperties.Uri, $"parameters without effect: {string.Join(", ", ignored)}");
     }
 
     public IEnumerable<string> Hosts(ConnectorConfig config) => new RedisSettings(config).Servers.Select(s => s.Host);
@@ -51,7 +51,7 @@ public sealed class RedisSink(RedisFlavor flavor) : ISink
 
     public bool UsesKeys(ConnectorConfig config) => new RedisSettings(config).Keys.UsesKey;
 
-    public bool UsesVersions(ConnectorConfig config) => config.Bool("redis.cluster");
+    public bool UsesVersions(ConnectorConfig config) => config[RedisProperties.Cluster];
 
     public bool DeletesFlaggedRows(ConnectorConfig config) => false;
 

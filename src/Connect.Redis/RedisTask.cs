@@ -243,10 +243,11 @@ internal sealed class RedisTask(RedisConnection redis, SinkContext context) : IS
 
     private async Task AwaitReplicasAsync()
     {
-        var wanted = _settings.Config.Int("redis.wait.replicas");
+        var wanted = _settings.Config[RedisProperties.WaitReplicas];
         foreach (var server in wanted > 0 ? redis.Primaries : [])
         {
-            var replicas = (int)await server.ExecuteAsync("WAIT", wanted, _settings.Config.Int("redis.wait.timeout"));
+            var replicas =
+                (int)await server.ExecuteAsync("WAIT", wanted, _settings.Config[RedisProperties.WaitTimeout]);
             if (replicas < wanted)
                 throw new SinkUnavailableException($"only {replicas} of {wanted} replicas acknowledged the write");
         }

@@ -1,5 +1,4 @@
 using Millrace.Connect.Config;
-using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.S3;
 
@@ -8,25 +7,6 @@ namespace Millrace.Connect.S3;
 /// <param name="AccessKey">Empty for the SDK's default credential chain.</param>
 public sealed record S3Settings(string Bucket, string Region, string Endpoint, string AccessKey, string SecretKey)
 {
-    public static IReadOnlyList<ConfigDefinition> Properties { get; } =
-    [
-        new("s3.bucket.name", ConfigType.String, "", "The bucket.", new ConfigRule(
-            "must be a bucket's name: letters, digits, dots, underscores and hyphens",
-            text => text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'))),
-        new("s3.region", ConfigType.String, "us-east-1", "The bucket's region.", new ConfigRule(
-            "must be a region such as eu-central-1",
-            text => text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-'))),
-        new("store.url", ConfigType.String, "", "The URL of an S3-compatible store; empty for Amazon S3.",
-            new ConfigRule("must be an http or https URL without a user", text => text.Length == 0
-                || (Uri.TryCreate(text, UriKind.Absolute, out var url)
-                    && url is { Scheme: "http" or "https", UserInfo: "" }))),
-        new("aws.access.key.id", ConfigType.String, "",
-            "The access key; if it is empty, the AWS SDK's default credential chain is used."),
-        new("aws.secret.access.key", ConfigType.Password, "", "The secret of the access key."),
-        new("s3.checksums.enabled", ConfigType.Boolean, "true",
-            "Sends a checksum with every upload. Some compatible stores refuse it."),
-    ];
-
     /// <summary>The region that the worker's environment names, or else the first of AWS.</summary>
     public static string WorkerRegion =>
         Environment.GetEnvironmentVariable("AWS_REGION") is { Length: > 0 } region ? region : "us-east-1";
@@ -56,13 +36,14 @@ public sealed record S3Settings(string Bucket, string Region, string Endpoint, s
     /// <exception cref="ConfigException">Only one half of the access key is given.</exception>
     public static S3Settings Of(ConnectorConfig config)
     {
-        var settings = new S3Settings(config.String("s3.bucket.name"), config.String("s3.region"),
-            config.String("store.url"), config.String("aws.access.key.id"), config.String("aws.secret.access.key"))
+        var settings = new S3Settings(config[S3Properties.BucketName], config[S3Properties.RegionName],
+            config[S3Properties.StoreUrl], config[S3Properties.AccessKeyId], config[S3Properties.SecretAccessKey])
         {
-            SendsChecksums = config.Bool("s3.checksums.enabled"),
+            SendsChecksums = config[S3Properties.ChecksumsEnabled],
         };
         return settings.AccessKey.Length == 0 == (settings.SecretKey.Length == 0) ? settings
-            : throw new ConfigException("aws.access.key.id", null, "must be given together with aws.secret.access.key");
+            : throw new ConfigException(S3Properties.AccessKeyId, null,
+                "must be given together with aws.secret.access.key");
     }
 
     /// <summary>Returns the bucket's URL. The default ToString of a record would include the secret.</summary>

@@ -28,12 +28,14 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : SourceKi
 
     public override (string Schema, string Table) Lists => ("schema", "table");
 
-    public override string Describe(ConnectorConfig config) => $"{Product} at {config.String("database.hostname")}"
-        + (config.String("database.instance") is { Length: > 0 } instance && !config.Given.ContainsKey("database.port")
-            ? $"\\{instance}" : $":{config.Int("database.port")}");
+    public override string Describe(ConnectorConfig config) => $"{Product} at {config[SqlServerProperties.Hostname]}"
+        + (config[SqlServerProperties.Instance] is { Length: > 0 } instance
+        && !config.Given.ContainsKey(SqlServerProperties.Port)
+            ? $"\\{instance}" : $":{config[SqlServerProperties.Port]}");
 
     public override JsonObject Partition(ConnectorConfig config) =>
-        new() { ["server"] = config.String("topic.prefix"), ["database"] = config.List("database.names")[0] };
+        new() { ["server"] = config[CaptureProperties.TopicPrefix],
+            ["database"] = config[SqlServerProperties.Databases][0] };
 
     public override LogPosition ParsePosition(JsonObject offset) => SqlServerPosition.Parse(offset);
 
@@ -59,7 +61,7 @@ internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : SourceKi
 
     public override ConnectorException? Explain(Exception error, ConnectorConfig config)
     {
-        var user = TSql.Name(config.String("database.user"));
+        var user = TSql.Name(config[SqlServerProperties.User]);
         var remedy = (error as SqlServerException) switch
         {
             { Number: 18452 or 18456 or 18470 or 18486 or 18487 or 18488 } =>

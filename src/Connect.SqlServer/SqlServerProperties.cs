@@ -10,12 +10,55 @@ namespace Millrace.Connect.SqlServer;
 internal static class SqlServerProperties
 {
     private const string Direct = "the change tables are read directly, in pages";
-    private const string Exact = "database.serverCertificate";
 
     private static readonly string[] OfDriver = ["database.", "driver."];
 
+    private static readonly SettingList Own = new();
+
+    public static readonly StringSetting Hostname = new(Own, "database.hostname", null,
+        "Host of the server, or an availability group's listener")
+    { Required = true };
+    public static readonly IntSetting Port = new(Own, "database.port", 1433, "Port of the server", Between(1, 65535));
+    public static readonly StringSetting Instance = new(Own, "database.instance", "",
+        "Named instance, if database.port is not set");
+    public static readonly StringSetting User = new(Own, "database.user", null,
+        "SQL login with SELECT on the tables and on schema cdc")
+    { Required = true };
+    public static readonly PasswordSetting Password = new(Own, "database.password", "", "Password of the login");
+    public static readonly ListSetting Databases = new(Own, "database.names", null,
+        "Databases to capture; the position is stored under the first")
+    { Required = true };
+    public static readonly StringSetting Encrypt = new(Own, "database.encrypt", "true",
+        "TLS to the server", Among("true", "false", "strict"))
+    { Aliases = ["driver.encrypt"] };
+    public static readonly BoolSetting TrustServerCertificate = new(Own, "database.trustServerCertificate", false,
+        "Accept any certificate of the server")
+    { Aliases = ["driver.trustServerCertificate"] };
+    public static readonly StringSetting ServerCertificate = new(Own, "database.serverCertificate", "",
+        "File of the certificate that the server must present")
+    { Aliases = ["driver.serverCertificate"] };
+    public static readonly StringSetting HostNameInCertificate = new(Own, "database.hostNameInCertificate", "",
+        "Name in the certificate, if it is not the host's")
+    { Aliases = ["driver.hostNameInCertificate"] };
+    public static readonly StringSetting ApplicationIntent = new(Own, "database.applicationIntent", "ReadWrite",
+        "ReadOnly reads a secondary replica", Among("ReadWrite", "ReadOnly"))
+    { Aliases = ["driver.applicationIntent"] };
+    public static readonly BoolSetting MultiSubnetFailover = new(Own, "database.multiSubnetFailover", false,
+        "Try all addresses of a listener at once")
+    { Aliases = ["driver.multiSubnetFailover"] };
+    public static readonly IntSetting QueryTimeoutMs = new(Own, "database.query.timeout.ms", 600_000,
+        "Timeout of a query; 0 for none", AtLeast(0));
+    public static readonly ListSetting SchemaIncludeList = new(Own, "schema.include.list", "", "Schemas to capture");
+    public static readonly ListSetting SchemaExcludeList = new(Own, "schema.exclude.list", "",
+        "Schemas not to capture");
+    public static readonly IntSetting PollIntervalMs = new(Own, "poll.interval.ms", 500,
+        "Pause between two reads of the change tables", AtLeast(1));
+    public static readonly StringSetting SnapshotIsolationMode = new(Own, "snapshot.isolation.mode", "read_committed",
+        "snapshot reads row versions and waits for no writer; every other value reads committed rows",
+        Among("read_committed", "snapshot", "repeatable_read", "exclusive", "read_uncommitted"));
+
     public static SourceProperties All { get; } =
-        new("sqlserver", "io.debezium.connector.sqlserver.SqlServerConnector", Own())
+        new("sqlserver", "io.debezium.connector.sqlserver.SqlServerConnector", Own)
         {
             Renamed = new Dictionary<string, string> { ["database.dbname"] = "database.names" },
             Original = OriginalProperties.None
@@ -34,31 +77,31 @@ internal static class SqlServerProperties
     /// <exception cref="ConfigException">A value cannot be passed to the driver.</exception>
     public static string ConnectionString(ConnectorConfig config)
     {
-        var (host, instance) = (config.String("database.hostname"), config.String("database.instance"));
+        var (host, instance) = (config[Hostname], config[Instance]);
         if (host.AsSpan().ContainsAny(",;\\/"))
-            throw new ConfigException("database.hostname", host, "must be one host; see database.port and .instance");
-        if (config.List("database.names") is var names && (names.Count == 0 || names.Distinct().Count() < names.Count))
+            throw new ConfigException(Hostname, host, "must be one host; see database.port and .instance");
+        if (config[Databases] is var names && (names.Count == 0 || names.Distinct().Count() < names.Count))
             throw new ConfigException(
-                "database.names", config.String("database.names"), "must name each database once");
-        var byInstance = instance.Length > 0 && !config.Given.ContainsKey("database.port");
+                Databases, config.TextOf(Databases), "must name each database once");
+        var byInstance = instance.Length > 0 && !config.Given.ContainsKey(Port);
         var settings = new DbConnectionStringBuilder
         {
             ["Application Name"] = "millrace",
-            ["Command Timeout"] = (config.Int("database.query.timeout.ms") + 999L) / 1000,
+            ["Command Timeout"] = (config[QueryTimeoutMs] + 999L) / 1000,
             ["Connect Retry Count"] = 0,
             ["Pooling"] = false,
         };
-        Set("Data Source", "database.hostname",
-            $"tcp:{host}" + (byInstance ? $"\\{instance}" : $",{config.Int("database.port")}"));
-        Set("Initial Catalog", "database.names", names[0]);
-        foreach (var (keyword, property) in new[]
+        Set("Data Source", Hostname,
+            $"tcp:{host}" + (byInstance ? $"\\{instance}" : $",{config[Port]}"));
+        Set("Initial Catalog", Databases, names[0]);
+        foreach (var (keyword, property) in new (string, ConfigDefinition)[]
         {
-            ("User ID", "user"), ("Password", "password"), ("Encrypt", "encrypt"),
-            ("Trust Server Certificate", "trustServerCertificate"), ("Server Certificate", "serverCertificate"),
-            ("Host Name In Certificate", "hostNameInCertificate"), ("Application Intent", "applicationIntent"),
-            ("Multi Subnet Failover", "multiSubnetFailover"),
+            ("User ID", User), ("Password", Password), ("Encrypt", Encrypt),
+            ("Trust Server Certificate", TrustServerCertificate), ("Server Certificate", ServerCertificate),
+            ("Host Name In Certificate", HostNameInCertificate), ("Application Intent", ApplicationIntent),
+            ("Multi Subnet Failover", MultiSubnetFailover),
         })
-            Set(keyword, "database." + property, config.String("database." + property));
+            Set(keyword, property, config.TextOf(property));
         return settings.ConnectionString;
 
         void Set(string keyword, string property, string value)
@@ -73,10 +116,10 @@ internal static class SqlServerProperties
     private static void Check(ConnectorConfig config, ConfigReport report)
     {
         report.Check(() => ConnectionString(config));
-        if (config.String("database.instance").Length > 0 && config.Given.ContainsKey("database.port"))
-            report.Warn("database.instance", "database.port is set");
-        if (config.String("snapshot.isolation.mode") is not ("read_committed" or "snapshot"))
-            report.Warn("snapshot.isolation.mode", "this value acts as read_committed");
+        if (config[Instance].Length > 0 && config.Given.ContainsKey(Port))
+            report.Warn(Instance, "database.port is set");
+        if (config[SnapshotIsolationMode] is not ("read_committed" or "snapshot"))
+            report.Warn(SnapshotIsolationMode, "this value acts as read_committed");
     }
 
     /// <summary>Ignoring these would change how the connection is protected.</summary>
@@ -84,57 +127,16 @@ internal static class SqlServerProperties
     {
         var refused = new Dictionary<string, (string?, string[])>
         {
-            ["database.ssl.truststore"] = (Exact, []),
-            ["database.ssl.truststore.password"] = (Exact, []),
+            ["database.ssl.truststore"] = (ServerCertificate, []),
+            ["database.ssl.truststore.password"] = (ServerCertificate, []),
         };
         foreach (var prefix in OfDriver)
         {
-            refused[prefix + "trustStore"] = refused[prefix + "trustStorePassword"] = (Exact, []);
+            refused[prefix + "trustStore"] = refused[prefix + "trustStorePassword"] = (ServerCertificate, []);
             refused[prefix + "integratedSecurity"] = (null, ["false"]);
             refused[prefix + "authentication"] = (null, ["SqlPassword", "NotSpecified"]);
         }
 
         return refused;
     }
-
-    private static ConfigDefinition Driver(string name, ConfigType type, string value, string documentation) =>
-        new("database." + name, type, value, documentation) { Aliases = ["driver." + name] };
-
-    private static IEnumerable<ConfigDefinition> Own() =>
-    [
-        new("database.hostname", ConfigType.String, null, "Host of the server, or an availability group's listener")
-        {
-            Required = true,
-        },
-        new("database.port", ConfigType.Int, "1433", "Port of the server", Between(1, 65535)),
-        new("database.instance", ConfigType.String, "", "Named instance, if database.port is not set"),
-        new("database.user", ConfigType.String, null, "SQL login with SELECT on the tables and on schema cdc")
-        {
-            Required = true,
-        },
-        new("database.password", ConfigType.Password, "", "Password of the login"),
-        new("database.names", ConfigType.List, null, "Databases to capture; the position is stored under the first")
-        {
-            Required = true,
-        },
-        Driver("encrypt", ConfigType.String, "true", "TLS to the server") with
-        {
-            Rule = Among("true", "false", "strict"),
-        },
-        Driver("trustServerCertificate", ConfigType.Boolean, "false", "Accept any certificate of the server"),
-        Driver("serverCertificate", ConfigType.String, "", "File of the certificate that the server must present"),
-        Driver("hostNameInCertificate", ConfigType.String, "", "Name in the certificate, if it is not the host's"),
-        Driver("applicationIntent", ConfigType.String, "ReadWrite", "ReadOnly reads a secondary replica") with
-        {
-            Rule = Among("ReadWrite", "ReadOnly"),
-        },
-        Driver("multiSubnetFailover", ConfigType.Boolean, "false", "Try all addresses of a listener at once"),
-        new("database.query.timeout.ms", ConfigType.Int, "600000", "Timeout of a query; 0 for none", AtLeast(0)),
-        new("schema.include.list", ConfigType.List, "", "Schemas to capture"),
-        new("schema.exclude.list", ConfigType.List, "", "Schemas not to capture"),
-        new("poll.interval.ms", ConfigType.Int, "500", "Pause between two reads of the change tables", AtLeast(1)),
-        new("snapshot.isolation.mode", ConfigType.String, "read_committed",
-            "snapshot reads row versions and waits for no writer; every other value reads committed rows",
-            Among("read_committed", "snapshot", "repeatable_read", "exclusive", "read_uncommitted")),
-    ];
 }

@@ -19,7 +19,7 @@ internal sealed class SqlServerSource(
     private readonly InstanceSchemas _schemas = new(context);
 
     private readonly List<DatabaseCatalog> _catalogs =
-        [.. context.Config.List("database.names").Select(name => new DatabaseCatalog(session, name))];
+        [.. context.Config[SqlServerProperties.Databases].Select(name => new DatabaseCatalog(session, name))];
 
     /// <summary>
     /// How long the capture job may take for a commit. By default it scans the log every five seconds.
@@ -90,7 +90,7 @@ internal sealed class SqlServerSource(
         var reader = await connect(cancellation);
         try
         {
-            if (context.Config.String("snapshot.isolation.mode") == "snapshot")
+            if (context.Config[SqlServerProperties.SnapshotIsolationMode] == "snapshot")
                 await reader.QueryAsync(_catalogs[0].Name, "SET TRANSACTION ISOLATION LEVEL SNAPSHOT", cancellation);
             return reader;
         }

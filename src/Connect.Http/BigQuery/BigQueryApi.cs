@@ -21,7 +21,7 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
     private readonly WarehouseHttp _http = new("BigQuery", config.Context.Http);
     private readonly GoogleLogin _login = new(config);
     private readonly string _root =
-        $"{config.String("bigquery.endpoint").TrimEnd('/')}/bigquery/v2/projects/{config.String("project")}";
+        $"{config[BigQueryProperties.Endpoint].TrimEnd('/')}/bigquery/v2/projects/{config[BigQueryProperties.Project]}";
 
     private string? _location;
 
@@ -30,8 +30,8 @@ internal sealed class BigQueryApi(ConnectorConfig config) : IDisposable
         _location ??= (string?)(await DatasetAsync(cancellation))["location"] ?? "US";
 
     public async Task<JsonObject> DatasetAsync(CancellationToken cancellation) => Checked(
-        await SendAsync(HttpMethod.Get, $"/datasets/{config.String("defaultDataset")}", null, cancellation),
-        $"read dataset {config.String("defaultDataset")}");
+        await SendAsync(HttpMethod.Get, $"/datasets/{config[BigQueryProperties.DefaultDataset]}", null, cancellation),
+        $"read dataset {config[BigQueryProperties.DefaultDataset]}");
 
     /// <summary>Returns a table's resource; null if there is no such table.</summary>
     public async Task<JsonObject?> TableAsync(TableName name, CancellationToken cancellation) =>

@@ -67,7 +67,8 @@ internal sealed class BigQueryReader : ISinkReader
     public async Task<long?> CountAsync(string topic, CancellationToken cancellation)
     {
         var name = _tables.NameOf(topic);
-        if (_settings.Config.List("topic2TableMap").Count(entry => entry.Split(':')[1].Trim() == name.Table) > 1)
+        if (_settings.Config[BigQueryProperties.Topic2TableMap].Count(entry =>
+            entry.Split(':')[1].Trim() == name.Table) > 1)
             return null;
         if (await _tables.FindAsync(name, cancellation) is null)
             return 0;

@@ -10,16 +10,16 @@ public sealed class BigQuerySink : ISink
     private static readonly (string Member, string What)[] Expirations =
         [("defaultTableExpirationMs", "tables"), ("defaultPartitionExpirationMs", "tables' partitions")];
 
-    public IEnumerable<ConfigDefinition> Properties => BigQuerySettings.Properties;
+    public IEnumerable<ConfigDefinition> Properties => BigQueryProperties.All;
 
     public OriginalProperties Original => BigQuerySettings.Original;
 
     public void Check(ConnectorConfig config, ConfigReport report) => new BigQuerySettings(config).Check(report);
 
     /// <summary>The key names the host that issues tokens. That one is checked when it is connected to.</summary>
-    public IEnumerable<string> Hosts(ConnectorConfig config) => [new Uri(config.String("bigquery.endpoint")).IdnHost];
+    public IEnumerable<string> Hosts(ConnectorConfig config) => [new Uri(config[BigQueryProperties.Endpoint]).IdnHost];
 
-    public bool IsKeyed(ConnectorConfig config) => config.Bool("upsertEnabled");
+    public bool IsKeyed(ConnectorConfig config) => config[BigQueryProperties.UpsertEnabled];
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {
@@ -35,12 +35,12 @@ public sealed class BigQuerySink : ISink
             });
 
         // A transform may rename the topics.
-        foreach (var topic in config.List("transforms").Count == 0 ? config.List("topics") : [])
+        foreach (var topic in config[SinkProperties.Transforms].Count == 0 ? config[SinkProperties.Topics] : [])
         {
             if (await CheckAsync(settings, api, topic, cancellation) is { } finding)
                 findings.Add(finding);
         }
-        if (config.Int("tasks.max") > 1)
+        if (config[SinkProperties.TasksMax] > 1)
             findings.Add(new Finding("concurrent_transactions", "BigQuery aborts one of two transactions that change a "
                 + "table at once, so the tasks repeat some of their work", "set tasks.max=1")
             {
@@ -53,7 +53,7 @@ public sealed class BigQuerySink : ISink
         Task.FromResult<ISinkTask>(new BigQueryTask(context));
 
     public Task<ISinkReader?> OpenReaderAsync(ConnectorConfig config, CancellationToken cancellation) =>
-        Task.FromResult<ISinkReader?>(config.Bool("deleteEnabled") ? new BigQueryReader(config) : null);
+        Task.FromResult<ISinkReader?>(config[BigQueryProperties.DeleteEnabled] ? new BigQueryReader(config) : null);
 
     private static async Task<Finding?> CheckAsync(
         BigQuerySettings settings, BigQueryApi api, string topic, CancellationToken cancellation)
@@ -69,7 +69,7 @@ public sealed class BigQuerySink : ISink
                 "set sanitizeTopics=true, or name the table in topic2TableMap");
         }
         if (await api.TableAsync(name, cancellation) is not { } table)
-            return settings.Config.Bool("autoCreateTables") ? null : new Finding("table_missing",
+            return settings.Config[BigQueryProperties.AutoCreateTables] ? null : new Finding("table_missing",
                 $"table {name} does not exist", "create it, or set autoCreateTables=true");
         if ((string?)table["type"] is not (null or "TABLE"))
             return new Finding("table_kind", $"{name} is a {table["type"]}", "name a table in topic2TableMap");

@@ -44,7 +44,8 @@ internal sealed class BigQueryTask : ISinkTask
     {
         (_context, _settings, _api) = (context, new BigQuerySettings(context.Config), new BigQueryApi(context.Config));
         (_tables, _offsets) = (new Tables(_settings, _api, context.Log), new OffsetTable(_api, _settings.OffsetsTable));
-        _threshold = context.Config.Long("mergeRecordsThreshold") is var count and > 0 ? count : long.MaxValue;
+        _threshold = context.Config[BigQueryProperties.MergeRecordsThreshold] is var count and > 0 ? count
+            : long.MaxValue;
     }
 
     public IOriginStore Origins => _offsets;
@@ -90,7 +91,7 @@ internal sealed class BigQueryTask : ISinkTask
     public async Task<IReadOnlyDictionary<TopicPartition, long>?> FlushAsync(
         bool isFinal, CancellationToken cancellation)
     {
-        var interval = _context.Config.Long("mergeIntervalMs");
+        var interval = _context.Config[BigQueryProperties.MergeIntervalMs];
         if (isFinal
             || (interval >= 0 && _since is { } at && Stopwatch.GetElapsedTime(at).TotalMilliseconds >= interval))
             await CommitAsync(cancellation);
@@ -216,9 +217,9 @@ internal sealed class BigQueryTask : ISinkTask
     /// </summary>
     private Struct? FieldsToAdd(SinkRecord record, bool isDelete, string unknown)
     {
-        if (_context.Config.Bool("allowNewBigQueryFields"))
+        if (_context.Config[BigQueryProperties.AllowNewBigQueryFields])
             return RowEncoder.RowOf(_settings, record, isDelete);
-        return unknown == SinkRecord.UnchangedColumn && _context.Config.Bool("autoCreateTables")
+        return unknown == SinkRecord.UnchangedColumn && _context.Config[BigQueryProperties.AutoCreateTables]
             ? new Struct(Schema.Struct("added", null, new Field(unknown, Schema.String)), [default(Value)]) : null;
     }
 

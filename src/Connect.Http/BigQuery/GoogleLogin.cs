@@ -35,16 +35,16 @@ internal sealed class GoogleLogin(ConnectorConfig config)
 
     private async Task<ITokenAccess> LoadAsync(CancellationToken cancellation)
     {
-        var (source, given) = (new BigQuerySettings(config).KeySource, config.String("keyfile"));
+        var (source, given) = (new BigQuerySettings(config).KeySource, config[BigQueryProperties.Keyfile]);
         try
         {
-            if (source == BigQuerySettings.DefaultLogin)
+            if (source == BigQueryProperties.DefaultLogin)
                 return (await GoogleCredential.GetApplicationDefaultAsync(cancellation)).CreateScoped(Scope);
             var key = source == "JSON" ? GoogleKey.Parse(given) : await GoogleKey.ReadAsync(given, cancellation);
             return WarehouseHttp.IsEndpoint(key.TokenUrl) ? key.Credential(config.Context.Http, Scope)
                 : throw new FormatException("the key's token_uri is not an https URL");
         }
-        catch (Exception e) when (source == BigQuerySettings.DefaultLogin && e is not OperationCanceledException)
+        catch (Exception e) when (source == BigQueryProperties.DefaultLogin && e is not OperationCanceledException)
         {
             // The exception is left out, because its message can quote a key.
             throw new ConnectorException("there are no Application Default Credentials", Remedy);

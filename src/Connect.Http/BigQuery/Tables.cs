@@ -25,20 +25,20 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
     public async Task<RowEncoder> CreateAsync(TableName name, Struct row, CancellationToken cancellation)
     {
         var config = settings.Config;
-        if (!config.Bool("autoCreateTables"))
+        if (!config[BigQueryProperties.AutoCreateTables])
             throw new ConnectorException($"table {name} does not exist", "create it, or set autoCreateTables=true");
         var table = new JsonObject { ["schema"] = new JsonObject() };
         if (!_columns.Add(table["schema"]!, row.Schema, row.Values, isInferred: false))
             throw new FormatException($"the record has no field from which table {name} could be created");
-        if (config.String("timePartitioningType") is var type and not "NONE")
+        if (config[BigQueryProperties.TimePartitioningType] is var type and not "NONE")
         {
             var partitioning = table["timePartitioning"] = new JsonObject { ["type"] = type };
-            if (config.String("timestampPartitionFieldName") is { Length: > 0 } field)
+            if (config[BigQueryProperties.TimestampPartitionFieldName] is { Length: > 0 } field)
                 partitioning["field"] = field;
-            if (config.Long("partitionExpirationMs") is var expiration and > 0)
+            if (config[BigQueryProperties.PartitionExpirationMs] is var expiration and > 0)
                 partitioning["expirationMs"] = $"{expiration}";
         }
-        if (config.List("clusteringPartitionFieldNames") is { Count: > 0 } fields)
+        if (config[BigQueryProperties.ClusteringPartitionFieldNames] is { Count: > 0 } fields)
             table["clustering"] = new JsonObject { ["fields"] = new JsonArray([.. fields.Select(f => (JsonNode)f)]) };
         var encoder = Remember(name, await api.CreateAsync(name, table, cancellation));
         log.Info($"created table {name.ToString().As("table")}");
@@ -83,12 +83,13 @@ internal sealed class Tables(BigQuerySettings settings, BigQueryApi api, Action<
             var value = at < 0 ? default : row.Values[at];
             var from = DataType.Of(at < 0 ? null : row.Schema.Fields![at].Schema);
             var alter = $"ALTER TABLE {Script.Quote(name)} ALTER COLUMN {Script.Quote(column.Name)}";
-            if (value.IsNull && column.IsRequired && settings.Config.Bool("allowBigQueryRequiredFieldRelaxation"))
+            if (value.IsNull && column.IsRequired
+                && settings.Config[BigQueryProperties.AllowBigQueryRequiredFieldRelaxation])
                 statements.Add($"{alter} DROP NOT NULL");
             var isTooNarrow = from.IsNumeric && column.Logical.Kind is LogicalKind.Integer or LogicalKind.Decimal
                 && Fit.Check(from, value, column.Logical) != Loss.None;
             if (isTooNarrow && Fit.Check(from, value, Column.BigNumeric) == Loss.None
-                && settings.Config.Bool("allowNewBigQueryFields"))
+                && settings.Config[BigQueryProperties.AllowNewBigQueryFields])
                 statements.Add($"{alter} SET DATA TYPE BIGNUMERIC");
         }
         return statements;

@@ -30,10 +30,10 @@ internal sealed class HttpApi : IDisposable
     public HttpApi(ConnectorConfig config)
     {
         Origin = RequestFormat.OriginOf(config);
-        _timeout = TimeSpan.FromMilliseconds(config.Int("http.request.timeout.ms"));
-        _tokens = config.String("auth.type") == "OAUTH2" ? TokensOf(config) : null;
-        _basic = config.String("auth.type") == "BASIC"
-            ? Basic(config.String("connection.user"), config.String("connection.password")) : null;
+        _timeout = TimeSpan.FromMilliseconds(config[HttpProperties.RequestTimeoutMs]);
+        _tokens = config[HttpProperties.AuthType] == "OAUTH2" ? TokensOf(config) : null;
+        _basic = config[HttpProperties.AuthType] == "BASIC"
+            ? Basic(config[HttpProperties.ConnectionUser], config[HttpProperties.ConnectionPassword]) : null;
         _http = NewClient(config);
     }
 
@@ -73,7 +73,7 @@ internal sealed class HttpApi : IDisposable
 
     private static HttpClient NewClient(ConnectorConfig config)
     {
-        var values = Tls.ToDictionary(property => property.Name, property => config.String("https." + property.Name));
+        var values = Tls.ToDictionary(property => property.Name, property => config.All["https." + property.Name]);
         values["security.protocol"] = "SSL";
         ClientSettings tls;
         try
@@ -86,8 +86,8 @@ internal sealed class HttpApi : IDisposable
         }
         return config.Context.Http.Create(new HttpOptions
         {
-            Timeout = TimeSpan.FromMilliseconds(config.Int("http.request.timeout.ms")),
-            ConnectTimeout = TimeSpan.FromMilliseconds(config.Int("http.connect.timeout.ms")),
+            Timeout = TimeSpan.FromMilliseconds(config[HttpProperties.RequestTimeoutMs]),
+            ConnectTimeout = TimeSpan.FromMilliseconds(config[HttpProperties.ConnectTimeoutMs]),
             MaxResponseBytes = 1 << 20,
             Proxy = ProxyOf(config),
             Tls = tls.Tls(""), // The handler sets each connection's host.
@@ -96,26 +96,26 @@ internal sealed class HttpApi : IDisposable
 
     private static WebProxy? ProxyOf(ConnectorConfig config)
     {
-        if (config.String("http.proxy.host") is not { Length: > 0 } host)
+        if (config[HttpProperties.ProxyHost] is not { Length: > 0 } host)
             return null;
-        return new WebProxy(new UriBuilder("http", host, config.Int("http.proxy.port")).Uri)
+        return new WebProxy(new UriBuilder("http", host, config[HttpProperties.ProxyPort]).Uri)
         {
-            Credentials = config.String("http.proxy.user") is { Length: > 0 } user
-                ? new NetworkCredential(user, config.String("http.proxy.password")) : null,
+            Credentials = config[HttpProperties.ProxyUser] is { Length: > 0 } user
+                ? new NetworkCredential(user, config[HttpProperties.ProxyPassword]) : null,
         };
     }
 
     private static TokenSource TokensOf(ConnectorConfig config)
     {
-        var client = new OAuthClient(config.String("oauth2.client.id"), config.String("oauth2.client.secret"))
+        var client = new OAuthClient(config[HttpProperties.Oauth2ClientId], config[HttpProperties.Oauth2ClientSecret])
         {
-            Authentication = config.String("oauth2.client.auth.mode") == "header"
+            Authentication = config[HttpProperties.Oauth2ClientAuthMode] == "header"
                 ? ClientAuthentication.Basic : ClientAuthentication.Form,
-            Scope = config.String("oauth2.client.scope"),
+            Scope = config[HttpProperties.Oauth2ClientScope],
         };
-        return new TokenSource(new Uri(config.String("oauth2.token.url")), client, () => NewClient(config))
+        return new TokenSource(new Uri(config[HttpProperties.Oauth2TokenUrl]), client, () => NewClient(config))
         {
-            TokenProperty = config.String("oauth2.token.property"),
+            TokenProperty = config[HttpProperties.Oauth2TokenProperty],
             DefaultLifetime = TimeSpan.MaxValue, // until the API refuses it
         };
     }

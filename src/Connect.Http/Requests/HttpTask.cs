@@ -21,9 +21,9 @@ internal sealed class HttpTask(SinkContext context) : ISinkTask
 
     private readonly RequestFormat _format = new(context.Config);
     private readonly HttpApi _api = new(context.Config);
-    private readonly HashSet<int> _retried = StatusCodes.Parse(context.Config.String("retry.on.status.codes"));
-    private readonly int _maxRecords = context.Config.Int("batch.max.size");
-    private readonly string _onTombstone = context.Config.String("behavior.on.null.values");
+    private readonly HashSet<int> _retried = StatusCodes.Parse(context.Config[HttpProperties.RetryOnStatusCodes]);
+    private readonly int _maxRecords = context.Config[HttpProperties.BatchMaxSize];
+    private readonly string _onTombstone = context.Config[HttpProperties.BehaviorOnNullValues];
     private readonly ConcurrentDictionary<TopicPartition, long> _delivered = [];
     private volatile ExceptionDispatchInfo? _failure;
     private bool _isReported;

@@ -19,7 +19,6 @@ internal readonly record struct Route(HttpMethod Method, string Url, string Head
 /// </summary>
 internal sealed partial class RequestFormat
 {
-    private const string Url = "http.api.url";
     private const int MaxValueLength = 2000;
     private static readonly string[] OwnHeaders =
         ["Idempotency-Key", "Kafka-Topic", "Kafka-Partition", "Kafka-Offsets", "Content-Length", "Transfer-Encoding"];
@@ -37,22 +36,22 @@ internal sealed partial class RequestFormat
     public RequestFormat(ConnectorConfig config)
     {
         OriginOf(config);
-        _url = new(config.String(Url));
-        _group = new(config.String("batch.key.pattern"));
-        _method = HttpMethod.Parse(config.String("request.method"));
-        var headers = config.String("headers").Split(config.String("header.separator"),
+        _url = new(config[HttpProperties.ApiUrl]);
+        _group = new(config[HttpProperties.BatchKeyPattern]);
+        _method = HttpMethod.Parse(config[HttpProperties.RequestMethod]);
+        var headers = config[HttpProperties.Headers].Split(config[HttpProperties.HeaderSeparator],
             StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(Header).ToList();
         _headerNames = [.. headers.Select(header => header.Name)];
         _headerValues = new(string.Join('\n', headers.Select(header => header.Value)));
-        _isJson = config.String("request.body.format") == "json";
-        var (open, close) = _isJson && config.Bool("batch.json.as.array") ? ("[", "]") : ("", "");
+        _isJson = config[HttpProperties.RequestBodyFormat] == "json";
+        var (open, close) = _isJson && config[HttpProperties.BatchJsonAsArray] ? ("[", "]") : ("", "");
 
         // Validation trims values, so a separator of white space is taken as it was given.
-        var separator = config.String("batch.separator").Length > 0 ? config.String("batch.separator")
-            : config.Given.GetValueOrDefault("batch.separator", "");
-        _frame = (Encoding.UTF8.GetBytes(config.String("batch.prefix") + open),
+        var separator = config[HttpProperties.BatchSeparator].Length > 0 ? config[HttpProperties.BatchSeparator]
+            : config.Given.GetValueOrDefault(HttpProperties.BatchSeparator, "");
+        _frame = (Encoding.UTF8.GetBytes(config[HttpProperties.BatchPrefix] + open),
             Encoding.UTF8.GetBytes(open.Length > 0 ? "," : separator.Replace(@"\n", "\n", StringComparison.Ordinal)),
-            Encoding.UTF8.GetBytes(close + config.String("batch.suffix")));
+            Encoding.UTF8.GetBytes(close + config[HttpProperties.BatchSuffix]));
         _replacements = Replacements(config);
     }
 
@@ -62,11 +61,12 @@ internal sealed partial class RequestFormat
     /// <exception cref="ConfigException">The URL is invalid, or a record could choose its host.</exception>
     public static Uri OriginOf(ConnectorConfig config)
     {
-        var text = config.String(Url);
+        var text = config[HttpProperties.ApiUrl];
         return Origin().Match(text) is { Success: true } origin
             && Uri.TryCreate(origin.Value, UriKind.Absolute, out var url) && !text.Contains('#')
             && Uri.TryCreate(new NameTemplate(text).Fill("x", (_, value) => value), UriKind.Absolute, out _) ? url
-            : throw new ConfigException(Url, text, "must be an http or https URL without a user or a fragment, such as "
+            : throw new ConfigException(HttpProperties.ApiUrl, text,
+                "must be an http or https URL without a user or a fragment, such as "
                 + "https://api.example.com/orders/${key}. Variables may stand only in its path and query");
     }
 
@@ -167,24 +167,29 @@ internal sealed partial class RequestFormat
 
     private static (string Name, string Value) Header(string line) =>
         HeaderLine().Match(line) is not { Success: true, Groups: var parts }
-            ? throw new ConfigException("headers", null, "must have the form Name:value, in printable ASCII")
+            ? throw new ConfigException(HttpProperties.Headers, null,
+                "must have the form Name:value, in printable ASCII")
         : OwnHeaders.Contains(parts[1].Value, StringComparer.OrdinalIgnoreCase)
-            ? throw new ConfigException("headers", null, $"must not have {parts[1].Value}, which the sink sets")
+            ? throw new ConfigException(HttpProperties.Headers, null,
+                $"must not have {parts[1].Value}, which the sink sets")
         : (parts[1].Value, parts[2].Value);
 
     private static (Regex, string)[] Replacements(ConnectorConfig config)
     {
-        var (text, separator) = (config.String("regex.patterns"), config.String("regex.separator"));
-        var (patterns, replacements) = (text.Split(separator), config.String("regex.replacements").Split(separator));
+        var (text, separator) = (config[HttpProperties.RegexPatterns], config[HttpProperties.RegexSeparator]);
+        var (patterns, replacements) =
+            (text.Split(separator), config[HttpProperties.RegexReplacements].Split(separator));
         if (patterns.Length != replacements.Length || (text.Length == 0 && replacements is not [""]))
-            throw new ConfigException("regex.replacements", null, "must have one entry for each of regex.patterns");
+            throw new ConfigException(HttpProperties.RegexReplacements, null,
+                "must have one entry for each of regex.patterns");
         try
         {
             return text.Length == 0 ? [] : [.. patterns.Zip(replacements, RuleOf)];
         }
         catch (RegexParseException wrong)
         {
-            throw new ConfigException("regex.patterns", text, $"is not a regular expression: {wrong.Message}");
+            throw new ConfigException(HttpProperties.RegexPatterns, text,
+                $"is not a regular expression: {wrong.Message}");
         }
     }
 

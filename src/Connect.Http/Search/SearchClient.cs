@@ -29,9 +29,9 @@ internal sealed class SearchClient : IDisposable
         var config = settings.Config;
         _http = NewClient(config);
         _http.BaseAddress = settings.Nodes[RandomNumberGenerator.GetInt32(settings.Nodes.Count)];
-        var login = $"{config.String("connection.username")}:{config.String("connection.password")}";
+        var login = $"{config[SearchProperties.Username]}:{config[SearchProperties.Password]}";
         _http.DefaultRequestHeaders.Authorization =
-            config.String("connection.api.key").Trim() is { Length: > 0 } key ? new("ApiKey", key)
+            config[SearchProperties.ApiKey].Trim() is { Length: > 0 } key ? new("ApiKey", key)
             : login.Length > 1 ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login))) : null;
     }
 
@@ -128,16 +128,18 @@ internal sealed class SearchClient : IDisposable
 
     private static HttpClient NewClient(ConnectorConfig config)
     {
-        var truststore = new Truststore(Setting("truststore.location"), Setting("truststore.password"));
-        var keystore = new Keystore(Setting("keystore.location"), Setting("keystore.password"))
+        var truststore = new Truststore(
+            config.Tls(SearchProperties.TruststoreLocation), config.Tls(SearchProperties.TruststorePassword));
+        var keystore = new Keystore(
+            config.Tls(SearchProperties.KeystoreLocation), config.Tls(SearchProperties.KeystorePassword))
         {
-            KeyPassword = Setting("key.password"),
+            KeyPassword = config.Tls(SearchProperties.KeyPassword),
         };
         try
         {
             return config.Context.Http.Create(new HttpOptions
             {
-                Timeout = TimeSpan.FromMilliseconds(config.Int("read.timeout.ms")),
+                Timeout = TimeSpan.FromMilliseconds(config[SearchProperties.ReadTimeoutMs]),
                 ConnectTimeout = TimeSpan.FromSeconds(10),
                 MaxResponseBytes = MaxResponseBytes,
                 Truststore = truststore,
@@ -148,8 +150,6 @@ internal sealed class SearchClient : IDisposable
         {
             throw new ConnectorException(wrong);
         }
-
-        TlsSetting Setting(string name) => config.Tls(SearchProperties.Tls + name);
     }
 
     private async Task<JsonElement> MultiGetAsync(

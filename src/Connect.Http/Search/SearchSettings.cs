@@ -20,14 +20,14 @@ internal sealed class SearchSettings
     /// <exception cref="ConfigException">A URL or an index is invalid.</exception>
     public SearchSettings(ConnectorConfig config)
     {
-        (Config, _keyless) = (config, [.. config.List("topic.key.ignore")]);
-        (_ignoresKeys, _tombstones) = (config.Bool("key.ignore"), config.String("behavior.on.null.values"));
-        _unmapped = [.. config.List("topic.schema.ignore")];
-        _ignoresSchemas = config.Bool("schema.ignore");
-        if (config.List("connection.url") is not [_, ..] urls || !urls.All(SearchProperties.IsUrl))
-            throw new ConfigException("connection.url", null, "must list http or https URLs without a login");
+        (Config, _keyless) = (config, [.. config[SearchProperties.TopicKeyIgnore]]);
+        (_ignoresKeys, _tombstones) = (config[SearchProperties.KeyIgnore], config[SearchProperties.Tombstones]);
+        _unmapped = [.. config[SearchProperties.TopicSchemaIgnore]];
+        _ignoresSchemas = config[SearchProperties.SchemaIgnore];
+        if (config[SearchProperties.Url] is not [_, ..] urls || !urls.All(SearchProperties.IsUrl))
+            throw new ConfigException(SearchProperties.Url, null, "must list http or https URLs without a login");
         Nodes = [.. urls.Select(url => new Uri(url.TrimEnd('/') + "/"))];
-        foreach (var pair in config.List(SearchProperties.Indices))
+        foreach (var pair in config[SearchProperties.Indices])
         {
             if (pair.Split(':', StringSplitOptions.TrimEntries) is not [var topic, var index] || !IsIndex(index))
                 throw new ConfigException(SearchProperties.Indices, pair, "must be topic:index, with an index's name");
@@ -40,7 +40,7 @@ internal sealed class SearchSettings
 
     public IReadOnlyList<Uri> Nodes { get; }
 
-    public bool Merges => Config.String("write.method") == "upsert";
+    public bool Merges => Config[SearchProperties.WriteMethod] == "upsert";
 
     public static bool IsId(string id) => id.Length > 0 && Encoding.UTF8.GetByteCount(id) <= MaxIdBytes;
 

@@ -18,7 +18,8 @@ public sealed class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : I
 
     public IEnumerable<string> Hosts(ConnectorConfig config) => new SearchSettings(config).Nodes.Select(n => n.IdnHost);
 
-    public bool IsKeyed(ConnectorConfig config) => !config.Bool("key.ignore") && config.List("topic.key.ignore") is [];
+    public bool IsKeyed(ConnectorConfig config) =>
+        !config[SearchProperties.KeyIgnore] && config[SearchProperties.TopicKeyIgnore] is [];
 
     public bool UsesVersions(ConnectorConfig config) => true;
 
@@ -29,14 +30,15 @@ public sealed class SearchSink(SearchFlavor flavor = SearchFlavor.Confluent) : I
         var settings = new SearchSettings(config);
         using var client = new SearchClient(settings);
         var findings = new List<Finding>();
-        await client.GetAsync(config.String("deleted.index"), ["preflight"], cancellation);
+        await client.GetAsync(config[SearchProperties.DeletedIndex], ["preflight"], cancellation);
         if (flavor == SearchFlavor.Aiven && IsKeyed(config) && !config.Given.ContainsKey(SearchProperties.Tombstones))
             findings.Add(new Finding("tombstones_ignored", "a tombstone leaves its document in the index, as with "
                 + "Aiven's connector", $"set {SearchProperties.Tombstones} to delete, or to ignore if that is intended")
             { Severity = Severity.Hint });
 
         // Transforms may change the topics' names.
-        foreach (var index in config.List("transforms") is [] ? config.List("topics").Select(settings.IndexOf) : [])
+        foreach (var index in config[SinkProperties.Transforms] is []
+            ? config[SinkProperties.Topics].Select(settings.IndexOf) : [])
         {
             var count = (await client.UuidsAsync(index, cancellation)).Count;
             if (count == 0)

@@ -19,7 +19,7 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
     private readonly Dictionary<string, long> _aliasCheckedAt = [];
     private readonly Dictionary<string, DocumentShape> _shapes = [];
     private readonly BulkRequest _bulk = new(client);
-    private readonly int _bulkBytes = settings.Config.Int("bulk.size.bytes");
+    private readonly int _bulkBytes = settings.Config[SearchProperties.BulkSizeBytes];
 
     public SinkTargetName TargetOf(string topic, Struct? source) =>
         new(settings.IndexOf(topic), settings.GivenIndexOf(topic))
@@ -58,7 +58,8 @@ internal sealed class SearchTask(SearchSettings settings, SearchClient client, S
         if (!_indices.TryGetValue(index, out var known))
         {
             var uuid = await client.EnsureAsync(index, null, cancellation);
-            _indices[index] = known = (new DeletedIndex(client, settings.Config.String("deleted.index"), uuid), topic);
+            _indices[index] = known =
+                (new DeletedIndex(client, settings.Config[SearchProperties.DeletedIndex], uuid), topic);
             _mappings[index] = new IndexMapping(client, index, context);
             _shapes[index] = new DocumentShape(client, index);
         }

@@ -71,7 +71,7 @@ internal sealed class Channel(string table, string name, string topic, SinkConte
         var problem = $"Snowflake refused rows of channel {name} for table {table}, between offsets {from & Offset} "
             + $"and {Number(status?["last_error_offset_upper_bound"]) & Offset}: {status?["last_error_message"]}";
         var kept = $"ERROR_TABLE({SnowflakeSettings.Quote(table)}), if the table has ERROR_LOGGING";
-        if (context.Config.String("errors.tolerance") != "all")
+        if (context.Config[SinkProperties.Tolerance] != "all")
             throw new ConnectorException(problem, $"load the missing rows from {kept}, or else from the topic; then "
                 + "restart the connector once with errors.tolerance=all");
         context.Log.Error($"{problem.As("problem")}. They are no dead letters, but are in {kept.As("errors")}");

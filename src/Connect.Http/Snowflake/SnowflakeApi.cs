@@ -22,7 +22,7 @@ internal sealed class SnowflakeApi(SnowflakeSettings settings) : IDisposable
         string sql, CancellationToken cancellation, bool usesDefaultRole = false, string[]? columns = null)
     {
         var request = new JsonObject { ["statement"] = sql, ["timeout"] = 120 };
-        if (!usesDefaultRole && settings.Config.String("snowflake.role.name") is { Length: > 0 } role)
+        if (!usesDefaultRole && settings.Config[SnowflakeProperties.RoleName] is { Length: > 0 } role)
             request["role"] = SnowflakeSettings.Resolve(role);
         var reply =
             await AccountAsync(HttpMethod.Post, "/api/v2/statements", WarehouseHttp.Body(request), cancellation);

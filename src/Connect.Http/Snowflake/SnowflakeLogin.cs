@@ -33,11 +33,11 @@ internal sealed class SnowflakeLogin(SnowflakeSettings settings)
     {
         var config = settings.Config;
         var client = new OAuthClient(
-            config.String("snowflake.oauth.client.id"), config.String("snowflake.oauth.client.secret"))
+            config[SnowflakeProperties.OauthClientId], config[SnowflakeProperties.OauthClientSecret])
         {
             Authentication = ClientAuthentication.UnencodedBasic,
             Scope = settings.Scope,
-            RefreshToken = config.String("snowflake.oauth.refresh.token"),
+            RefreshToken = config[SnowflakeProperties.OauthRefreshToken],
         };
         return new TokenSource(settings.TokenUrl, client, () => WarehouseHttp.NewClient(config.Context.Http));
     }
@@ -45,11 +45,11 @@ internal sealed class SnowflakeLogin(SnowflakeSettings settings)
     private string Jwt()
     {
         using var key = RSA.Create();
-        var text = settings.Config.String("snowflake.private.key");
+        var text = settings.Config[SnowflakeProperties.PrivateKey];
         try
         {
             var bytes = Convert.FromBase64String(PemEncoding.TryFind(text, out var pem) ? text[pem.Base64Data] : text);
-            if (settings.Config.String("snowflake.private.key.passphrase") is { Length: > 0 } passphrase)
+            if (settings.Config[SnowflakeProperties.PrivateKeyPassphrase] is { Length: > 0 } passphrase)
                 key.ImportEncryptedPkcs8PrivateKey(passphrase, bytes, out _);
             else
                 key.ImportPkcs8PrivateKey(bytes, out _);
@@ -64,7 +64,7 @@ internal sealed class SnowflakeLogin(SnowflakeSettings settings)
         // The account is the host's first label, without the region. A global URL appends an ID after a hyphen.
         var labels = settings.Url.Host.Split('.');
         var account = labels is [_, "global", ..] ? labels[0].Split('-')[0] : labels[0];
-        var subject = $"{account}.{settings.Config.String("snowflake.user.name")}".ToUpperInvariant();
+        var subject = $"{account}.{settings.Config[SnowflakeProperties.UserName]}".ToUpperInvariant();
         var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var claims = new JsonObject
         {

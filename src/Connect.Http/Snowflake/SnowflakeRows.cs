@@ -15,7 +15,7 @@ internal sealed class SnowflakeRows(SnowflakeSettings settings)
     public List<Cell> CellsOf(SinkRecord record)
     {
         _cells.Clear();
-        if (settings.Config.Bool("snowflake.metadata.all"))
+        if (settings.Config[SnowflakeProperties.MetadataAll])
             _cells.Add(new Cell(Metadata, null, MetadataOf(record)));
         if (settings.Schematizes && AppendedValues.ForColumns(record).Struct is { } row)
         {
@@ -37,16 +37,16 @@ internal sealed class SnowflakeRows(SnowflakeSettings settings)
     private Value MetadataOf(SinkRecord record)
     {
         var members = new List<Cell>();
-        if (settings.Config.Bool("snowflake.metadata.topic"))
+        if (settings.Config[SnowflakeProperties.MetadataTopic])
             members.Add(new Cell("topic", null, Value.Of(record.Topic)));
-        if (settings.Config.Bool("snowflake.metadata.offset.and.partition"))
+        if (settings.Config[SnowflakeProperties.MetadataOffsetAndPartition])
         {
             members.Add(new Cell("partition", null, Value.Of(record.Partition.Partition)));
             members.Add(new Cell("offset", null, Value.Of(record.Offset)));
         }
-        if (settings.Config.Bool("snowflake.metadata.createtime"))
+        if (settings.Config[SnowflakeProperties.MetadataCreatetime])
             members.Add(new Cell("CreateTime", null, Value.Of(record.Timestamp)));
-        if (settings.Config.Bool(SnowflakeSettings.PushTime))
+        if (settings.Config[SnowflakeProperties.PushTime])
             members.Add(
                 new Cell("SnowflakeConnectorPushTime", null, Value.Of(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())));
         if (!record.Key.IsNull)

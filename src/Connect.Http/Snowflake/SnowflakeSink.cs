@@ -12,7 +12,7 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
 {
     private const string Converters = "com.snowflake.kafka.connector.records.";
 
-    public IEnumerable<ConfigDefinition> Properties => SnowflakeSettings.Properties(isClassic);
+    public IEnumerable<ConfigDefinition> Properties => SnowflakeProperties.Of(isClassic);
 
     public OriginalProperties Original => SnowflakeSettings.Original;
 
@@ -30,7 +30,7 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
             else if (given.GetValueOrDefault(key) == Converters + "SnowflakeAvroConverter")
             {
                 translated[key] = "io.confluent.connect.avro.AvroConverter";
-                translated.TryAdd(SnowflakeSettings.TimeFormat, "number");
+                translated.TryAdd(SnowflakeProperties.TimeFormat, "number");
             }
         }
         return translated;
@@ -55,11 +55,11 @@ public sealed class SnowflakeSink(bool isClassic) : ISink
         if (await api.SqlAsync($"DESCRIBE SCHEMA {schema}", cancellation) is null)
             return [new Finding("schema_missing", $"schema {schema} does not exist, or the role may not use it",
                 $"CREATE SCHEMA {schema}; and GRANT USAGE, CREATE TABLE ON SCHEMA {schema} to the role")];
-        if (config.String("snowflake.role.name") is { Length: > 0 } role
+        if (config[SnowflakeProperties.RoleName] is { Length: > 0 } role
             && await api.SqlAsync("SELECT CURRENT_ROLE()", cancellation, usesDefaultRole: true) is [[var current]]
             && current != SnowflakeSettings.Resolve(role))
             findings.Add(Hint("default_role", $"rows are streamed under the user's default role, {current}, and not "
-                + $"under {role}", $"ALTER USER {config.String("snowflake.user.name")} SET DEFAULT_ROLE = {role};"));
+                + $"under {role}", $"ALTER USER {config[SnowflakeProperties.UserName]} SET DEFAULT_ROLE = {role};"));
         var logging = settings.KnownTopics.Count == 0 ? null
             : await api.SqlAsync($"SHOW TABLES IN SCHEMA {schema}", cancellation, columns: ["name", "error_logging"]);
         foreach (var table in settings.KnownTopics.Select(settings.TableOf).Distinct())

@@ -32,7 +32,7 @@ internal sealed class SnowflakeTable
     {
         _cells = new Cells(settings.Config.AllowedLosses);
         _variants = new Variants(settings, _cells);
-        _binaryFormat = settings.Config.String(SnowflakeSettings.BinaryFormat);
+        _binaryFormat = settings.Config[SnowflakeProperties.BinaryFormat];
         _allowsRounding = settings.Config.AllowedLosses.HasFlag(Loss.Rounding);
         foreach (var row in description)
             _columns[row[0]!] = new Column(row[0]!, Parse(row[1]!), row is [_, _, _, "N", null, ..]);
@@ -155,7 +155,7 @@ internal sealed class SnowflakeTable
             case LogicalKind.Bytes when _binaryFormat.Length == 0:
                 throw new ConnectorException(
                     $"column {column.Name} is BINARY, and accounts differ in how they decode its values",
-                    $"set {SnowflakeSettings.BinaryFormat} to base64 if the account has "
+                    $"set {SnowflakeProperties.BinaryFormat} to base64 if the account has "
                         + "ENABLE_SSV2_DEFAULT_BINARY_FORMAT_BASE64, and else to hex; then check one row");
         }
         var text = _cells.Text(schema, value, column.Type);

@@ -55,7 +55,7 @@ internal sealed class SnowflakeTask : ISinkTask
     public async Task WriteAsync(SinkBatch batch, CancellationToken cancellation)
     {
         _replay ??= batch.IsReplay ? $"_REPLAY_{Guid.NewGuid():N}".ToUpperInvariant() : "";
-        var ignoresNull = _context.Config.String("behavior.on.null.values") == "ignore";
+        var ignoresNull = _context.Config[SnowflakeProperties.BehaviorOnNullValues] == "ignore";
         foreach (var record in batch.Records)
         {
             try
@@ -105,7 +105,7 @@ internal sealed class SnowflakeTask : ISinkTask
         IReadOnlyDictionary<TopicPartition, long?> offsets, CancellationToken cancellation)
     {
         var tables = offsets.Keys.ToLookup(id => _settings.TableOf(id.Topic));
-        if (_context.Config.List("transforms").Count > 0)
+        if (_context.Config[SinkProperties.Transforms].Count > 0)
         {
             var schema = _settings.QualifiedSchema;
             tables = (await _api.SqlAsync($"SHOW TERSE TABLES IN SCHEMA {schema}", cancellation) ?? [])

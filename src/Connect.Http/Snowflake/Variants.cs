@@ -10,7 +10,7 @@ namespace Millrace.Connect.Http.Snowflake;
 /// <summary>Writes the JSON of a VARIANT, with dates and times in the forms of Snowflake's connector.</summary>
 internal sealed class Variants(SnowflakeSettings settings, Cells cells)
 {
-    private readonly bool _writesTimes = settings.Config.String(SnowflakeSettings.TimeFormat) == "text";
+    private readonly bool _writesTimes = settings.Config[SnowflakeProperties.TimeFormat] == "text";
 
     /// <summary>Decimals are numbers, and unchanged fields are left out.</summary>
     public void Write(Schema? schema, Value value, JsonOutput output)

@@ -8,7 +8,6 @@ namespace Millrace.Connect.Jdbc.Config;
 /// <summary>Translates the parameters of a JDBC URL to the connection string of the .NET driver.</summary>
 internal sealed partial class DriverSettings
 {
-    private const string Property = "connection.url";
     private readonly DbConnectionStringBuilder _settings = [];
     private readonly JdbcUrl _url;
 
@@ -28,7 +27,8 @@ internal sealed partial class DriverSettings
         else
             Postgres();
         if (url.Parameters.Keys.FirstOrDefault(name => AboutSecurity().IsMatch(name)) is { } unsupported)
-            throw new ConfigException(Property, null, $"has the parameter {unsupported}, which is not supported. "
+            throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                $"has the parameter {unsupported}, which is not supported. "
                 + "docs/sinks/jdbc.md lists the parameters for TLS and logins");
     }
 
@@ -121,7 +121,7 @@ internal sealed partial class DriverSettings
     private void MySql()
     {
         if (_url.Servers.DistinctBy(server => server.Port).Count() > 1)
-            throw new ConfigException(Property, null, "must give all MySQL servers the same port");
+            throw new ConfigException(JdbcProperties.ConnectionUrl, null, "must give all MySQL servers the same port");
         Set("Server", string.Join(',', _url.Servers.Select(server => server.Host)));
         Set("Port", $"{_url.Servers[0].Port}");
         var (uses, requires, verifies, trusts) =
@@ -143,13 +143,15 @@ internal sealed partial class DriverSettings
         Set("Allow User Variables", "true");
         SessionVariables = _url.Take("sessionVariables")?.Replace(';', ',');
         if (SessionVariables is not null && !Assignments().IsMatch(SessionVariables))
-            throw new ConfigException(Property, null, "must give sessionVariables as name=value,name=value");
+            throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                "must give sessionVariables as name=value,name=value");
     }
 
     private void SqlServer()
     {
         if (_url.Servers is not [var (host, port)])
-            throw new ConfigException(Property, null, "must name one SQL Server, or an availability group's listener");
+            throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                "must name one SQL Server, or an availability group's listener");
         var instance = _url.Take("instanceName");
         Set("Data Source", $"tcp:{host}" + (port > 0 ? $",{port}" : instance is null ? ",1433" : $"\\{instance}"));
         Set("Encrypt", Choice("encrypt", ("true", "true"), ("false", "false"), ("strict", "strict")));
@@ -168,7 +170,8 @@ internal sealed partial class DriverSettings
     private void Set(string keyword, string? value)
     {
         if (value?.Contains('\0', StringComparison.Ordinal) == true)
-            throw new ConfigException(Property, null, $"has a NUL character in its value for {keyword}");
+            throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                $"has a NUL character in its value for {keyword}");
         if (value is { Length: > 0 })
             _settings[keyword] = value;
     }
@@ -178,12 +181,13 @@ internal sealed partial class DriverSettings
     private string? Choice(string name, params (string Given, string Meant)[] choices) =>
         _url.Take(name) is not { } value ? null
         : Array.Find(choices, choice => choice.Given.Equals(value, StringComparison.OrdinalIgnoreCase)).Meant
-            ?? throw new ConfigException(Property, null,
+            ?? throw new ConfigException(JdbcProperties.ConnectionUrl, null,
                 $"must give {name} one of the values {string.Join(", ", choices.Select(choice => choice.Given))}");
 
     private string? Seconds(string name, int perSecond = 1) => _url.Take(name) is not { } value ? null
         : int.TryParse(value, out var number) && number >= 0 ? $"{(number + (long)perSecond - 1) / perSecond}"
-        : throw new ConfigException(Property, null, $"must give {name} a number that is not negative");
+        : throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+            $"must give {name} a number that is not negative");
 
     [GeneratedRegex(@"\A(\w+=([\w.+-]+|'[^'\\]*')(,(?!\z)|\z))+\z")]
     private static partial Regex Assignments();

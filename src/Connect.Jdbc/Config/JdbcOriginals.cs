@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Jdbc.Config;
 
@@ -48,9 +49,9 @@ internal static class JdbcOriginals
     public static IReadOnlyDictionary<string, string> Translate(
         IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
-        if (given.GetValueOrDefault("batch.size")?.Trim() != "0")
+        if (given.GetValueOrDefault(SinkProperties.BatchSize)?.Trim() != "0")
             return given;
-        report.Warn("batch.size", "rows are always written in batches");
+        report.Warn(SinkProperties.BatchSize, "rows are always written in batches");
         return given.Where(property => property.Key != "batch.size").ToDictionary();
     }
 }

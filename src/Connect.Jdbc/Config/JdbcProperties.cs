@@ -31,97 +31,128 @@ internal static class JdbcProperties
     private static readonly ConfigRule Style =
         ConfigRule.Among("default", "snake_case", "camel_case", "upper_case", "lower_case");
 
-    private static readonly ConfigDefinition[] Url =
-    [
-        new("connection.url", ConfigType.String, null, "The database: jdbc:postgresql://host:port/db, or jdbc:mysql:, "
-            + "jdbc:mariadb:, jdbc:sqlserver: or jdbc:redshift: in their drivers' forms.") { Required = true },
-        new("connection.password", ConfigType.Password, "", "The user's password."),
-    ];
+    private static readonly SettingList ByUrl = new();
+    private static readonly SettingList Shared = new();
+    private static readonly SettingList Debezium = new();
+    private static readonly SettingList ConfluentUser = new();
+    private static readonly SettingList Confluent = new();
+    private static readonly SettingList Redshift = new();
 
-    private static readonly ConfigDefinition[] Shared =
-    [
-        new("insert.mode", ConfigType.String, "insert", "Whether a record inserts its row, updates it, or does "
-            + "whichever applies.", ConfigRule.Among("insert", "upsert", "update")),
-        new("delete.enabled", ConfigType.Boolean, "false", "Applies delete events and tombstones."),
-        new("truncate.enabled", ConfigType.Boolean, "false", "Applies truncate events."),
-        new("offsets.table", ConfigType.String, "millrace_sink_offsets", "The table that keeps the offsets in the "
-            + "rows' transaction. If it is empty, delivery is at least once."),
-        new("dialect.sqlserver.identity.insert", ConfigType.Boolean, "false",
-            "Writes the records' values into SQL Server's identity columns."),
-        new("aws.redshift.iam.role", ConfigType.String, "default",
-            "The ARN of the role with which Redshift reads the staged files.", Role),
-        new("s3.staging.prefix", ConfigType.String, "millrace-staging",
-            "The folder in s3.bucket.name for the files that Redshift loads.", new ConfigRule(
-                "must consist of letters, digits and . _ - /",
-                text => text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || "._-/".Contains(c)))),
-        .. S3Settings.Properties,
-    ];
+    public static readonly StringSetting ConnectionUrl = new(ByUrl, "connection.url", null,
+        "The database: jdbc:postgresql://host:port/db, or jdbc:mysql:, jdbc:mariadb:, jdbc:sqlserver: or "
+        + "jdbc:redshift: in their drivers' forms.")
+    { Required = true };
+    public static readonly PasswordSetting ConnectionPassword = new(ByUrl, "connection.password", "",
+        "The user's password.");
 
-    private static readonly ConfigDefinition[] Debezium =
-    [
-        new("connection.username", ConfigType.String, "", "The database user.") { Aliases = ["connection.user"] },
-        new("primary.key.mode", ConfigType.String, "none", "Where the primary key's columns come from.",
-            ConfigRule.Among("none", "kafka", "record_key", "record_value", "record_header")),
-        new("primary.key.fields", ConfigType.List, "",
-            "The fields that form the primary key, or the column for a key that is not a struct."),
-        new("schema.evolution", ConfigType.String, "none", "With basic, missing tables and columns are created.",
-            ConfigRule.Among("none", "validate-only", "basic")),
-        new("collection.name.format", ConfigType.String, "${topic}", "The table's name. ${topic} is the topic with "
-            + "underscores for its dots, and ${source.FIELD} a field of the event's source.")
-        { Aliases = ["table.name.format"] },
-        new("quote.identifiers", ConfigType.Boolean, "false", "Keeps the case of table and column names."),
-        new("field.include.list", ConfigType.List, "", "The only fields to write, each as field or topic:field."),
-        new("field.exclude.list", ConfigType.List, "", "The fields not to write, each as field or topic:field."),
-        new("use.time.zone", ConfigType.String, "UTC", "The zone in which an instant is written to a column that "
-            + "has no zone.", Zone) { Aliases = ["database.time_zone"] },
-        new("collection.naming.strategy", ConfigType.String, SinkNaming + "DefaultCollectionNamingStrategy",
-            "With the passthrough strategy, a topic's dots separate schema and table.", ConfigRule.Among(
-                SinkNaming + "DefaultCollectionNamingStrategy", Passthrough, Naming + "DefaultTableNamingStrategy",
-                Naming + "CustomCollectionNamingStrategy")) { Aliases = ["table.naming.strategy"] },
-        new("column.naming.strategy", ConfigType.String, Naming + "DefaultColumnNamingStrategy",
-            "Debezium's default or custom strategy for column names.",
-            ConfigRule.Among(Naming + "DefaultColumnNamingStrategy", SinkNaming + "DefaultColumnNamingStrategy",
-                Naming + "CustomColumnNamingStrategy")),
-        new("collection.naming.style", ConfigType.String, "default", "The case of table names.", Style),
-        new("collection.naming.prefix", ConfigType.String, "", "Text before each table's name."),
-        new("collection.naming.suffix", ConfigType.String, "", "Text after each table's name."),
-        new("column.naming.style", ConfigType.String, "default", "The case of column names.", Style),
-        new("column.naming.prefix", ConfigType.String, "", "Text before each column's name."),
-        new("column.naming.suffix", ConfigType.String, "", "Text after each column's name."),
-    ];
+    // Every flavor
+    public static readonly StringSetting InsertMode = new(Shared, "insert.mode", "insert",
+        "Whether a record inserts its row, updates it, or does whichever applies.",
+        ConfigRule.Among("insert", "upsert", "update"));
+    public static readonly BoolSetting DeleteEnabled = new(Shared, "delete.enabled", false,
+        "Applies delete events and tombstones.");
+    public static readonly BoolSetting TruncateEnabled = new(Shared, "truncate.enabled", false,
+        "Applies truncate events.");
+    public static readonly StringSetting OffsetsTable = new(Shared, "offsets.table", "millrace_sink_offsets",
+        "The table that keeps the offsets in the rows' transaction. If it is empty, delivery is at least once.");
+    public static readonly BoolSetting DialectSqlserverIdentityInsert = new(Shared, "dialect.sqlserver.identity.insert",
+        false, "Writes the records' values into SQL Server's identity columns.");
+    public static readonly StringSetting RedshiftIamRole = new(Shared, "aws.redshift.iam.role", "default",
+        "The ARN of the role with which Redshift reads the staged files.", Role);
+    public static readonly StringSetting S3StagingPrefix = new(Shared, "s3.staging.prefix", "millrace-staging",
+        "The folder in s3.bucket.name for the files that Redshift loads.",
+        new ConfigRule(
+            "must consist of letters, digits and . _ - /",
+            text => text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || "._-/".Contains(c))));
 
-    private static readonly ConfigDefinition[] Confluent =
-    [
-        new("pk.mode", ConfigType.String, "none", "Where the primary key's columns come from.",
-            ConfigRule.Among("none", "kafka", "record_key", "record_value")),
-        new("pk.fields", ConfigType.List, "", "The fields that form the primary key, the column for a key that is not "
-            + "a struct, or the three columns for pk.mode=kafka."),
-        new("auto.create", ConfigType.Boolean, "false", "Creates missing tables."),
-        new("auto.evolve", ConfigType.Boolean, "false", "Adds missing columns."),
-        new("table.name.format", ConfigType.String, "${topic}",
-            "The table's name, in which ${topic} is the topic. A dot separates schema and table."),
-        new("quote.sql.identifiers", ConfigType.String, "always", "With always, table and column names keep their "
-            + "case.", ConfigRule.Among("always", "never")),
-        new("fields.whitelist", ConfigType.List, "", "The only fields of the value to write."),
-        new("db.timezone", ConfigType.String, "UTC",
-            "The zone in which an instant is written to a column that has no zone.", Zone),
-    ];
+    // Debezium's names
+    public static readonly StringSetting ConnectionUsername = new(Debezium, "connection.username", "",
+        "The database user.")
+    { Aliases = ["connection.user"] };
+    public static readonly StringSetting PrimaryKeyMode = new(Debezium, "primary.key.mode", "none",
+        "Where the primary key's columns come from.",
+        ConfigRule.Among("none", "kafka", "record_key", "record_value", "record_header"));
+    public static readonly ListSetting PrimaryKeyFields = new(Debezium, "primary.key.fields", "",
+        "The fields that form the primary key, or the column for a key that is not a struct.");
+    public static readonly StringSetting SchemaEvolution = new(Debezium, "schema.evolution", "none",
+        "With basic, missing tables and columns are created.", ConfigRule.Among("none", "validate-only", "basic"));
+    public static readonly StringSetting CollectionNameFormat = new(Debezium, "collection.name.format", "${topic}",
+        "The table's name. ${topic} is the topic with underscores for its dots, and ${source.FIELD} a field of the "
+        + "event's source.")
+    { Aliases = ["table.name.format"] };
+    public static readonly BoolSetting QuoteIdentifiers = new(Debezium, "quote.identifiers", false,
+        "Keeps the case of table and column names.");
+    public static readonly ListSetting FieldIncludeList = new(Debezium, "field.include.list", "",
+        "The only fields to write, each as field or topic:field.");
+    public static readonly ListSetting FieldExcludeList = new(Debezium, "field.exclude.list", "",
+        "The fields not to write, each as field or topic:field.");
+    public static readonly StringSetting UseTimeZone = new(Debezium, "use.time.zone", "UTC",
+        "The zone in which an instant is written to a column that has no zone.", Zone)
+    { Aliases = ["database.time_zone"] };
+    public static readonly StringSetting CollectionNamingStrategy = new(Debezium, "collection.naming.strategy",
+        SinkNaming + "DefaultCollectionNamingStrategy",
+        "With the passthrough strategy, a topic's dots separate schema and table.",
+        ConfigRule.Among(
+            SinkNaming + "DefaultCollectionNamingStrategy", Passthrough, Naming + "DefaultTableNamingStrategy",
+            Naming + "CustomCollectionNamingStrategy"))
+    { Aliases = ["table.naming.strategy"] };
+    public static readonly StringSetting ColumnNamingStrategy = new(Debezium, "column.naming.strategy",
+        Naming + "DefaultColumnNamingStrategy", "Debezium's default or custom strategy for column names.",
+        ConfigRule.Among(Naming + "DefaultColumnNamingStrategy", SinkNaming + "DefaultColumnNamingStrategy",
+            Naming + "CustomColumnNamingStrategy"));
+    public static readonly StringSetting CollectionNamingStyle = new(Debezium, "collection.naming.style", "default",
+        "The case of table names.", Style);
+    public static readonly StringSetting CollectionNamingPrefix = new(Debezium, "collection.naming.prefix", "",
+        "Text before each table's name.");
+    public static readonly StringSetting CollectionNamingSuffix = new(Debezium, "collection.naming.suffix", "",
+        "Text after each table's name.");
+    public static readonly StringSetting ColumnNamingStyle = new(Debezium, "column.naming.style", "default",
+        "The case of column names.", Style);
+    public static readonly StringSetting ColumnNamingPrefix = new(Debezium, "column.naming.prefix", "",
+        "Text before each column's name.");
+    public static readonly StringSetting ColumnNamingSuffix = new(Debezium, "column.naming.suffix", "",
+        "Text after each column's name.");
 
-    private static readonly ConfigDefinition[] Redshift =
-    [
-        new("aws.redshift.domain", ConfigType.String, null, "The cluster's host name.") { Required = true },
-        new("aws.redshift.port", ConfigType.Int, "5439", "The cluster's port.", ConfigRule.Between(1, 65535)),
-        new("aws.redshift.database", ConfigType.String, null, "The database.") { Required = true },
-        new("aws.redshift.user", ConfigType.String, null, "The database user.") { Required = true },
-        new("aws.redshift.password", ConfigType.Password, "", "The user's password."),
-    ];
+    // Confluent's names
+    public static readonly StringSetting ConnectionUser =
+        new(ConfluentUser, "connection.user", "", "The database user.");
+    public static readonly StringSetting PkMode = new(Confluent, "pk.mode", "none",
+        "Where the primary key's columns come from.", ConfigRule.Among("none", "kafka", "record_key", "record_value"));
+    public static readonly ListSetting PkFields = new(Confluent, "pk.fields", "",
+        "The fields that form the primary key, the column for a key that is not a struct, or the three columns for "
+        + "pk.mode=kafka.");
+    public static readonly BoolSetting AutoCreate = new(Confluent, "auto.create", false, "Creates missing tables.");
+    public static readonly BoolSetting AutoEvolve = new(Confluent, "auto.evolve", false, "Adds missing columns.");
+    public static readonly StringSetting TableNameFormat = new(Confluent, "table.name.format", "${topic}",
+        "The table's name, in which ${topic} is the topic. A dot separates schema and table.");
+    public static readonly StringSetting QuoteSqlIdentifiers = new(Confluent, "quote.sql.identifiers", "always",
+        "With always, table and column names keep their case.", ConfigRule.Among("always", "never"));
+    public static readonly ListSetting FieldsWhitelist = new(Confluent, "fields.whitelist", "",
+        "The only fields of the value to write.");
+    public static readonly StringSetting DbTimezone = new(Confluent, "db.timezone", "UTC",
+        "The zone in which an instant is written to a column that has no zone.", Zone);
+
+    // Confluent's Redshift sink
+    public static readonly StringSetting RedshiftDomain = new(Redshift, "aws.redshift.domain", null,
+        "The cluster's host name.")
+    { Required = true };
+    public static readonly IntSetting RedshiftPort = new(Redshift, "aws.redshift.port", 5439,
+        "The cluster's port.", ConfigRule.Between(1, 65535));
+    public static readonly StringSetting RedshiftDatabase = new(Redshift, "aws.redshift.database", null,
+        "The database.")
+    { Required = true };
+    public static readonly StringSetting RedshiftUser = new(Redshift, "aws.redshift.user", null,
+        "The database user.")
+    { Required = true };
+    public static readonly PasswordSetting RedshiftPassword = new(Redshift, "aws.redshift.password", "",
+        "The user's password.");
 
     public static IEnumerable<ConfigDefinition> Of(JdbcFlavor flavor) => flavor switch
     {
-        JdbcFlavor.Debezium => [.. Url, .. Debezium, .. Shared],
+        JdbcFlavor.Debezium => [.. ByUrl, .. Debezium, .. Shared, .. S3Properties.All],
         JdbcFlavor.Confluent =>
-            [.. Url, new("connection.user", ConfigType.String, "", "The database user."), .. Confluent, .. Shared],
-        _ => [.. Redshift, .. Confluent, .. Shared],
+            [.. ByUrl, .. ConfluentUser, .. Confluent, .. Shared, .. S3Properties.All],
+        _ => [.. Redshift, .. Confluent, .. Shared, .. S3Properties.All],
     };
 
     /// <summary>Confluent passes connection.NAME to the driver, as if it were a parameter of the URL.</summary>

@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.S3;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Config;
 using Millrace.Schemas.Types;
 
 namespace Millrace.Connect.Jdbc.Config;
@@ -32,34 +33,37 @@ internal sealed class JdbcSettings
     {
         (_config, _isDebezium) = (config, flavor == JdbcFlavor.Debezium);
         var byUrl = flavor != JdbcFlavor.ConfluentRedshift;
-        Url = JdbcUrl.Parse(byUrl ? config.String("connection.url")
-            : $"jdbc:redshift://{config.String("aws.redshift.domain")}:{config.Int("aws.redshift.port")}/"
-                + Uri.EscapeDataString(config.String("aws.redshift.database")));
+        Url = JdbcUrl.Parse(byUrl ? config[JdbcProperties.ConnectionUrl]
+            : $"jdbc:redshift://{config[JdbcProperties.RedshiftDomain]}:{config[JdbcProperties.RedshiftPort]}/"
+                + Uri.EscapeDataString(config[JdbcProperties.RedshiftDatabase]));
         foreach (var (key, value) in config.Family("connection.").Where(p => JdbcProperties.IsDriverParameter(p.Key)))
             Url.Parameters.TryAdd(key["connection.".Length..], value);
         Driver = new DriverSettings(Url,
-            config.String(byUrl ? Named("connection.username", "connection.user") : "aws.redshift.user"),
-            config.String(byUrl ? "connection.password" : "aws.redshift.password"));
-        Mode = Enum.Parse<InsertMode>(config.String("insert.mode"), ignoreCase: true);
+            config[byUrl ? Named(JdbcProperties.ConnectionUsername, JdbcProperties.ConnectionUser)
+                : JdbcProperties.RedshiftUser],
+            config[byUrl ? JdbcProperties.ConnectionPassword : JdbcProperties.RedshiftPassword]);
+        Mode = Enum.Parse<InsertMode>(config[JdbcProperties.InsertMode], ignoreCase: true);
         Keys = Enum.Parse<KeyMode>(
-            config.String(KeyModeProperty).Replace("_", "", StringComparison.Ordinal), ignoreCase: true);
-        KeyFields = config.List(KeyFieldsProperty);
-        (Deletes, Truncates) = (config.Bool("delete.enabled"), config.Bool("truncate.enabled"));
-        CreatesTables = _isDebezium ? config.String("schema.evolution") == "basic" : config.Bool("auto.create");
-        AddsColumns = _isDebezium ? CreatesTables : config.Bool("auto.evolve");
+            config[KeyModeProperty].Replace("_", "", StringComparison.Ordinal), ignoreCase: true);
+        KeyFields = config[KeyFieldsProperty];
+        (Deletes, Truncates) = (config[JdbcProperties.DeleteEnabled], config[JdbcProperties.TruncateEnabled]);
+        CreatesTables = _isDebezium ? config[JdbcProperties.SchemaEvolution] == "basic"
+            : config[JdbcProperties.AutoCreate];
+        AddsColumns = _isDebezium ? CreatesTables : config[JdbcProperties.AutoEvolve];
         KeepsCase = Url.Product != Product.Redshift // it folds even quoted names
-            && (_isDebezium ? config.Bool("quote.identifiers") : config.String("quote.sql.identifiers") == "always");
-        Included = config.List(Named("field.include.list", "fields.whitelist"));
-        Excluded = _isDebezium ? config.List("field.exclude.list") : [];
-        Zone = JavaZones.Find(config.String(Named("use.time.zone", "db.timezone")))!;
+            && (_isDebezium ? config[JdbcProperties.QuoteIdentifiers]
+            : config[JdbcProperties.QuoteSqlIdentifiers] == "always");
+        Included = config[Named(JdbcProperties.FieldIncludeList, JdbcProperties.FieldsWhitelist)];
+        Excluded = _isDebezium ? config[JdbcProperties.FieldExcludeList] : [];
+        Zone = JavaZones.Find(config[Named(JdbcProperties.UseTimeZone, JdbcProperties.DbTimezone)])!;
         Names = new Naming(config, _isDebezium);
-        Staging = config.String("s3.bucket.name").Length > 0 ? S3Settings.Of(config) : null;
+        Staging = config[S3Properties.BucketName].Length > 0 ? S3Settings.Of(config) : null;
         Context = config.Context;
     }
 
     public string Connector => _config.Name;
 
-    public bool FollowsTransactions => _config.String("transactions.topic").Length > 0;
+    public bool FollowsTransactions => _config[SinkProperties.Transactions].Length > 0;
 
     public JdbcUrl Url { get; }
 
@@ -92,21 +96,21 @@ internal sealed class JdbcSettings
 
     public ConnectorContext Context { get; }
 
-    public string StagingPrefix => _config.String("s3.staging.prefix").Trim('/');
+    public string StagingPrefix => _config[JdbcProperties.S3StagingPrefix].Trim('/');
 
-    public string IamRole => _config.String("aws.redshift.iam.role");
+    public string IamRole => _config[JdbcProperties.RedshiftIamRole];
 
-    public bool InsertsIdentities => _config.Bool("dialect.sqlserver.identity.insert");
+    public bool InsertsIdentities => _config[JdbcProperties.DialectSqlserverIdentityInsert];
 
     /// <summary>Empty if only the consumer group keeps the offsets.</summary>
-    public string OffsetsTable => _config.String("offsets.table");
+    public string OffsetsTable => _config[JdbcProperties.OffsetsTable];
 
     /// <summary>Whether a table has one row for each key of its records.</summary>
     public bool IsKeyed => Mode != InsertMode.Insert && Keys != KeyMode.Kafka;
 
-    public string KeyModeProperty => Named("primary.key.mode", "pk.mode");
+    public StringSetting KeyModeProperty => Named(JdbcProperties.PrimaryKeyMode, JdbcProperties.PkMode);
 
-    public string KeyFieldsProperty => Named("primary.key.fields", "pk.fields");
+    public ListSetting KeyFieldsProperty => Named(JdbcProperties.PrimaryKeyFields, JdbcProperties.PkFields);
 
     public string CreateSetting => Named("schema.evolution=basic", "auto.create=true");
 
@@ -116,7 +120,7 @@ internal sealed class JdbcSettings
     public IReadOnlyList<string> KnownTopics =>
         _config.Family("transforms.").Any(p => p.Value.EndsWith("Router", StringComparison.Ordinal)
             || p.Value.Split('$')[0].Split('.')[^1] is "ExtractTopic" or "CollectionNameTransformation") ? []
-            : _config.List("topics");
+            : _config[SinkProperties.Topics];
 
     private IReadOnlyList<string> Included { get; }
 
@@ -130,26 +134,27 @@ internal sealed class JdbcSettings
     public void Check(ConfigReport report)
     {
         if (Mode != InsertMode.Insert && Keys == KeyMode.None)
-            report.Add("insert.mode", _config.String("insert.mode"), $"needs a key: set {KeyModeProperty}=record_key");
+            report.Add(JdbcProperties.InsertMode, _config[JdbcProperties.InsertMode],
+                $"needs a key: set {KeyModeProperty}=record_key");
         if (Deletes && Keys is KeyMode.None or KeyMode.Kafka)
-            report.Add("delete.enabled", "true", $"needs the row's key: set {KeyModeProperty}=record_key");
+            report.Add(JdbcProperties.DeleteEnabled, "true", $"needs the row's key: set {KeyModeProperty}=record_key");
         if (Keys == KeyMode.Kafka && KeyFields.Count is not (0 or 3))
             report.Add(KeyFieldsProperty, null, "must name three columns, for topic, partition and offset, or none");
         if (Included.Count > 0 && Excluded.Count > 0)
-            report.Add("field.exclude.list", null, "cannot be combined with field.include.list");
+            report.Add(JdbcProperties.FieldExcludeList, null, "cannot be combined with field.include.list");
         if (Keys == KeyMode.None && KeyFields.Count > 0)
             report.Warn(KeyFieldsProperty, $"{KeyModeProperty} is none");
         if (Url.Parameters.Count > 0)
-            report.Warn("connection.url",
+            report.Warn(JdbcProperties.ConnectionUrl,
                 $"driver parameters without effect: {string.Join(", ", Url.Parameters.Keys)}");
         if (Url.Product != Product.SqlServer && InsertsIdentities)
-            report.Warn("dialect.sqlserver.identity.insert", "the database is not SQL Server");
+            report.Warn(JdbcProperties.DialectSqlserverIdentityInsert, "the database is not SQL Server");
         if (Url.Product == Product.Redshift && Staging is not null)
             return;
-        foreach (var key in S3Settings.Properties.Select(p => p.Name).Append("s3.staging.prefix")
+        foreach (var key in S3Properties.All.Select(p => p.Name).Append("s3.staging.prefix")
             .Append("aws.redshift.iam.role").Where(_config.Given.ContainsKey))
             report.Warn(key, "files are staged only for Redshift, and only with s3.bucket.name");
     }
 
-    private string Named(string debezium, string confluent) => _isDebezium ? debezium : confluent;
+    private T Named<T>(T debezium, T confluent) => _isDebezium ? debezium : confluent;
 }

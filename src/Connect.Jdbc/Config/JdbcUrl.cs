@@ -15,8 +15,6 @@ internal enum Product
 /// <summary>A JDBC URL in its parts. Errors leave out the URL, which may have a password.</summary>
 internal sealed partial class JdbcUrl
 {
-    private const string Property = "connection.url";
-
     private JdbcUrl(Product product) => Product = product;
 
     public Product Product { get; }
@@ -37,7 +35,8 @@ internal sealed partial class JdbcUrl
             "mysql" or "mariadb" => Product.MySql,
             "sqlserver" => Product.SqlServer,
             "redshift" => Product.Redshift,
-            _ => throw new ConfigException(Property, null, "must begin with jdbc:postgresql://, jdbc:mysql://, "
+            _ => throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                "must begin with jdbc:postgresql://, jdbc:mysql://, "
                 + "jdbc:mariadb://, jdbc:sqlserver:// or jdbc:redshift://"),
         });
         url.ReadParameters(parts.Groups["parameters"].Value);
@@ -56,12 +55,14 @@ internal sealed partial class JdbcUrl
         {
             if (server.AsSpan().ContainsAny("@=() ")
                 || HostPort.Parse(server, port) is not { Host.Length: > 0 } address)
-                throw new ConfigException(Property, null, "must name its servers as host or host:port; the user and "
+                throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                    "must name its servers as host or host:port; the user and "
                     + "the password have properties of their own");
             url.Servers.Add((address.Host, address.Port));
         }
         return url.Database.Length > 0 || url.Product is Product.SqlServer or Product.Postgres ? url
-            : throw new ConfigException(Property, null, "must name a database, as in //host:port/database");
+            : throw new ConfigException(JdbcProperties.ConnectionUrl, null,
+                "must name a database, as in //host:port/database");
     }
 
     /// <summary>Removes a parameter and returns its value; null if the URL does not have it.</summary>
@@ -92,7 +93,7 @@ internal sealed partial class JdbcUrl
         server = Take("serverName") ?? server;
         if ((Take("portNumber") ?? Take("port")) is { } given)
             port = ushort.TryParse(given, out var number) ? number
-                : throw new ConfigException(Property, null, "has a portNumber that is not a port");
+                : throw new ConfigException(JdbcProperties.ConnectionUrl, null, "has a portNumber that is not a port");
         if (server.Split('\\', 2) is not [var host, var rest])
             return server;
         Parameters["instanceName"] = rest.Split(':')[0];

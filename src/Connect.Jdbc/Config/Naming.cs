@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Config;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Connect.Jdbc.Config;
@@ -28,9 +29,9 @@ internal sealed partial class Naming
     public Naming(ConnectorConfig config, bool isDebezium)
     {
         (_config, _isDebezium) = (config, isDebezium);
-        _keepsDots = !isDebezium || config.String("collection.naming.strategy") == JdbcProperties.Passthrough;
-        var property = isDebezium ? "collection.name.format" : "table.name.format";
-        _format = config.String(property);
+        _keepsDots = !isDebezium || config[JdbcProperties.CollectionNamingStrategy] == JdbcProperties.Passthrough;
+        var property = isDebezium ? JdbcProperties.CollectionNameFormat : JdbcProperties.TableNameFormat;
+        _format = config[property];
         _parts = PartsOf(_format);
         var names = new NameTemplate(_format).RecordVariables.ToList();
         UsesSource = names.Count > 0;
@@ -50,7 +51,9 @@ internal sealed partial class Naming
     public TableName Table(string topic, Struct? source)
     {
         var name = Given(_keepsDots ? topic : topic.Replace('.', '_'), source);
-        return name with { Name = Styled("collection", name.Name) };
+        var styled = Styled(name.Name, JdbcProperties.CollectionNamingPrefix, JdbcProperties.CollectionNamingStyle,
+            JdbcProperties.CollectionNamingSuffix);
+        return name with { Name = styled };
     }
 
     /// <summary>The format with its values as they are.</summary>
@@ -62,8 +65,9 @@ internal sealed partial class Naming
         return TableName.Of([.. parts.Select(part => part.Fill((topic, source), ValueOf))]);
     }
 
-    public string Column(string field, Schema schema) => Styled("column", !_isDebezium ? field
-        : schema.Parameters?.FirstOrDefault(p => p.Key == "__debezium.source.column.name").Value ?? field);
+    public string Column(string field, Schema schema) => Styled(!_isDebezium ? field
+        : schema.Parameters?.FirstOrDefault(p => p.Key == "__debezium.source.column.name").Value ?? field,
+        JdbcProperties.ColumnNamingPrefix, JdbcProperties.ColumnNamingStyle, JdbcProperties.ColumnNamingSuffix);
 
     private static NameTemplate[] PartsOf(string format) =>
         [.. DotOutsidePlaceholder().Split(format).Select(part => new NameTemplate(part))];
@@ -73,8 +77,8 @@ internal sealed partial class Naming
         : record.Source?[variable[Source.Length..]].Text ?? throw new SinkRecordException(
             "the table's name needs this field of a change event, which the record does not have", variable);
 
-    private string Styled(string kind, string name) => !_isDebezium ? name
-        : _config.String(kind + ".naming.prefix") + _config.String(kind + ".naming.style") switch
+    private string Styled(string name, StringSetting prefix, StringSetting style, StringSetting suffix) =>
+        !_isDebezium ? name : _config[prefix] + _config[style] switch
         {
             "snake_case" => WordStart().Replace(name, "_").Replace('.', '_').ToLowerInvariant(),
             "camel_case" => string.Concat(name.ToLowerInvariant()
@@ -83,7 +87,7 @@ internal sealed partial class Naming
             "upper_case" => name.ToUpperInvariant(),
             "lower_case" => name.ToLowerInvariant(),
             _ => name,
-        } + _config.String(kind + ".naming.suffix");
+        } + _config[suffix];
 
     [GeneratedRegex(@"\.(?![^{]*\})")]
     private static partial Regex DotOutsidePlaceholder();

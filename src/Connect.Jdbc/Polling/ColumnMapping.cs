@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Jdbc.Polling;
 
@@ -13,14 +14,14 @@ internal sealed class ColumnMapping
     /// <param name="common">The property with the columns of all tables.</param>
     /// <param name="mapping">The property with entries such as expression:column or expression:[column|column].</param>
     /// <exception cref="ConfigException">An entry is malformed.</exception>
-    public ColumnMapping(ConnectorConfig config, string common, string mapping)
+    public ColumnMapping(ConnectorConfig config, ConfigDefinition common, ListSetting mapping)
     {
         _mapping = mapping;
-        _common = config.List(common);
-        var takesSeveral = mapping.StartsWith("timestamp", StringComparison.Ordinal);
+        _common = ConfigText.Items(config.TextOf(common));
+        var takesSeveral = common is ListSetting;
         if (!takesSeveral && _common.Count > 1)
-            throw new ConfigException(common, config.String(common), "must name one column");
-        foreach (var entry in config.List(mapping))
+            throw new ConfigException(common, config.TextOf(common), "must name one column");
+        foreach (var entry in config[mapping])
         {
             var parts = entry.Split(':', StringSplitOptions.TrimEntries);
             string[] columns = parts switch

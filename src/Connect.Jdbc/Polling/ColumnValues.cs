@@ -30,8 +30,8 @@ internal sealed class ColumnValues
     {
         _column = column;
         _settings = settings;
-        _granularity = settings.Config.String("timestamp.granularity");
-        _isJulian = settings.Config.String("date.calendar.system") == "LEGACY";
+        _granularity = settings.Config[PollingProperties.TimestampGranularity];
+        _isJulian = settings.Config[PollingProperties.DateCalendarSystem] == "LEGACY";
         _zeroIsNull = settings.ZeroDatesAreNull
             && column.Type.Kind is LogicalKind.Date or LogicalKind.Timestamp or LogicalKind.ZonedTimestamp;
         Schema = SchemaOf(column.Type) with { Optional = column.AllowsNull || _zeroIsNull };

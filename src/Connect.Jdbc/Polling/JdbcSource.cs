@@ -50,9 +50,9 @@ internal sealed class PollingSource : RecordSource
         var config = output.Config;
         await using var session = await SourceSession.OpenAsync(new PollingSettings(config), cancellation);
         List<TablePoll>? polls = null;
-        for (var listedAt = 0L; ; await Task.Delay(config.Int("poll.interval.ms"), cancellation))
+        for (var listedAt = 0L; ; await Task.Delay(config[PollingProperties.PollIntervalMs], cancellation))
         {
-            if (polls is null || Environment.TickCount64 - listedAt >= config.Long("table.poll.interval.ms"))
+            if (polls is null || Environment.TickCount64 - listedAt >= config[PollingProperties.TablePollIntervalMs])
             {
                 listedAt = Environment.TickCount64;
                 var (tables, findings) = await TableSelection.ReadAsync(session, polls is null, cancellation);
@@ -87,7 +87,7 @@ internal sealed class PollingSource : RecordSource
     {
         var state = (error as DbException)?.SqlState;
         var isAboutLogin = state is ['2', '8', ..] or "3D000";
-        var mayQuoteSecret = config.String("query.masked").Length > 0 && state is not null && !isAboutLogin;
+        var mayQuoteSecret = config[PollingProperties.QueryMasked].Length > 0 && state is not null && !isAboutLogin;
         var message = mayQuoteSecret ? $"SQLSTATE {state}; the message is hidden, because it may quote query.masked"
             : error.InnerException is { } cause ? $"{error.Message}: {cause.Message}" : error.Message;
         var remedy = IsRetriable(error) ? "start the database, or correct connection.url"

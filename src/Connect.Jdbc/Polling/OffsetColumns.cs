@@ -180,7 +180,7 @@ internal sealed class OffsetColumns
 
     private void RequireValues(List<int> indexes)
     {
-        var isChecked = _table.Name is not null && Settings.Config.Bool("validate.non.null");
+        var isChecked = _table.Name is not null && Settings.Config[PollingProperties.ValidateNonNull];
         if (isChecked && indexes.TrueForAll(index => _columns[index].AllowsNull))
             throw Unfit(indexes, "may be NULL, and such rows are never read",
                 "make a column NOT NULL, or accept this with validate.non.null=false");

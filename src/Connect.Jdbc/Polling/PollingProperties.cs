@@ -13,14 +13,101 @@ internal static class PollingProperties
 {
     private const string Provider = "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider";
 
-    private static readonly string[] Filters =
-        ["table.whitelist", "table.blacklist", "table.include.list", "table.exclude.list"];
-
     private static readonly string[] TableTypes =
         ["TABLE", "VIEW", "PARTITIONED TABLE", "MATERIALIZED VIEW", "FOREIGN TABLE"];
 
+    private static readonly SettingList Own = new();
+
+    // The connection
+    public static readonly StringSetting ConnectionUrl = new(Own, "connection.url", null,
+        "The database: jdbc:postgresql://host:port/db, or jdbc:mysql: or jdbc:mariadb: in their drivers' forms")
+    { Required = true };
+    public static readonly StringSetting ConnectionUser = new(Own, "connection.user", "", "The database user");
+    public static readonly PasswordSetting ConnectionPassword = new(Own, "connection.password", "",
+        "The user's password");
+    public static readonly StringSetting JdbcCredentialsProviderClass = new(Own, "jdbc.credentials.provider.class",
+        Provider, "Only the default is supported", Among(Provider))
+    { Instead = "no Java class can run here: give connection.password, or a reference to a config provider" };
+    public static readonly StringSetting TransactionIsolationMode = new(Own, "transaction.isolation.mode", "DEFAULT",
+        "The isolation level of the queries",
+        Among("DEFAULT", "READ_UNCOMMITTED", "READ_COMMITTED", "REPEATABLE_READ", "SERIALIZABLE"));
+
+    // Tables or a query
+    public static readonly StringSetting TopicPrefix = new(Own, "topic.prefix", "",
+        "Text before each table's name; the whole topic of a query");
+    public static readonly ListSetting TableWhitelist = new(Own, "table.whitelist", "",
+        "Tables to poll, as table or schema.table");
+    public static readonly ListSetting TableBlacklist = new(Own, "table.blacklist", "",
+        "Tables not to poll, as table or schema.table");
+    public static readonly ListSetting TableIncludeList = new(Own, "table.include.list", "",
+        "Tables to poll, as case-sensitive expressions for schema.table");
+    public static readonly ListSetting TableExcludeList = new(Own, "table.exclude.list", "",
+        "Tables not to poll, as case-sensitive expressions for schema.table");
+    public static readonly StringSetting SchemaPattern = new(Own, "schema.pattern", "",
+        "PostgreSQL's schemas to search, as a LIKE pattern");
+    public static readonly StringSetting CatalogPattern = new(Own, "catalog.pattern", "",
+        "MySQL's databases to search, as a LIKE pattern");
+    public static readonly ListSetting Types = new(Own, "table.types", "TABLE",
+        $"Kinds of table to poll: {string.Join(", ", TableTypes)}");
+    public static readonly LongSetting TablePollIntervalMs = new(Own, "table.poll.interval.ms", 60_000,
+        "Interval of the search for new tables", AtLeast(0));
+    public static readonly StringSetting Query = new(Own, "query", "", "A SELECT to poll in place of tables");
+    public static readonly PasswordSetting QueryMasked = new(Own, "query.masked", "",
+        "The same as query, but never shown");
+    public static readonly StringSetting QuerySuffix = new(Own, "query.suffix", "",
+        "SQL after each generated query, such as LIMIT 100000");
+
+    // How new rows are found
+    public static readonly StringSetting Mode = new(Own, "mode", null,
+        "How new rows are found: bulk, incrementing, timestamp or timestamp+incrementing",
+        Among("bulk", "incrementing", "timestamp", "timestamp+incrementing"))
+    { Required = true };
+    public static readonly StringSetting IncrementingColumnName = new(Own, "incrementing.column.name", "",
+        "The column that grows with each new row; the table's auto-increment column if empty");
+    public static readonly ListSetting IncrementingColumnMapping = new(Own, "incrementing.column.mapping", "",
+        "That column for each table, as expression:column");
+    public static readonly ListSetting TimestampColumnName = new(Own, "timestamp.column.name", "",
+        "The columns with a row's last change; the first that is not NULL counts");
+    public static readonly ListSetting TimestampColumnsMapping = new(Own, "timestamp.columns.mapping", "",
+        "Those columns for each table, as expression:[column|column]");
+    public static readonly StringSetting TimestampInitial = new(Own, "timestamp.initial", "",
+        "Where a table without an offset starts, in milliseconds since 1970; -1 for now, empty for all rows",
+        new ConfigRule("must be milliseconds since 1970, or -1", text => text.Length == 0
+            || (long.TryParse(text, CultureInfo.InvariantCulture, out var time) && PollPosition.IsTime(time))));
+    public static readonly LongSetting TimestampDelayIntervalMs = new(Own, "timestamp.delay.interval.ms", 0,
+        "How old a timestamp must be before its row is read; it should cover the longest transaction",
+        Between(-PollPosition.MaxDelayMs, PollPosition.MaxDelayMs));
+    public static readonly BoolSetting ValidateNonNull = new(Own, "validate.non.null", true,
+        "Refuse tables whose offset columns may be NULL");
+    public static readonly IntSetting PollIntervalMs = new(Own, "poll.interval.ms", 5000,
+        "Pause between two polls of all tables", AtLeast(1));
+    public static readonly IntSetting BatchMaxRows = new(Own, "batch.max.rows", 1000,
+        "Rows after which the offset is stored", AtLeast(1));
+
+    // Values
+    public static readonly StringSetting DbTimezone = new(Own, "db.timezone", "UTC",
+        "The zone of the times that have none",
+        new ConfigRule("must be a time zone such as UTC, Europe/Paris or +02:00",
+            text => DatabaseZone.Find(text) is not null));
+    public static readonly StringSetting TimestampGranularity = new(Own, "timestamp.granularity", "connect_logical",
+        "The form of timestamps; connect_logical has milliseconds",
+        Among("connect_logical", "micros_long", "micros_string", "micros_iso_datetime_string", "nanos_long",
+            "nanos_string", "nanos_iso_datetime_string"));
+    public static readonly StringSetting DateCalendarSystem = new(Own, "date.calendar.system", "LEGACY",
+        "With LEGACY, dates before 1582 count as Julian", Among("LEGACY", "PROLEPTIC_GREGORIAN"));
+    public static readonly StringSetting NumericMapping = new(Own, "numeric.mapping", "",
+        "Whether PostgreSQL's numeric becomes an integer or a double",
+        Among("", "none", "precision_only", "best_fit", "best_fit_eager_double"));
+    public static readonly BoolSetting NumericPrecisionMapping = new(Own, "numeric.precision.mapping", false,
+        "The old name of numeric.mapping=precision_only");
+    public static readonly ListSetting AllowedLosses = new(Own, Losses.Property, "",
+        "With rounding, a value may lose the digits that its field lacks", Among("rounding"));
+
+    private static readonly ListSetting[] Filters =
+        [TableWhitelist, TableBlacklist, TableIncludeList, TableExcludeList];
+
     public static SourceProperties All { get; } =
-        new("jdbc", JdbcSource.Class, [.. Connection(), .. Tables(), .. Modes(), .. Values()])
+        new("jdbc", JdbcSource.Class, Own)
         {
             Relational = false,
             HasChangeEvents = false,
@@ -37,115 +124,36 @@ internal static class PollingProperties
                 .Harmless("a stop cancels the query", "engine.shutdown.timeout"),
         };
 
-    private static IEnumerable<ConfigDefinition> Connection() =>
-    [
-        new("connection.url", ConfigType.String, null,
-            "The database: jdbc:postgresql://host:port/db, or jdbc:mysql: or jdbc:mariadb: in their drivers' forms")
-        {
-            Required = true,
-        },
-        new("connection.user", ConfigType.String, "", "The database user"),
-        new("connection.password", ConfigType.Password, "", "The user's password"),
-        new("jdbc.credentials.provider.class", ConfigType.String, Provider, "Only the default is supported",
-            Among(Provider))
-        {
-            Instead = "no Java class can run here: give connection.password, or a reference to a config provider",
-        },
-        new("transaction.isolation.mode", ConfigType.String, "DEFAULT", "The isolation level of the queries",
-            Among("DEFAULT", "READ_UNCOMMITTED", "READ_COMMITTED", "REPEATABLE_READ", "SERIALIZABLE")),
-    ];
-
-    private static IEnumerable<ConfigDefinition> Tables() =>
-    [
-        new("topic.prefix", ConfigType.String, "", "Text before each table's name; the whole topic of a query"),
-        new(Filters[0], ConfigType.List, "", "Tables to poll, as table or schema.table"),
-        new(Filters[1], ConfigType.List, "", "Tables not to poll, as table or schema.table"),
-        new(Filters[2], ConfigType.List, "", "Tables to poll, as case-sensitive expressions for schema.table"),
-        new(Filters[3], ConfigType.List, "", "Tables not to poll, as case-sensitive expressions for schema.table"),
-        new("schema.pattern", ConfigType.String, "", "PostgreSQL's schemas to search, as a LIKE pattern"),
-        new("catalog.pattern", ConfigType.String, "", "MySQL's databases to search, as a LIKE pattern"),
-        new("table.types", ConfigType.List, "TABLE", $"Kinds of table to poll: {string.Join(", ", TableTypes)}"),
-        new("table.poll.interval.ms", ConfigType.Long, "60000", "Interval of the search for new tables", AtLeast(0)),
-        new("query", ConfigType.String, "", "A SELECT to poll in place of tables"),
-        new("query.masked", ConfigType.Password, "", "The same as query, but never shown"),
-        new("query.suffix", ConfigType.String, "", "SQL after each generated query, such as LIMIT 100000"),
-    ];
-
-    private static IEnumerable<ConfigDefinition> Modes() =>
-    [
-        new("mode", ConfigType.String, null, "How new rows are found: bulk, incrementing, timestamp or "
-            + "timestamp+incrementing", Among("bulk", "incrementing", "timestamp", "timestamp+incrementing"))
-        {
-            Required = true,
-        },
-        new("incrementing.column.name", ConfigType.String, "",
-            "The column that grows with each new row; the table's auto-increment column if empty"),
-        new("incrementing.column.mapping", ConfigType.List, "", "That column for each table, as expression:column"),
-        new("timestamp.column.name", ConfigType.List, "",
-            "The columns with a row's last change; the first that is not NULL counts"),
-        new("timestamp.columns.mapping", ConfigType.List, "",
-            "Those columns for each table, as expression:[column|column]"),
-        new("timestamp.initial", ConfigType.String, "",
-            "Where a table without an offset starts, in milliseconds since 1970; -1 for now, empty for all rows",
-            new ConfigRule("must be milliseconds since 1970, or -1", text => text.Length == 0
-                || (long.TryParse(text, CultureInfo.InvariantCulture, out var time) && PollPosition.IsTime(time)))),
-        new("timestamp.delay.interval.ms", ConfigType.Long, "0",
-            "How old a timestamp must be before its row is read; it should cover the longest transaction",
-            Between(-PollPosition.MaxDelayMs, PollPosition.MaxDelayMs)),
-        new("validate.non.null", ConfigType.Boolean, "true", "Refuse tables whose offset columns may be NULL"),
-        new("poll.interval.ms", ConfigType.Int, "5000", "Pause between two polls of all tables", AtLeast(1)),
-        new("batch.max.rows", ConfigType.Int, "1000", "Rows after which the offset is stored", AtLeast(1)),
-    ];
-
-    private static IEnumerable<ConfigDefinition> Values() =>
-    [
-        new("db.timezone", ConfigType.String, "UTC", "The zone of the times that have none",
-            new ConfigRule("must be a time zone such as UTC, Europe/Paris or +02:00",
-                text => DatabaseZone.Find(text) is not null)),
-        new("timestamp.granularity", ConfigType.String, "connect_logical",
-            "The form of timestamps; connect_logical has milliseconds",
-            Among("connect_logical", "micros_long", "micros_string", "micros_iso_datetime_string", "nanos_long",
-                "nanos_string", "nanos_iso_datetime_string")),
-        new("date.calendar.system", ConfigType.String, "LEGACY", "With LEGACY, dates before 1582 count as Julian",
-            Among("LEGACY", "PROLEPTIC_GREGORIAN")),
-        new("numeric.mapping", ConfigType.String, "", "Whether PostgreSQL's numeric becomes an integer or a double",
-            Among("", "none", "precision_only", "best_fit", "best_fit_eager_double")),
-        new("numeric.precision.mapping", ConfigType.Boolean, "false",
-            "The old name of numeric.mapping=precision_only"),
-        new(Losses.Property, ConfigType.List, "", "With rounding, a value may lose the digits that its field lacks",
-            Among("rounding")),
-    ];
-
     private static void Check(ConnectorConfig config, ConfigReport report)
     {
-        if (config.String("connection.url").Length == 0)
+        if (config[ConnectionUrl].Length == 0)
             return;
         var settings = new PollingSettings(config);
         CheckSelection(settings, report);
         CheckColumns(settings, report);
         if (settings.Url.Parameters.Count > 0)
-            report.Warn("connection.url",
+            report.Warn(ConnectionUrl,
                 $"driver parameters without effect: {string.Join(", ", settings.Url.Parameters.Keys)}");
         if (settings.IsMySql && settings.NumericMapping != "none")
-            report.Warn("numeric.mapping", "MySQL has only the type DECIMAL, which it does not change");
+            report.Warn(NumericMapping, "MySQL has only the type DECIMAL, which it does not change");
     }
 
     private static void CheckSelection(PollingSettings settings, ConfigReport report)
     {
         var config = settings.Config;
-        var filters = Array.FindAll(Filters, key => config.List(key).Count > 0);
-        if (config.String("query").Length > 0 && config.String("query.masked").Length > 0)
-            report.Add("query.masked", null, "cannot be set together with query; keep one of them");
+        var filters = Array.FindAll(Filters, key => config[key].Count > 0);
+        if (config[Query].Length > 0 && config[QueryMasked].Length > 0)
+            report.Add(QueryMasked, null, "cannot be set together with query; keep one of them");
         if (settings.Query is not null && filters.Length > 0)
             report.Add(filters[0], null, "cannot be set together with query; keep one of them");
-        if (filters is ["table.whitelist" or "table.blacklist", var second, ..])
+        if (filters is [var first, var second, ..] && (first == TableWhitelist || first == TableBlacklist))
             report.Add(second, null, $"cannot be set together with {filters[0]}; keep one of them");
-        if (settings.Query is not null && config.String("topic.prefix").Length == 0)
-            report.Add("topic.prefix", null, "is required with query: the name of its topic");
+        if (settings.Query is not null && config[TopicPrefix].Length == 0)
+            report.Add(TopicPrefix, null, "is required with query: the name of its topic");
         if (settings.TableTypes.Except(TableTypes).FirstOrDefault() is { } type)
-            report.Add("table.types", type, $"is not supported; use {string.Join(", ", TableTypes)}");
-        var idle = settings.IsMySql ? "schema.pattern" : "catalog.pattern";
-        if (config.String(idle).Length > 0)
+            report.Add(Types, type, $"is not supported; use {string.Join(", ", TableTypes)}");
+        var idle = settings.IsMySql ? SchemaPattern : CatalogPattern;
+        if (config[idle].Length > 0)
             report.Warn(idle, settings.IsMySql ? "MySQL has no schemas; see catalog.pattern"
                 : "connection.url names the database");
     }
@@ -153,24 +161,24 @@ internal static class PollingProperties
     private static void CheckColumns(PollingSettings settings, ConfigReport report)
     {
         var (config, hasQuery) = (settings.Config, settings.Query is not null);
-        foreach (var (isUsed, name, mapping) in new[]
+        foreach (var (isUsed, name, mapping) in new (bool, ConfigDefinition, ConfigDefinition)[]
         {
-            (settings.UsesIncrementing, "incrementing.column.name", "incrementing.column.mapping"),
-            (settings.UsesTimestamp, "timestamp.column.name", "timestamp.columns.mapping"),
+            (settings.UsesIncrementing, IncrementingColumnName, IncrementingColumnMapping),
+            (settings.UsesTimestamp, TimestampColumnName, TimestampColumnsMapping),
         })
         {
-            var given = Array.FindAll([name, mapping], key => config.List(key).Count > 0);
-            var isDetected = name == "incrementing.column.name" && !hasQuery;
+            var given = Array.FindAll([name, mapping], key => ConfigText.Items(config.TextOf(key)).Length > 0);
+            var isDetected = name == IncrementingColumnName && !hasQuery;
             if (!isUsed)
                 Array.ForEach(given, key => report.Warn(key, "this mode does not use it"));
             else if (given.Contains(mapping) && (hasQuery || given.Length > 1))
-                report.Add(mapping, null, $"cannot be set together with {(hasQuery ? "query" : name)}");
+                report.Add(mapping, null, $"cannot be set together with {(hasQuery ? Query : name)}");
             else if (given.Length == 0 && !isDetected)
-                report.Add(name, null, $"is required with mode={config.String("mode")}");
+                report.Add(name, null, $"is required with mode={config[Mode]}");
         }
-        if (!settings.UsesTimestamp && config.String("timestamp.initial").Length > 0)
-            report.Warn("timestamp.initial", "this mode does not use it");
-        if (!settings.UsesTimestamp && config.Long("timestamp.delay.interval.ms") != 0)
-            report.Warn("timestamp.delay.interval.ms", "this mode does not use it");
+        if (!settings.UsesTimestamp && config[TimestampInitial].Length > 0)
+            report.Warn(TimestampInitial, "this mode does not use it");
+        if (!settings.UsesTimestamp && config[TimestampDelayIntervalMs] != 0)
+            report.Warn(TimestampDelayIntervalMs, "this mode does not use it");
     }
 }

@@ -6,8 +6,6 @@ namespace Millrace.Connect.Jdbc.Polling;
 /// <summary>The polling source's configuration. Immutable.</summary>
 internal sealed class PollingSettings
 {
-    private const string UrlProperty = "connection.url";
-
     /// <summary>Parameters of the JDBC drivers that change what is read, each with the value that does not.</summary>
     private static readonly (string Name, string Harmless)[] Unsupported =
         [("sessionVariables", ""), ("initSql", ""), ("yearIsDateType", "true"), ("transformedBitIsBoolean", "false")];
@@ -16,29 +14,33 @@ internal sealed class PollingSettings
     public PollingSettings(ConnectorConfig config)
     {
         Config = config;
-        Url = JdbcUrl.Parse(config.String(UrlProperty));
+        Url = JdbcUrl.Parse(config[PollingProperties.ConnectionUrl]);
         if (Url.Product is not (Product.Postgres or Product.MySql))
-            throw new ConfigException(UrlProperty, null,
+            throw new ConfigException(PollingProperties.ConnectionUrl, null,
                 "must begin with jdbc:postgresql://, jdbc:mysql:// or jdbc:mariadb://; no other database is polled");
         foreach (var (key, value) in config.Family("connection.").Where(p => JdbcProperties.IsDriverParameter(p.Key)))
             Url.Parameters.TryAdd(key["connection.".Length..], value);
         foreach (var (name, harmless) in Unsupported)
         {
             if (Url.Take(name)?.Equals(harmless, StringComparison.OrdinalIgnoreCase) == false)
-                throw new ConfigException(UrlProperty, null, $"has the parameter {name}, which is not supported");
+                throw new ConfigException(PollingProperties.ConnectionUrl, null,
+                    $"has the parameter {name}, which is not supported");
         }
         SearchPath = Url.Parameters.GetValueOrDefault("currentSchema");
         ZeroDatesAreNull = IsMySql && Url.Take("zeroDateTimeBehavior")?.ToUpperInvariant() switch
         {
             null or "EXCEPTION" => false,
             "CONVERT_TO_NULL" or "CONVERTTONULL" => true,
-            _ => throw new ConfigException(UrlProperty, null,
+            _ => throw new ConfigException(PollingProperties.ConnectionUrl, null,
                 "must give zeroDateTimeBehavior one of the values EXCEPTION, CONVERT_TO_NULL"),
         };
-        Driver = new DriverSettings(Url, config.String("connection.user"), config.String("connection.password"));
-        Zone = DatabaseZone.Find(config.String("db.timezone"))!;
-        Incrementing = new ColumnMapping(config, "incrementing.column.name", "incrementing.column.mapping");
-        Timestamps = new ColumnMapping(config, "timestamp.column.name", "timestamp.columns.mapping");
+        Driver = new DriverSettings(Url, config[PollingProperties.ConnectionUser],
+            config[PollingProperties.ConnectionPassword]);
+        Zone = DatabaseZone.Find(config[PollingProperties.DbTimezone])!;
+        Incrementing = new ColumnMapping(config, PollingProperties.IncrementingColumnName,
+            PollingProperties.IncrementingColumnMapping);
+        Timestamps =
+            new ColumnMapping(config, PollingProperties.TimestampColumnName, PollingProperties.TimestampColumnsMapping);
     }
 
     public ConnectorConfig Config { get; }
@@ -60,23 +62,25 @@ internal sealed class PollingSettings
 
     public bool IsMySql => Url.Product == Product.MySql;
 
-    public bool UsesIncrementing => Config.String("mode") is "incrementing" or "timestamp+incrementing";
+    public bool UsesIncrementing => Config[PollingProperties.Mode] is "incrementing" or "timestamp+incrementing";
 
-    public bool UsesTimestamp => Config.String("mode") is "timestamp" or "timestamp+incrementing";
+    public bool UsesTimestamp => Config[PollingProperties.Mode] is "timestamp" or "timestamp+incrementing";
 
     /// <summary>The SELECT to poll; null if tables are polled.</summary>
     public string? Query =>
-        (Config.String("query") + Config.String("query.masked")).Trim().TrimEnd(';') is { Length: > 0 } sql
+        (Config[PollingProperties.Query] + Config[PollingProperties.QueryMasked]).Trim()
+            .TrimEnd(';') is { Length: > 0 } sql
             ? sql : null;
 
-    public string Suffix => Config.String("query.suffix").TrimEnd(';');
+    public string Suffix => Config[PollingProperties.QuerySuffix].TrimEnd(';');
 
-    public IEnumerable<string> TableTypes => Config.List("table.types").Select(type => type.ToUpperInvariant());
+    public IEnumerable<string> TableTypes => Config[PollingProperties.Types].Select(type => type.ToUpperInvariant());
 
     /// <summary>The isolation level in SQL; null for the database's default.</summary>
     public string? Isolation =>
-        Config.String("transaction.isolation.mode") is var mode and not "DEFAULT" ? mode.Replace('_', ' ') : null;
+        Config[PollingProperties.TransactionIsolationMode] is var mode and not "DEFAULT" ? mode.Replace('_', ' ')
+            : null;
 
-    public string NumericMapping => Config.String("numeric.mapping") is { Length: > 0 } mapping ? mapping
-        : Config.Bool("numeric.precision.mapping") ? "precision_only" : "none";
+    public string NumericMapping => Config[PollingProperties.NumericMapping] is { Length: > 0 } mapping ? mapping
+        : Config[PollingProperties.NumericPrecisionMapping] ? "precision_only" : "none";
 }

@@ -71,8 +71,8 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
         if (!_isChecked)
             await CheckAsync(offsets, start, clock, cancellation);
         output.Started();
-        var limit = now - _settings.Config.Long("timestamp.delay.interval.ms") * 1000;
-        var batchRows = _settings.Config.Int("batch.max.rows");
+        var limit = now - _settings.Config[PollingProperties.TimestampDelayIntervalMs] * 1000;
+        var batchRows = _settings.Config[PollingProperties.BatchMaxRows];
 
         // A LIMIT may cut the rows of the last position, so these wait until another position follows.
         List<ConnectRecord>? waiting = Limit().IsMatch(_settings.Suffix) ? [] : null;
@@ -110,9 +110,10 @@ internal sealed partial class TablePoll(SourceSession session, PolledTable table
     {
         if ((output.Offsets.Find(table.Partition) ?? output.Offsets.Find(table.OldPartition)) is { } stored)
             return offsets.PositionOf(stored);
-        if (!_settings.UsesTimestamp || _settings.Config.String("timestamp.initial").Length == 0)
+        if (!_settings.UsesTimestamp || _settings.Config[PollingProperties.TimestampInitial].Length == 0)
             return default;
-        if (_settings.Config.Long("timestamp.initial") is var millis and not -1)
+        if (long.Parse(_settings.Config[PollingProperties.TimestampInitial], CultureInfo.InvariantCulture)
+            is var millis and not -1)
             return offsets.OnOwnClock(new PollPosition(millis * 1000, null));
 
         // "Now" is stored at once. Otherwise a restart before the first row would skip the rows written meanwhile.

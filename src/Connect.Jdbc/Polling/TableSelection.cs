@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Jdbc.Polling;
 
@@ -18,11 +19,11 @@ internal static partial class TableSelection
         SourceSession session, bool mustFindAny, CancellationToken cancellation)
     {
         var (settings, config) = (session.Settings, session.Settings.Config);
-        var prefix = config.String("topic.prefix");
+        var prefix = config[PollingProperties.TopicPrefix];
         if (settings.Query is { } query)
         {
             // The line breaks end a comment. A suffix in bulk mode continues the user's own statement.
-            var suffix = config.String("mode") == "bulk" ? settings.Suffix : "";
+            var suffix = config[PollingProperties.Mode] == "bulk" ? settings.Suffix : "";
             return ([new PolledTable(null, $"({query}\n{suffix}\n) AS polled", prefix)], []);
         }
 
@@ -34,7 +35,8 @@ internal static partial class TableSelection
                 + "connector and topic.prefix");
         if (names.Count == 0 && mustFindAny)
             throw new ConnectorException("no table matches the table filters and table.types", NoTableRemedy);
-        var unmatched = config.List("table.whitelist").Where(entry => !names.Exists(name => Is(session, entry, name)));
+        var unmatched = config[PollingProperties.TableWhitelist].Where(entry =>
+            !names.Exists(name => Is(session, entry, name)));
         return (names.ConvertAll(name => new PolledTable(name, session.Dialect.Quote(name), prefix + name.Name)),
         [
             .. unmatched.Select(entry =>
@@ -48,10 +50,12 @@ internal static partial class TableSelection
     private static List<TableName> Filter(SourceSession session, List<TableName> all)
     {
         var (settings, config) = (session.Settings, session.Settings.Config);
-        var (whitelist, blacklist) = (config.List("table.whitelist"), config.List("table.blacklist"));
-        var (included, excluded) = (Patterns("table.include.list"), Patterns("table.exclude.list"));
-        var property = settings.IsMySql ? "catalog.pattern" : "schema.pattern";
-        var schemas = config.String(property) is { Length: > 0 } like ? new UserPattern(property, RegexOf(like)) : null;
+        var (whitelist, blacklist) =
+            (config[PollingProperties.TableWhitelist], config[PollingProperties.TableBlacklist]);
+        var (included, excluded) =
+            (Patterns(PollingProperties.TableIncludeList), Patterns(PollingProperties.TableExcludeList));
+        var property = settings.IsMySql ? PollingProperties.CatalogPattern : PollingProperties.SchemaPattern;
+        var schemas = config[property] is { Length: > 0 } like ? new UserPattern(property, RegexOf(like)) : null;
         return [.. all.Where(IsSearched).Where(IsChosen).OrderBy(FullName, StringComparer.Ordinal)];
 
         // A table of another MySQL database is polled only if a filter names that database.
@@ -65,8 +69,8 @@ internal static partial class TableSelection
             && (included.Count == 0 || included.Exists(pattern => pattern.IsMatch(FullName(name))))
             && !excluded.Exists(pattern => pattern.IsMatch(FullName(name)));
 
-        List<UserPattern> Patterns(string key) =>
-            [.. ConnectorConfig.Split(config.String(key)).Select(expression => new UserPattern(key, expression))];
+        List<UserPattern> Patterns(ListSetting key) =>
+            [.. ConnectorConfig.Split(config.TextOf(key)).Select(expression => new UserPattern(key, expression))];
     }
 
     private static string FullName(TableName name) => $"{name.Schema}.{name.Name}";

@@ -1,5 +1,6 @@
 using System.Text;
 using Millrace.Connect.Config;
+using Millrace.Connect.Mongo.Source;
 
 namespace Millrace.Connect.Mongo.Events;
 
@@ -7,8 +8,6 @@ namespace Millrace.Connect.Mongo.Events;
 /// </summary>
 internal sealed class FieldRules
 {
-    private const string Excludes = "field.exclude.list";
-    private const string Renames = "field.renames";
     private readonly List<FieldRules> _children = [];
     private byte[] _name = [];
 
@@ -40,12 +39,15 @@ internal sealed class FieldRules
     /// <exception cref="ConfigException">An entry is malformed.</exception>
     public static List<FieldRule> Entries(ConnectorConfig config) =>
     [
-        .. config.List(Excludes).Select(text => IsPath(text) ? new FieldRule(Excludes, text, null, 0)
-            : throw new ConfigException(Excludes, text, "must look like database.collection.field")),
-        .. config.List(Renames).Select((text, i) =>
+        .. config[SourceSettings.FieldExcludeList].Select(text =>
+            IsPath(text) ? new FieldRule(SourceSettings.FieldExcludeList, text, null, 0)
+            : throw new ConfigException(SourceSettings.FieldExcludeList, text,
+                "must look like database.collection.field")),
+        .. config[SourceSettings.FieldRenames].Select((text, i) =>
             text.Split(':', StringSplitOptions.TrimEntries) is [var path, { Length: > 0 } name] && IsPath(path)
-            && !name.Contains('.') ? new FieldRule(Renames, path, name, i + 1)
-                : throw new ConfigException(Renames, text, "must look like database.collection.field:newName")),
+            && !name.Contains('.') ? new FieldRule(SourceSettings.FieldRenames, path, name, i + 1)
+                : throw new ConfigException(SourceSettings.FieldRenames, text,
+                    "must look like database.collection.field:newName")),
     ];
 
     public FieldRules? Child(ReadOnlySpan<byte> name)

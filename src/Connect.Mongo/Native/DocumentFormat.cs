@@ -25,18 +25,20 @@ internal sealed class DocumentFormat
     /// <exception cref="ConfigException">The Avro schema is invalid or not supported.</exception>
     public DocumentFormat(ConnectorConfig config, string part)
     {
-        _values = new SchemaValues(config.String("output.json.formatter")[NativeProperties.Formatters.Length..] switch
+        _values =
+            new SchemaValues(config[NativeProperties.OutputJsonFormatter][NativeProperties.Formatters.Length..] switch
         {
             "ExtendedJson" => JsonForm.Canonical,
             "SimplifiedJson" => JsonForm.Simplified,
             _ => JsonForm.Strict,
         }, config.AllowedLosses);
-        var format = config.String($"output.format.{part}");
+        var format = config[part == "key" ? NativeProperties.OutputFormatKey : NativeProperties.OutputFormatValue];
         _isBson = format == "bson";
         HasSchema = format == "schema";
         _schema = !HasSchema ? (_isBson ? Schema.Bytes : Schema.String)
-            : part == "value" && config.Bool("output.schema.infer.value") ? null
-            : OutputSchemas.Parse(config, $"output.schema.{part}");
+            : part == "value" && config[NativeProperties.OutputSchemaInferValue] ? null
+            : OutputSchemas.Parse(
+                config, part == "key" ? NativeProperties.OutputSchemaKey : NativeProperties.OutputSchemaValue);
     }
 
     /// <summary>Whether the result is a struct.</summary>

@@ -12,9 +12,9 @@ namespace Millrace.Connect.Mongo.Native;
 internal sealed class EventRecords(NativeSettings settings, RecordOutput output)
 {
     private const string Skipped = "document_skipped";
-    private readonly bool _onlyDocuments = settings.Config.Bool("publish.full.document.only");
-    private readonly bool _hasTombstones = settings.Config.Bool("publish.full.document.only.tombstone.on.delete");
-    private readonly bool _keysByDocument = settings.Config.Bool("change.stream.document.key.as.key");
+    private readonly bool _onlyDocuments = settings.Config[NativeProperties.PublishFullDocumentOnly];
+    private readonly bool _hasTombstones = settings.Config[NativeProperties.TombstoneOnDelete];
+    private readonly bool _keysByDocument = settings.Config[NativeProperties.DocumentKeyAsKey];
 
     /// <exception cref="ConnectorException">The event has no topic, or does not fit its schema.</exception>
     public ValueTask WriteAsync(ReadOnlySpan<byte> change, CancellationToken cancellation) =>

@@ -10,7 +10,6 @@ namespace Millrace.Connect.Mongo.Native;
 /// </summary>
 internal sealed partial class NamespaceTopics
 {
-    private const string Property = "topic.namespace.map";
     private const int MaxCached = 10_000;
     private readonly string _prefix;
     private readonly string _suffix;
@@ -22,21 +21,23 @@ internal sealed partial class NamespaceTopics
     /// <exception cref="ConfigException">An entry of the map is malformed.</exception>
     public NamespaceTopics(ConnectorConfig config, BsonDocument map)
     {
-        _prefix = config.String("topic.prefix");
-        _suffix = config.String("topic.suffix");
-        _separator = config.String("topic.separator");
+        _prefix = config[NativeProperties.TopicPrefix];
+        _suffix = config[NativeProperties.TopicSuffix];
+        _separator = config[NativeProperties.TopicSeparator];
         foreach (var entry in map.Where(entry => entry.Value != ""))
         {
             if (entry.Value is not BsonString { Value: var topic })
-                throw new ConfigException(Property, entry.Name, "must have a string as its topic");
+                throw new ConfigException(NativeProperties.TopicNamespaceMap, entry.Name,
+                    "must have a string as its topic");
             if (entry.Name is not ['/', .. var expression])
                 _names[entry.Name] = !entry.Name.Contains('/') ? topic
-                    : throw new ConfigException(Property, entry.Name, "may have '/' only before an expression");
+                    : throw new ConfigException(NativeProperties.TopicNamespaceMap, entry.Name,
+                        "may have '/' only before an expression");
             else if (Expanded(topic, "db", "coll").AsSpan().ContainsAny('{', '}'))
-                throw new ConfigException(Property, topic,
+                throw new ConfigException(NativeProperties.TopicNamespaceMap, topic,
                     "may have only the variables {db}, {sep}, {coll}, {sep_coll}, {coll_sep} and {sep_coll_sep}");
             else
-                _expressions.Add((new UserPattern(Property, expression), topic));
+                _expressions.Add((new UserPattern(NativeProperties.TopicNamespaceMap, expression), topic));
         }
     }
 

@@ -1,5 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Source;
+using Millrace.Protocol.Config;
 using MongoDB.Driver;
 
 namespace Millrace.Connect.Mongo.Native;
@@ -8,15 +9,15 @@ namespace Millrace.Connect.Mongo.Native;
 internal static class NativeConnection
 {
     /// <summary>A name comes before those that it begins with.</summary>
-    private static readonly (string Debezium, string Own)[] Names =
+    private static readonly (string Debezium, StringSetting Own)[] Names =
     [
-        (ClientSettings.Url, "connection.uri"),
-        ("mongodb.ssl.truststore.password", "connection.ssl.truststorePassword"),
-        ("mongodb.ssl.truststore.type", "connection.ssl.truststore.type"),
-        ("mongodb.ssl.truststore", "connection.ssl.truststore"),
-        ("mongodb.ssl.keystore.password", "connection.ssl.keystorePassword"),
-        ("mongodb.ssl.keystore.type", "connection.ssl.keystore.type"),
-        ("mongodb.ssl.keystore", "connection.ssl.keystore"),
+        (ClientSettings.Url, NativeProperties.ConnectionUri),
+        (SourceSettings.SslTruststorePassword, NativeProperties.SslTruststorePassword),
+        (SourceSettings.SslTruststoreType, NativeProperties.SslTruststoreType),
+        (SourceSettings.SslTruststore, NativeProperties.SslTruststore),
+        (SourceSettings.SslKeystorePassword, NativeProperties.SslKeystorePassword),
+        (SourceSettings.SslKeystoreType, NativeProperties.SslKeystoreType),
+        (SourceSettings.SslKeystore, NativeProperties.SslKeystore),
     ];
 
     /// <exception cref="ConfigException">connection.uri is invalid, or asks for what is not supported.</exception>
@@ -53,9 +54,9 @@ internal static class NativeConnection
     private static ConnectorConfig Translated(ConnectorConfig config)
     {
         var values = SourceSettings.All.All.ToDictionary(pair => pair.Key, pair => pair.Value.Default ?? "");
-        values["name"] = config.Name;
+        values[CaptureProperties.Name] = config.Name;
         foreach (var (debezium, own) in Names)
-            values[debezium] = config.String(own);
+            values[debezium] = config[own];
         return config.With(values);
     }
 

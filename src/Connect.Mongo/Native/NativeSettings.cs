@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Source;
+using Millrace.Protocol.Config;
 using MongoDB.Bson;
 
 namespace Millrace.Connect.Mongo.Native;
@@ -16,17 +17,17 @@ internal sealed class NativeSettings
     public NativeSettings(ConnectorConfig config)
     {
         Config = config;
-        Scope = new CaptureScope(NullIfEmpty("database"), NullIfEmpty("collection"));
+        Scope = new CaptureScope(NullIfEmpty(NativeProperties.Database), NullIfEmpty(NativeProperties.Collection));
         if (Scope is { Database: null, Collection: not null })
-            throw new ConfigException("collection", Scope.Collection, "needs database");
-        Pipeline = Stages("pipeline");
-        CopyPipeline = Stages(CopyProperty("pipeline"));
-        var filter = CopyProperty("namespace.regex");
-        _ = new UserPattern(filter, config.String(filter));
-        CopiedNamespaces = new UserPattern(filter, $".*(?:{config.String(filter)}).*");
-        _collation = Json<BsonDocument>("collation");
+            throw new ConfigException(NativeProperties.Collection, Scope.Collection, "needs database");
+        Pipeline = Stages(NativeProperties.Pipeline);
+        CopyPipeline = Stages(Preferred(NativeProperties.CopyPipeline, NativeProperties.OldCopyPipeline));
+        var filter = Preferred(NativeProperties.CopyNamespaceRegex, NativeProperties.OldCopyNamespaceRegex);
+        _ = new UserPattern(filter, config[filter]);
+        CopiedNamespaces = new UserPattern(filter, $".*(?:{config[filter]}).*");
+        _collation = Json<BsonDocument>(NativeProperties.Collation);
         StartTime = NullIfEmpty(NativeProperties.StartTime) is { } time ? TimeOf(time) : null;
-        Topics = new NamespaceTopics(config, Json<BsonDocument>("topic.namespace.map") ?? []);
+        Topics = new NamespaceTopics(config, Json<BsonDocument>(NativeProperties.TopicNamespaceMap) ?? []);
         Keys = new DocumentFormat(config, "key");
         Values = new DocumentFormat(config, "value");
     }
@@ -52,25 +53,28 @@ internal sealed class NativeSettings
     public DocumentFormat Values { get; }
 
     public string StartupMode =>
-        NullIfEmpty("startup.mode") ?? (Config.Bool("copy.existing") ? "copy_existing" : "latest");
+        NullIfEmpty(NativeProperties.StartupMode)
+            ?? (Config[NativeProperties.CopyExisting] ? "copy_existing" : "latest");
 
-    public bool CopyMayUseDisk => Config.Bool(CopyProperty("allow.disk.use"));
+    public bool CopyMayUseDisk =>
+        Config[Preferred(NativeProperties.CopyAllowDiskUse, NativeProperties.OldCopyAllowDiskUse)];
 
-    public bool ToleratesErrors => Config.String(ErrorsProperty("errors.tolerance")) == "all";
+    public bool ToleratesErrors =>
+        Config[Preferred(NativeProperties.MongoErrorsTolerance, CaptureProperties.ErrorsTolerance)] == "all";
 
-    public string DeadLetterTopic => Config.String(ErrorsProperty("errors.deadletterqueue.topic.name"));
+    public string DeadLetterTopic => Config[Preferred(NativeProperties.MongoDeadLetters, NativeProperties.DeadLetters)];
 
     /// <summary>The source partition. Its hosts are sorted and have a port only if connection.uri gives one.</summary>
     public JsonObject Partition
     {
         get
         {
-            var uri = Config.String("connection.uri").Split("://", 2);
+            var uri = Config[NativeProperties.ConnectionUri].Split("://", 2);
             var hosts = uri[1].Split('/', '?')[0].Split('@')[^1].Split(',').Order(StringComparer.Ordinal);
             var collection = Scope.Collection is null ? "" : $".{Scope.Collection}";
             return new()
             {
-                ["ns"] = NullIfEmpty("offset.partition.name")
+                ["ns"] = NullIfEmpty(NativeProperties.OffsetPartitionName)
                     ?? $"{uri[0]}://{string.Join(',', hosts)}/{Scope.Database}{collection}",
             };
         }
@@ -79,15 +83,15 @@ internal sealed class NativeSettings
     /// <summary>Opens the change stream at a cluster time, optionally with large events in fragments.</summary>
     public RawCursor Watch(MongoServer server, ulong from, bool splits)
     {
-        var after = Config.Bool("publish.full.document.only") ? "updateLookup"
-            : Config.String("change.stream.full.document");
-        var before = Config.String("change.stream.full.document.before.change");
+        var after = Config[NativeProperties.PublishFullDocumentOnly] ? "updateLookup"
+            : Config[NativeProperties.FullDocument];
+        var before = Config[NativeProperties.FullDocumentBeforeChange];
         var options = new BsonDocument()
             .Add("fullDocument", after, after is not ("" or "default"))
             .Add("fullDocumentBeforeChange", before, before is not ("" or "default"))
-            .Add("showExpandedEvents", true, Config.Bool("change.stream.show.expanded.events"));
+            .Add("showExpandedEvents", true, Config[NativeProperties.ShowExpandedEvents]);
         var stages = splits ? Pipeline.Append(new BsonDocument(SplitStage, new BsonDocument())) : Pipeline;
-        return Scope.Watch(server, from, options, stages, Config.Int("poll.await.time.ms"), _collation);
+        return Scope.Watch(server, from, options, stages, (int)Config[NativeProperties.PollAwaitTimeMs], _collation);
     }
 
     private static ulong TimeOf(string text)
@@ -108,14 +112,13 @@ internal sealed class NativeSettings
         }
     }
 
-    private string? NullIfEmpty(string key) => Config.String(key) is { Length: > 0 } value ? value : null;
+    private string? NullIfEmpty(StringSetting key) => Config[key] is { Length: > 0 } value ? value : null;
 
-    private string CopyProperty(string name) => Config.Given.ContainsKey(NativeProperties.Copy + name)
-        ? NativeProperties.Copy + name : "copy.existing." + name;
+    /// <summary>Chooses among two names of one property.</summary>
+    private T Preferred<T>(T first, T second) where T : ConfigDefinition =>
+        Config.Given.ContainsKey(first.Name) ? first : second;
 
-    private string ErrorsProperty(string name) => Config.Given.ContainsKey("mongo." + name) ? "mongo." + name : name;
-
-    private List<BsonDocument> Stages(string key) =>
+    private List<BsonDocument> Stages(StringSetting key) =>
     [
         .. (Json<BsonArray>(key) ?? []).Select(stage => stage as BsonDocument
             ?? throw new ConfigException(key, null, "must be an array of stages"))
@@ -123,7 +126,7 @@ internal sealed class NativeSettings
     ];
 
     /// <summary>As in MongoDB's connector, text that is invalid as it is gets its backslashes escaped.</summary>
-    private T? Json<T>(string key) where T : BsonValue
+    private T? Json<T>(StringSetting key) where T : BsonValue
     {
         if (NullIfEmpty(key) is not { } text)
             return null;

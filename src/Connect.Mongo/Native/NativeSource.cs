@@ -63,7 +63,7 @@ internal sealed class NativeKind : RecordSource
             new("MongoDB refused the login", "correct the user, password and authSource in connection.uri", error),
         MongoCommandException command when MongoErrors.IsRefusal(command) => new(
             "the user may not list, read or watch the collections",
-            config.String("database") is { Length: > 0 } database ? $"grant the role read on {database}"
+            config[NativeProperties.Database] is { Length: > 0 } database ? $"grant the role read on {database}"
                 : "grant the role readAnyDatabase, or set database", error),
         MongoCommandException { Code: MongoErrors.TooLarge } => new("a change event is larger than 16 MiB",
             "use MongoDB 7.0, which can split it, or remove fields with pipeline", error),

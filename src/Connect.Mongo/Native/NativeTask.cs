@@ -21,7 +21,7 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
     private readonly EventRecords _records = new(settings, output);
     private readonly JsonObject _partition = settings.Partition;
     private readonly List<byte[]> _fragments = [];
-    private readonly int _heartbeatMs = settings.Config.Int("heartbeat.interval.ms");
+    private readonly int _heartbeatMs = settings.Config[NativeProperties.HeartbeatIntervalMs];
     private long _heartbeatAt;
     private ulong _next;
     private byte[] _token = [];
@@ -86,7 +86,7 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
         if (output.Offsets.Find(_partition) is not { } offset)
         {
             var other = output.Offsets.All.Select(entry => entry.Partition["ns"]).OfType<JsonNode>().FirstOrDefault();
-            return other is null || settings.Config.String("offset.partition.name").Length > 0 ? null
+            return other is null || settings.Config[NativeProperties.OffsetPartitionName].Length > 0 ? null
                 : throw new ConnectorException($"the offset is stored for {other}, and connection.uri, database and "
                     + $"collection now give {_partition["ns"]}, so the changes since then would be missing",
                     $"continue with offset.partition.name={other}, or {Reset}");
@@ -178,7 +178,7 @@ internal sealed class NativeTask(MongoServer server, NativeSettings settings, Re
         if (_heartbeatMs == 0 || Environment.TickCount64 < _heartbeatAt)
             return default;
         _heartbeatAt = Environment.TickCount64 + _heartbeatMs;
-        return output.WriteAsync(new ConnectRecord(settings.Config.String("heartbeat.topic.name"))
+        return output.WriteAsync(new ConnectRecord(settings.Config[NativeProperties.HeartbeatTopicName])
         {
             KeySchema = Schema.String,
             Key = Value.Of(NativeOffset.TextOf(Position.Token)),

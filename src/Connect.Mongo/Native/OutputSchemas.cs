@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;
 
@@ -15,13 +16,13 @@ internal static class OutputSchemas
     private const int MaxTypes = 100_000;
 
     /// <exception cref="ConfigException">The schema is invalid, or has a type that Kafka Connect lacks.</exception>
-    public static Schema Parse(ConnectorConfig config, string property)
+    public static Schema Parse(ConnectorConfig config, StringSetting property)
     {
         var types = 0;
         try
         {
             // Names are not checked, because a field's name may be a path such as fullDocument.id.
-            var root = ((AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, config.String(property), isNew: false)).Root;
+            var root = ((AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, config[property], isNew: false)).Root;
             return root.Kind == AvroKind.Record ? Convert(root, []) : throw Refused("must be a record");
         }
         catch (InvalidSchemaException e)

@@ -11,12 +11,13 @@ internal sealed record CaptureScope(string? Database, string? Collection)
 
     /// <exception cref="ConfigException">capture.target does not fit capture.scope.</exception>
     public static CaptureScope Of(ConnectorConfig config) =>
-        (config.String("capture.scope"), config.String("capture.target").Split('.', 2)) switch
+        (config[SourceSettings.Scope], config[SourceSettings.CaptureTarget].Split('.', 2)) switch
         {
             ("deployment", _) => new(null, null),
             ("database", [{ Length: > 0 } database]) => new(database, null),
             ("collection", [{ Length: > 0 } database, { Length: > 0 } collection]) => new(database, collection),
-            var (scope, _) => throw new ConfigException("capture.target", config.String("capture.target"),
+            var (scope, _) =>
+                throw new ConfigException(SourceSettings.CaptureTarget, config[SourceSettings.CaptureTarget],
                 $"must name the {scope} to watch{(scope == "collection" ? ", as database.collection" : "")}"),
         };
 

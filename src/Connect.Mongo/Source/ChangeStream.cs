@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
 using MongoDB.Bson;
 using MongoDB.Driver;
@@ -20,7 +21,7 @@ internal sealed class ChangeStream(MongoServer server, SourceContext context, Mo
     private readonly CaptureScope _scope = CaptureScope.Of(context.Config);
     private readonly EventPublisher _publisher = new(server, context, output);
     private readonly MongoSourceBlock _source = (MongoSourceBlock)output.Source;
-    private readonly bool _withMetadata = context.Config.Bool("provide.transaction.metadata");
+    private readonly bool _withMetadata = context.Config[CaptureProperties.ProvideTransactionMetadata];
     private readonly List<byte[]> _fragments = [];
     private readonly List<byte> _token = [.. Encoding.ASCII.GetBytes(start.Token)];
     private ulong _next = start.Next;
@@ -50,7 +51,7 @@ internal sealed class ChangeStream(MongoServer server, SourceContext context, Mo
                 await FollowAsync(cancellation);
             }
             catch (MongoCommandException e) when (e.Code == MongoErrors.TooLarge && !_splits && server.CanSplit
-                && context.Config.String("cursor.oversize.handling.mode") != "fail")
+                && context.Config[SourceSettings.CursorOversizeHandlingMode] != "fail")
             {
                 _splits = true; // Only now, because the stage makes the server serialize every event twice.
             }
@@ -76,7 +77,7 @@ internal sealed class ChangeStream(MongoServer server, SourceContext context, Mo
         _fragments.Clear();
         var time = 0UL;
         await using var cursor = _scope.Watch(server, from, Options(), await StagesAsync(cancellation),
-            context.Config.Int("cursor.max.await.time.ms"));
+            context.Config[SourceSettings.CursorMaxAwaitTimeMs]);
         while (await cursor.FetchAsync(cancellation) && version == context.Tables.Version)
         {
             while (cursor.Next(out var bson))

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Io.Certificates;
 using MongoDB.Driver;
 
@@ -19,7 +20,7 @@ internal static class ClientSettings
         MongoUrl url;
         try
         {
-            url = new MongoUrl(config.String(Url));
+            url = new MongoUrl(config[SourceSettings.ConnectionString]);
         }
         catch (Exception e) when (e is MongoConfigurationException or ArgumentException or FormatException)
         {
@@ -40,8 +41,8 @@ internal static class ClientSettings
     {
         var url = UrlOf(config);
         return url.Username is { } named ? (named, url.AuthenticationSource ?? url.DatabaseName ?? "admin")
-            : config.String("mongodb.user") is { Length: > 0 } user
-                ? (user, url.AuthenticationSource ?? config.String("mongodb.authsource")) : null;
+            : config[SourceSettings.User] is { Length: > 0 } user
+                ? (user, url.AuthenticationSource ?? config[SourceSettings.Authsource]) : null;
     }
 
     public static MongoClientSettings Of(ConnectorConfig config)
@@ -50,16 +51,16 @@ internal static class ClientSettings
         var settings = MongoClientSettings.FromUrl(url);
         settings.ApplicationName ??= $"millrace-{config.Name[..Math.Min(config.Name.Length, 24)]}";
         if (settings.Credential is null && LoginOf(config) is var (user, source))
-            settings.Credential = MongoCredential.CreateCredential(source, user, config.String("mongodb.password"));
-        settings.ConnectTimeout = Time("connectTimeoutMS", settings.ConnectTimeout, "mongodb.connect.timeout.ms");
-        settings.SocketTimeout = Time("socketTimeoutMS", settings.SocketTimeout, "mongodb.socket.timeout.ms");
+            settings.Credential = MongoCredential.CreateCredential(source, user, config[SourceSettings.Password]);
+        settings.ConnectTimeout = Time("connectTimeoutMS", settings.ConnectTimeout, SourceSettings.ConnectTimeoutMs);
+        settings.SocketTimeout = Time("socketTimeoutMS", settings.SocketTimeout, SourceSettings.SocketTimeoutMs);
         settings.HeartbeatInterval =
-            Time("heartbeatFrequencyMS", settings.HeartbeatInterval, "mongodb.heartbeat.frequency.ms");
+            Time("heartbeatFrequencyMS", settings.HeartbeatInterval, SourceSettings.HeartbeatFrequencyMs);
         settings.ServerSelectionTimeout =
-            Time("serverSelectionTimeoutMS", settings.ServerSelectionTimeout, "mongodb.server.selection.timeout.ms");
-        settings.UseTls |= config.Bool("mongodb.ssl.enabled");
+            Time("serverSelectionTimeoutMS", settings.ServerSelectionTimeout, SourceSettings.ServerSelectionTimeoutMs);
+        settings.UseTls |= config[SourceSettings.SslEnabled];
         var (trusted, own) = Certificates(config);
-        var anyName = config.Bool("mongodb.ssl.invalid.hostname.allowed");
+        var anyName = config[SourceSettings.SslInvalidHostnameAllowed];
         settings.SslSettings = new SslSettings
         {
             CheckCertificateRevocation = false,
@@ -70,12 +71,12 @@ internal static class ClientSettings
         };
         return settings;
 
-        TimeSpan Time(string option, TimeSpan given, string property) =>
-            Has(config, option) ? given : TimeSpan.FromMilliseconds(config.Int(property));
+        TimeSpan Time(string option, TimeSpan given, IntSetting property) =>
+            Has(config, option) ? given : TimeSpan.FromMilliseconds(config[property]);
     }
 
     private static bool Has(ConnectorConfig config, string option) =>
-        config.String(Url).Contains(option + "=", StringComparison.OrdinalIgnoreCase);
+        config[SourceSettings.ConnectionString].Contains(option + "=", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsTrusted(
         X509Certificate2? certificate, X509Chain? sent, X509Certificate2Collection trusted, SslPolicyErrors errors)
@@ -93,8 +94,9 @@ internal static class ClientSettings
         ConnectorConfig config)
     {
         var truststore = new Truststore(
-            config.Tls("mongodb.ssl.truststore"), config.Tls("mongodb.ssl.truststore.password"));
-        var keystore = new Keystore(config.Tls("mongodb.ssl.keystore"), config.Tls("mongodb.ssl.keystore.password"));
+            config.Tls(SourceSettings.SslTruststore), config.Tls(SourceSettings.SslTruststorePassword));
+        var keystore =
+            new Keystore(config.Tls(SourceSettings.SslKeystore), config.Tls(SourceSettings.SslKeystorePassword));
         try
         {
             return (truststore.Load(), keystore.Load());

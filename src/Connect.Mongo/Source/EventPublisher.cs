@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Protocol;
 using MongoDB.Bson;
@@ -21,11 +22,11 @@ internal sealed class EventPublisher(MongoServer server, SourceContext context, 
     private readonly MongoSourceBlock _source = (MongoSourceBlock)output.Source;
     private readonly bool _wantsBefore = SourceSettings.WantsBefore(context.Config);
     private readonly string? _after = SourceSettings.AfterOf(context.Config);
-    private readonly string[] _signals = context.Config.List("signal.enabled.channels").Contains("source")
-        ? context.Config.String("signal.data.collection").Split('.', 2) : [];
+    private readonly string[] _signals = context.Config[SnapshotProperties.SignalEnabledChannels].Contains("source")
+        ? context.Config[SnapshotProperties.SignalDataCollection].Split('.', 2) : [];
 
-    private readonly int _maxBytes = context.Config.String("cursor.oversize.handling.mode") == "skip"
-        ? context.Config.Int("cursor.oversize.skip.threshold") : int.MaxValue;
+    private readonly int _maxBytes = context.Config[SourceSettings.CursorOversizeHandlingMode] == "skip"
+        ? context.Config[SourceSettings.CursorOversizeSkipThreshold] : int.MaxValue;
 
     private int _version;
 

@@ -26,7 +26,7 @@ internal sealed class MongoKind : SourceKind
     public override string UnreachableRemedy => $"start MongoDB, or correct {ClientSettings.Url}";
 
     public override JsonObject Partition(ConnectorConfig config) =>
-        new() { ["server_id"] = config.String("topic.prefix") };
+        new() { ["server_id"] = config[CaptureProperties.TopicPrefix] };
 
     public override IEnumerable<string> Hosts(ConnectorConfig config) =>
         ClientSettings.UrlOf(config).Servers.Select(server => server.Host);
@@ -36,11 +36,11 @@ internal sealed class MongoKind : SourceKind
     public override bool IsInSnapshot(JsonObject offset) => offset["initsync"]?.ToString() == "true";
 
     public override LogPosition? FirstPosition(ConnectorConfig config) =>
-        config.Long(SourceSettings.StartTime) is > 0 and var time ? new MongoPosition((ulong)time, "", null) : null;
+        config[SourceSettings.StartTime] is > 0 and var time ? new MongoPosition((ulong)time, "", null) : null;
 
     public override string? SnapshotFilter(ConnectorConfig config, SourceTable table) =>
-        config.List(SourceSettings.Filters).Contains(table.FullName)
-            ? config.String($"{SourceSettings.Filters}.{table.FullName}") : null;
+        config[SourceSettings.Filters].Contains(table.FullName)
+            ? config.All[$"{SourceSettings.Filters}.{table.FullName}"] : null;
 
     public override ConnectorException? WhyUnverifiable(ConnectorConfig config) =>
         SourceSettings.AfterOf(config) is not null ? null

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
 using MongoDB.Driver;
 
@@ -32,7 +33,7 @@ internal sealed class Preflight(MongoServer server, SourceContext context)
         [
             .. await WatchAsync(cancellation),
             .. chosen.Where(entry => wantsImages && entry is { Type: "collection", HasImages: false }
-                && entry.Table.FullName != context.Config.String("signal.data.collection"))
+                && entry.Table.FullName != context.Config[SnapshotProperties.SignalDataCollection])
                 .Select(entry => NoImages(entry.Table.Schema, entry.Table.Name)),
             .. chosen.Where(entry => entry.Type != "collection").GroupBy(entry => entry.Type).Select(kind => Hint(
                 "no_change_stream", $"{NameList.Of(kind.Select(entry => entry.Table.FullName))} cannot be captured: "
@@ -59,7 +60,7 @@ internal sealed class Preflight(MongoServer server, SourceContext context)
         catch (MongoCommandException e) when (!MongoErrors.IsRetriable(e))
         {
             return MongoErrors.IsRefusal(e)
-                ? [new("privileges", $"the user may not watch the {context.Config.String("capture.scope")}, which "
+                ? [new("privileges", $"the user may not watch the {context.Config[SourceSettings.Scope]}, which "
                     + "needs find and changeStream on all of it", MongoErrors.Grant(context.Config))]
                 : [new("change_stream", $"MongoDB refuses the change stream: {e.ErrorMessage}",
                     "correct cursor.pipeline and capture.target")];

@@ -11,14 +11,92 @@ namespace Millrace.Connect.Mongo.Source;
 /// <summary>The properties of the MongoDB source, with Debezium's names.</summary>
 internal static class SourceSettings
 {
-    public const string Filters = "snapshot.collection.filter.overrides";
-    public const string StartTime = "capture.start.op.time";
+    private static readonly SettingList Own = new();
 
-    private static readonly string[] Lists =
-        ["database.include.list", "database.exclude.list", "collection.include.list", "collection.exclude.list"];
+    // The connection
+    public static readonly StringSetting ConnectionString = new(Own, ClientSettings.Url, null,
+        "The replica set or the routers: mongodb://host:27017/?replicaSet=rs0")
+    { Required = true };
+    public static readonly StringSetting User = new(Own, "mongodb.user", "",
+        "User, unless the connection string has one");
+    public static readonly PasswordSetting Password = new(Own, "mongodb.password", "", "Password of mongodb.user");
+    public static readonly StringSetting Authsource = new(Own, "mongodb.authsource", "admin",
+        "The database that holds the user");
+    public static readonly BoolSetting SslEnabled = new(Own, "mongodb.ssl.enabled", false, "Connect with TLS");
+    public static readonly BoolSetting SslInvalidHostnameAllowed = new(Own, "mongodb.ssl.invalid.hostname.allowed",
+        false, "Accept a trusted certificate that is for another host");
+    public static readonly StringSetting SslTruststore = new(Own, "mongodb.ssl.truststore", "",
+        "File with the trusted certificates; the system's if empty");
+    public static readonly PasswordSetting SslTruststorePassword = new(Own, "mongodb.ssl.truststore.password", "",
+        "Password of the truststore");
+    public static readonly StringSetting SslTruststoreType = new(Own, "mongodb.ssl.truststore.type", "PKCS12",
+        "Accepted for compatibility: the format is recognised by the content", Among("PKCS12", "PEM", "JKS"));
+    public static readonly StringSetting SslKeystore = new(Own, "mongodb.ssl.keystore", "",
+        "File with the client's certificate and key");
+    public static readonly PasswordSetting SslKeystorePassword = new(Own, "mongodb.ssl.keystore.password", "",
+        "Password of the keystore");
+    public static readonly StringSetting SslKeystoreType = new(Own, "mongodb.ssl.keystore.type", "PKCS12",
+        "Accepted for compatibility: the format is recognised by the content", Among("PKCS12", "PEM", "JKS"));
+    public static readonly IntSetting ConnectTimeoutMs = new(Own, "mongodb.connect.timeout.ms", 10_000,
+        "Timeout of a connection attempt", AtLeast(0));
+    public static readonly IntSetting SocketTimeoutMs = new(Own, "mongodb.socket.timeout.ms", 0,
+        "Timeout of a response; 0 for none", AtLeast(0));
+    public static readonly IntSetting ServerSelectionTimeoutMs = new(Own, "mongodb.server.selection.timeout.ms", 10_000,
+        "Time to find a suitable member before the attempt fails", AtLeast(1));
+    public static readonly IntSetting HeartbeatFrequencyMs = new(Own, "mongodb.heartbeat.frequency.ms", 10_000,
+        "Interval of the driver's checks of the members", AtLeast(500));
+    public static readonly StringSetting AuthenticationClass = CaptureProperties.Class(Own,
+        "mongodb.authentication.class", "io.debezium.connector.mongodb.connection.DefaultMongoDbAuthProvider",
+        "log in with a password, or with authMechanism=MONGODB-X509 and mongodb.ssl.keystore");
+
+    // What is captured
+    public static readonly ListSetting DatabaseIncludeList = new(Own, "database.include.list", "",
+        "Databases to capture");
+    public static readonly ListSetting DatabaseExcludeList = new(Own, "database.exclude.list", "",
+        "Databases not to capture");
+    public static readonly ListSetting CollectionIncludeList = new(Own, "collection.include.list", "",
+        "Collections to capture, as database.collection");
+    public static readonly ListSetting CollectionExcludeList = new(Own, "collection.exclude.list", "",
+        "Collections not to capture, as database.collection");
+    public static readonly StringSetting FiltersMatchMode = new(Own, "filters.match.mode", "regex",
+        "Whether those lists have expressions or names", Among("regex", "literal"));
+    public static readonly ListSetting FieldExcludeList = new(Own, "field.exclude.list", "",
+        "Fields not to capture, as database.collection.path");
+    public static readonly ListSetting FieldRenames = new(Own, "field.renames", "",
+        "Fields to rename, as database.collection.path:newName");
+    public static readonly StringSetting CaptureMode = new(Own, "capture.mode", "change_streams_update_full",
+        "Whether updates have the whole document, and changes the previous one",
+        Among("change_streams", "change_streams_update_full", "change_streams_with_pre_image",
+            "change_streams_update_full_with_pre_image"));
+    public static readonly StringSetting CaptureModeFullUpdateType = new(Own, "capture.mode.full.update.type", "lookup",
+        "An update's document: the current one, or the one that the update left", Among("lookup", "post_image"));
+    public static readonly StringSetting Scope = new(Own, "capture.scope", "deployment",
+        "What the change stream watches", Among("deployment", "database", "collection"));
+    public static readonly StringSetting CaptureTarget = new(Own, "capture.target", "",
+        "The database or database.collection of capture.scope");
+    public static readonly LongSetting StartTime = new(Own, "capture.start.op.time", -1,
+        "With snapshot.mode=no_data, the first start's cluster time, as seconds * 2^32 + increment", AtLeast(-1));
+    public static readonly IntSetting CursorMaxAwaitTimeMs = new(Own, "cursor.max.await.time.ms", 500,
+        "How long an idle stream waits before its position advances", Between(1, 60_000));
+    public static readonly StringSetting CursorPipeline = new(Own, "cursor.pipeline", "",
+        "Aggregation stages for the change stream, as a JSON array");
+    public static readonly StringSetting CursorPipelineOrder = new(Own, "cursor.pipeline.order", "internal_first",
+        "Without effect: the lists of collections always apply", Among("internal_first", "user_first", "user_only"));
+    public static readonly StringSetting CursorOversizeHandlingMode = new(Own, "cursor.oversize.handling.mode", "split",
+        "Action for an event of more than 16 MiB; skip leaves out large documents", Among("split", "fail", "skip"));
+    public static readonly IntSetting CursorOversizeSkipThreshold = new(Own, "cursor.oversize.skip.threshold", 0,
+        "With skip: the largest document's size in bytes", AtLeast(0));
+    public static readonly ListSetting Filters = new(Own, "snapshot.collection.filter.overrides", "",
+        "Collections with a query in snapshot.collection.filter.overrides.DATABASE.COLLECTION");
+    public static readonly StringSetting HeartbeatActionQuery = new(Own, "heartbeat.action.query", "",
+        "Not needed: the position advances by itself", Among(""))
+    { Instead = "is not supported for MongoDB, whose position advances without writes; remove it" };
+
+    private static readonly ListSetting[] Lists =
+        [DatabaseIncludeList, DatabaseExcludeList, CollectionIncludeList, CollectionExcludeList];
 
     public static SourceProperties All { get; } =
-        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector", [.. Connection(), .. Capture()])
+        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector", Own)
         {
             Relational = false,
             IsFamily = key => key.StartsWith(Filters + ".", StringComparison.Ordinal),
@@ -28,10 +106,10 @@ internal static class SourceSettings
             {
                 ["mongodb.hosts"] = ClientSettings.Url,
                 ["mongodb.name"] = "topic.prefix",
-                ["database.whitelist"] = Lists[0],
-                ["database.blacklist"] = Lists[1],
-                ["collection.whitelist"] = Lists[2],
-                ["collection.blacklist"] = Lists[3],
+                ["database.whitelist"] = DatabaseIncludeList,
+                ["database.blacklist"] = DatabaseExcludeList,
+                ["collection.whitelist"] = CollectionIncludeList,
+                ["collection.blacklist"] = CollectionExcludeList,
                 ["field.blacklist"] = "field.exclude.list",
             },
             RenamedValue = (key, value) => key == "mongodb.hosts" && value.Length > 0 ? UrlOf(value) : value,
@@ -49,12 +127,12 @@ internal static class SourceSettings
         };
 
     public static bool WantsBefore(ConnectorConfig config) =>
-        config.String("capture.mode").EndsWith("with_pre_image", StringComparison.Ordinal);
+        config[CaptureMode].EndsWith("with_pre_image", StringComparison.Ordinal);
 
     /// <summary>Where an update's document comes from: lookup or post_image; null if it has none.</summary>
     public static string? AfterOf(ConnectorConfig config) =>
-        config.String("capture.mode").Contains("update_full", StringComparison.Ordinal)
-            ? config.String("capture.mode.full.update.type") : null;
+        config[CaptureMode].Contains("update_full", StringComparison.Ordinal)
+            ? config[CaptureModeFullUpdateType] : null;
 
     /// <summary>Whether an update lacks its document only if that is gone. Other stages than $match may remove it.
     /// </summary>
@@ -63,79 +141,7 @@ internal static class SourceSettings
 
     /// <exception cref="FormatException">cursor.pipeline is not an array in JSON.</exception>
     public static BsonArray PipelineOf(ConnectorConfig config) =>
-        config.String("cursor.pipeline") is { Length: > 0 } json ? CaptureScope.Parse<BsonArray>(json) : [];
-
-    private static IEnumerable<ConfigDefinition> Connection() =>
-    [
-        new(ClientSettings.Url, ConfigType.String, null,
-            "The replica set or the routers: mongodb://host:27017/?replicaSet=rs0")
-        {
-            Required = true,
-        },
-        new("mongodb.user", ConfigType.String, "", "User, unless the connection string has one"),
-        new("mongodb.password", ConfigType.Password, "", "Password of mongodb.user"),
-        new("mongodb.authsource", ConfigType.String, "admin", "The database that holds the user"),
-        new("mongodb.ssl.enabled", ConfigType.Boolean, "false", "Connect with TLS"),
-        new("mongodb.ssl.invalid.hostname.allowed", ConfigType.Boolean, "false",
-            "Accept a trusted certificate that is for another host"),
-        .. Store("truststore", "the trusted certificates; the system's if empty"),
-        .. Store("keystore", "the client's certificate and key"),
-        new("mongodb.connect.timeout.ms", ConfigType.Int, "10000", "Timeout of a connection attempt", AtLeast(0)),
-        new("mongodb.socket.timeout.ms", ConfigType.Int, "0", "Timeout of a response; 0 for none", AtLeast(0)),
-        new("mongodb.server.selection.timeout.ms", ConfigType.Int, "10000",
-            "Time to find a suitable member before the attempt fails", AtLeast(1)),
-        new("mongodb.heartbeat.frequency.ms", ConfigType.Int, "10000", "Interval of the driver's checks of the members",
-            AtLeast(500)),
-        CaptureProperties.Class("mongodb.authentication.class",
-            "io.debezium.connector.mongodb.connection.DefaultMongoDbAuthProvider",
-            "log in with a password, or with authMechanism=MONGODB-X509 and mongodb.ssl.keystore"),
-    ];
-
-    private static IEnumerable<ConfigDefinition> Store(string name, string content) =>
-    [
-        new($"mongodb.ssl.{name}", ConfigType.String, "", $"File with {content}"),
-        new($"mongodb.ssl.{name}.password", ConfigType.Password, "", $"Password of the {name}"),
-        new($"mongodb.ssl.{name}.type", ConfigType.String, "PKCS12",
-            "Accepted for compatibility: the format is recognised by the content", Among("PKCS12", "PEM", "JKS")),
-    ];
-
-    private static IEnumerable<ConfigDefinition> Capture() =>
-    [
-        new(Lists[0], ConfigType.List, "", "Databases to capture"),
-        new(Lists[1], ConfigType.List, "", "Databases not to capture"),
-        new(Lists[2], ConfigType.List, "", "Collections to capture, as database.collection"),
-        new(Lists[3], ConfigType.List, "", "Collections not to capture, as database.collection"),
-        new("filters.match.mode", ConfigType.String, "regex", "Whether those lists have expressions or names",
-            Among("regex", "literal")),
-        new("field.exclude.list", ConfigType.List, "", "Fields not to capture, as database.collection.path"),
-        new("field.renames", ConfigType.List, "", "Fields to rename, as database.collection.path:newName"),
-        new("capture.mode", ConfigType.String, "change_streams_update_full",
-            "Whether updates have the whole document, and changes the previous one",
-            Among("change_streams", "change_streams_update_full", "change_streams_with_pre_image",
-                "change_streams_update_full_with_pre_image")),
-        new("capture.mode.full.update.type", ConfigType.String, "lookup",
-            "An update's document: the current one, or the one that the update left", Among("lookup", "post_image")),
-        new("capture.scope", ConfigType.String, "deployment", "What the change stream watches",
-            Among("deployment", "database", "collection")),
-        new("capture.target", ConfigType.String, "", "The database or database.collection of capture.scope"),
-        new(StartTime, ConfigType.Long, "-1",
-            "With snapshot.mode=no_data, the first start's cluster time, as seconds * 2^32 + increment", AtLeast(-1)),
-        new("cursor.max.await.time.ms", ConfigType.Int, "500",
-            "How long an idle stream waits before its position advances", Between(1, 60_000)),
-        new("cursor.pipeline", ConfigType.String, "", "Aggregation stages for the change stream, as a JSON array"),
-        new("cursor.pipeline.order", ConfigType.String, "internal_first",
-            "Without effect: the lists of collections always apply",
-            Among("internal_first", "user_first", "user_only")),
-        new("cursor.oversize.handling.mode", ConfigType.String, "split",
-            "Action for an event of more than 16 MiB; skip leaves out large documents", Among("split", "fail", "skip")),
-        new("cursor.oversize.skip.threshold", ConfigType.Int, "0", "With skip: the largest document's size in bytes",
-            AtLeast(0)),
-        new(Filters, ConfigType.List, "", $"Collections with a query in {Filters}.DATABASE.COLLECTION"),
-        new("heartbeat.action.query", ConfigType.String, "", "Not needed: the position advances by itself", Among(""))
-        {
-            Instead = "is not supported for MongoDB, whose position advances without writes; remove it",
-        },
-    ];
+        config[CursorPipeline] is { Length: > 0 } json ? CaptureScope.Parse<BsonArray>(json) : [];
 
     /// <summary>Converts a list such as rs0/a:27017,b:27017, whose replica set is optional.</summary>
     private static string UrlOf(string hosts) =>
@@ -144,19 +150,19 @@ internal static class SourceSettings
 
     private static void Derive(Dictionary<string, string> values, ConfigReport report)
     {
-        if (values["filters.match.mode"] == "literal")
+        if (values[FiltersMatchMode] == "literal")
         {
             foreach (var list in Lists)
                 values[list] = ConnectorConfig.Join(
                     list, ConnectorConfig.Split(values[list]).Select(name => $"(?-i:{Regex.Escape(name)})"));
         }
 
-        if (values["capture.scope"] == "deployment" && values["capture.target"].Length > 0)
-            report.Warn("capture.target", "capture.scope is deployment");
-        if (values["cursor.oversize.handling.mode"] != "skip" && values["cursor.oversize.skip.threshold"] != "0")
-            report.Warn("cursor.oversize.skip.threshold", "cursor.oversize.handling.mode is not skip");
-        if (values["cursor.oversize.handling.mode"] == "skip" && values["cursor.oversize.skip.threshold"] == "0")
-            report.Add("cursor.oversize.skip.threshold", null, "is required by cursor.oversize.handling.mode=skip");
+        if (values[Scope] == "deployment" && values[CaptureTarget].Length > 0)
+            report.Warn(CaptureTarget, "capture.scope is deployment");
+        if (values[CursorOversizeHandlingMode] != "skip" && values[CursorOversizeSkipThreshold] != "0")
+            report.Warn(CursorOversizeSkipThreshold, "cursor.oversize.handling.mode is not skip");
+        if (values[CursorOversizeHandlingMode] == "skip" && values[CursorOversizeSkipThreshold] == "0")
+            report.Add(CursorOversizeSkipThreshold, null, "is required by cursor.oversize.handling.mode=skip");
     }
 
     private static void Check(ConnectorConfig config, ConfigReport report)
@@ -164,17 +170,17 @@ internal static class SourceSettings
         report.Check(() => FieldRules.Entries(config));
         report.Check(() => CaptureScope.Of(config));
         report.Check(() => Json("cursor.pipeline", () => PipelineOf(config)));
-        if (config.String(ClientSettings.Url).Length > 0)
+        if (config[ConnectionString].Length > 0)
             report.Check(() => ClientSettings.UrlOf(config));
-        if (config.Long(StartTime) > 0 && config.String("snapshot.mode") != "no_data")
+        if (config[StartTime] > 0 && config[SnapshotProperties.Mode] != "no_data")
             report.Warn(StartTime, "the stream starts at the snapshot, unless snapshot.mode is no_data");
-        if (AfterOf(config) is null && config.String("capture.mode.full.update.type") != "lookup")
-            report.Warn("capture.mode.full.update.type", "capture.mode has no whole documents");
-        foreach (var key in config.List(Filters).Select(name => $"{Filters}.{name}"))
+        if (AfterOf(config) is null && config[CaptureModeFullUpdateType] != "lookup")
+            report.Warn(CaptureModeFullUpdateType, "capture.mode has no whole documents");
+        foreach (var key in config[Filters].Select(name => $"{Filters}.{name}"))
             report.Check(() => Json(key, () => CaptureScope.Parse<BsonDocument>(
                 config.All.GetValueOrDefault(key) ?? throw new ConfigException(key, null, "is required"))));
         foreach (var (key, _) in config.Family(Filters + ".")
-            .ExceptBy(config.List(Filters), filter => filter.Key[(Filters.Length + 1)..]))
+            .ExceptBy(config[Filters], filter => filter.Key[(Filters.Name.Length + 1)..]))
             report.Warn(key, $"its collection is not listed in {Filters}");
 
         static void Json(string key, Action parse)

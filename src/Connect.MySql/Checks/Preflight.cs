@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
+using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.History;
 using Millrace.Connect.MySql.Servers;
@@ -57,7 +59,7 @@ internal sealed partial class Preflight(Server server)
                     + "value until they reconnect", Set(name, $"'{value}'"));
         }
         var config = server.Context.Config;
-        if (config.Long("database.server.id") is var id and > 0 && id == Server.Number(server.Setting("server_id")))
+        if (config[MySqlProperties.ServerId] is var id and > 0 && id == Server.Number(server.Setting("server_id")))
             Error("server_id", $"database.server.id={id} is the server's own ID", "choose another, or remove it");
         if (server.Setting("sync_binlog") != "1")
             Hint("sync_binlog", "after a power failure the binlog and the tables may disagree, because sync_binlog is "
@@ -66,10 +68,10 @@ internal sealed partial class Preflight(Server server)
             && Server.Number(kept) is > 0 and < 86400)
             Hint("binlog_retention", $"the binlog is kept for {kept} s, so a longer stop or snapshot causes a gap",
                 Set("binlog_expire_logs_seconds", "604800"));
-        if (config.Bool("include.query") && server.Setting("binlog_rows_query_log_events") == "OFF")
+        if (config[MySqlProperties.IncludeQuery] && server.Setting("binlog_rows_query_log_events") == "OFF")
             Hint("include_query", "include.query has no effect, because the binlog has no statements",
                 Set("binlog_rows_query_log_events", "ON"));
-        if (config.String("snapshot.locking.mode") is var mode and not ("minimal" or "none"))
+        if (config[MySqlProperties.SnapshotLockingMode] is var mode and not ("minimal" or "none"))
             Hint("snapshot_locking_mode", $"snapshot.locking.mode={mode} acts as minimal: a read lock may be taken "
                 + "while the readers start, and is never kept", "remove snapshot.locking.mode, or set it to none");
     }
@@ -137,8 +139,9 @@ internal sealed partial class Preflight(Server server)
     private async Task CheckDatabasesAsync(CancellationToken cancellation)
     {
         var config = server.Context.Config;
-        var names = config.List("database.include.list").Select(database => (database, "*"))
-            .Concat(config.List("table.include.list").Select(it => it.Replace("\\.", ".", StringComparison.Ordinal)
+        var names = config[MySqlProperties.DatabaseIncludeList].Select(database => (database, "*"))
+            .Concat(
+                config[CaptureProperties.TableIncludeList].Select(it => it.Replace("\\.", ".", StringComparison.Ordinal)
                 .Split('.') is [var database, var table] ? (database, table) : ("", "")));
         foreach (var (database, table) in names
             .Where(it => IsPlain(it.Item1) && (it.Item2 == "*" || IsPlain(it.Item2))))
@@ -208,7 +211,8 @@ internal sealed partial class Preflight(Server server)
                 + "whose row events cannot be read",
                 $"SET GLOBAL mysql56_temporal_format = ON; ALTER TABLE {name.Quoted()} FORCE;")
             {
-                Severity = server.Context.Config.String("gap.policy") == "resync" ? Severity.Hint : Severity.Error,
+                Severity = server.Context.Config[SnapshotProperties.GapPolicy] == "resync" ? Severity.Hint
+                    : Severity.Error,
             });
         if (Engine().Match(sql) is { Success: true, Groups: [_, { Value: not ("InnoDB" or "ROCKSDB") } engine] })
             Hint("storage_engine", $"{name} uses {engine}, which has no snapshots, so changes during the initial "

@@ -16,7 +16,7 @@ internal sealed class BooleanColumns
     /// <exception cref="ConfigException">A converter is of another type.</exception>
     public BooleanColumns(ConnectorConfig config)
     {
-        foreach (var name in config.List("converters"))
+        foreach (var name in config[MySqlProperties.Converters])
         {
             var type = config.All.GetValueOrDefault($"{name}.type") ?? "";
             if (!type.EndsWith(Converter, StringComparison.Ordinal))
@@ -32,7 +32,7 @@ internal sealed class BooleanColumns
 
     /// <summary>Whether a property is an option of a listed converter.</summary>
     public static bool Owns(IReadOnlyDictionary<string, string> properties, string key) =>
-        (properties.GetValueOrDefault("converters") ?? "").Split(',', StringSplitOptions.TrimEntries)
+        (properties.GetValueOrDefault(MySqlProperties.Converters) ?? "").Split(',', StringSplitOptions.TrimEntries)
         .Any(name => Options.Any(option => key == $"{name}.{option}"));
 
     public bool Matches(string table, ColumnDefinition column) => column.Type == "tinyint" && _converters.Exists(it =>

@@ -10,9 +10,6 @@ namespace Millrace.Connect.MySql.Config;
 /// </summary>
 internal static partial class DriverProperties
 {
-    public const string InitialStatements = "database.initial.statements";
-
-    private const string SslMode = "database.ssl.mode";
     private const string Utc = "TIMESTAMP values are read in UTC, and other times have no zone";
     private const string Login = "the server chooses the login method, and database.password is its password";
 
@@ -48,7 +45,7 @@ internal static partial class DriverProperties
         (["user", "password", "host", "port"], [], "use database.user, .password, .hostname and .port"),
         (["password1", "password2", "password3", "authenticationPlugins", "disabledAuthenticationPlugins",
             "restrictedAuth", "credentialType", "idTokenFile", "ociConfigFile", "servicePrincipalName"], [], Login),
-        (["serverRSAPublicKeyFile"], [], $"verify the server with {SslMode}=verify_ca"),
+        (["serverRSAPublicKeyFile"], [], "verify the server with database.ssl.mode=verify_ca"),
         (["tlsCiphersuites", "enabledSSLCipherSuites", "fipsCompliantJsse"], ["false"],
             "restrict the ciphers on the server, or in the system's TLS library"),
         (["keyPassword"], [], "protect the key with database.ssl.keystore.password"),
@@ -139,9 +136,9 @@ internal static partial class DriverProperties
             yield return (key, $"SET {WithCommas(variables)}");
         if (Find(config.All, "initSql") is ({ } initial, var sql))
             yield return (initial, sql);
-        foreach (var statement in Statement().Matches(config.String(InitialStatements))
+        foreach (var statement in Statement().Matches(config[MySqlProperties.InitialStatements])
             .Select(it => it.Value.Replace(";;", ";", StringComparison.Ordinal).Trim()).Where(it => it.Length > 0))
-            yield return (InitialStatements, statement);
+            yield return (MySqlProperties.InitialStatements, statement);
     }
 
     private static string WithCommas(string variables) =>
@@ -174,10 +171,11 @@ internal static partial class DriverProperties
         {
             if (!SslModes.Contains(mode))
                 report.Add(key, value, $"must be one of {string.Join(", ", SslModes)}");
-            if (Array.IndexOf(SslModes, mode) <= Array.IndexOf(SslModes, ServerList.SslModeOf(values[SslMode])))
-                return $"{SslMode} decides";
-            values[SslMode] = mode;
-            return $"it is read as {SslMode}={mode}";
+            if (Array.IndexOf(SslModes, mode) <= Array.IndexOf(SslModes,
+                ServerList.SslModeOf(values[MySqlProperties.SslMode])))
+                return "database.ssl.mode decides";
+            values[MySqlProperties.SslMode] = mode;
+            return $"it is read as database.ssl.mode={mode}";
         }
         if (value.Length > 0 && Protocols.Contains(name, Names) && TlsVersions(values).Length == 0)
             report.Add(key, value, "must include TLSv1.2 or TLSv1.3");

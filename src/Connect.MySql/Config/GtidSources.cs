@@ -5,8 +5,8 @@ namespace Millrace.Connect.MySql.Config;
 /// <summary>The GTID sources that gtid.source.includes and gtid.source.excludes choose. Owned by one task.</summary>
 internal sealed class GtidSources(ConnectorConfig config)
 {
-    private readonly UserPattern[] _included = Patterns(config, "gtid.source.includes");
-    private readonly UserPattern[] _excluded = Patterns(config, "gtid.source.excludes");
+    private readonly UserPattern[] _included = [.. config.Regexes(MySqlProperties.GtidSourceIncludes)];
+    private readonly UserPattern[] _excluded = [.. config.Regexes(MySqlProperties.GtidSourceExcludes)];
 
     public bool IsFiltered => _included.Length + _excluded.Length > 0;
 
@@ -18,7 +18,4 @@ internal sealed class GtidSources(ConnectorConfig config)
         var name = source.Split(':')[0];
         return _included.Length > 0 ? _included.Any(it => it.IsMatch(name)) : !_excluded.Any(it => it.IsMatch(name));
     }
-
-    private static UserPattern[] Patterns(ConnectorConfig config, string property) =>
-        [.. config.Regexes(property)];
 }

@@ -9,7 +9,7 @@ internal static class ServerList
 {
     /// <exception cref="ConfigException">An entry is no host or host:port.</exception>
     public static IReadOnlyList<MySqlEndpoint> Of(ConnectorConfig config) =>
-        [.. config.String("database.hostname").Split(',', StringSplitOptions.TrimEntries).Select(it => Of(config, it))];
+        [.. config[MySqlProperties.Hostname].Split(',', StringSplitOptions.TrimEntries).Select(it => Of(config, it))];
 
     /// <summary>Translates MariaDB's spellings of a TLS mode.</summary>
     public static string SslModeOf(string mode) => mode switch
@@ -23,22 +23,23 @@ internal static class ServerList
 
     private static MySqlEndpoint Of(ConnectorConfig config, string entry)
     {
-        var (host, port) = (entry.Trim('[', ']'), config.Int("database.port"));
+        var (host, port) = (entry.Trim('[', ']'), config[MySqlProperties.Port]);
         if (entry.Length == 0 || entry.Count(c => c == ':') == 1 || entry.Contains("]:", StringComparison.Ordinal))
         {
             var address = HostPort.ParseList(entry) is [var one] ? one : throw new ConfigException(
-                "database.hostname", config.String("database.hostname"), "must be a host, or a list such as a,b:3307");
+                MySqlProperties.Hostname, config[MySqlProperties.Hostname],
+                    "must be a host, or a list such as a,b:3307");
             (host, port) = (address.Host, address.Port);
         }
-        return new MySqlEndpoint(host, port, config.String("database.user"), config.String("database.password"))
+        return new MySqlEndpoint(host, port, config[MySqlProperties.User], config[MySqlProperties.Password])
         {
-            SslMode = SslModeOf(config.String("database.ssl.mode")),
+            SslMode = SslModeOf(config[MySqlProperties.SslMode]),
             TlsVersions = DriverProperties.TlsVersions(config.All),
-            Truststore = config.String("database.ssl.truststore"),
-            TruststorePassword = config.String("database.ssl.truststore.password"),
-            Keystore = config.String("database.ssl.keystore"),
-            KeystorePassword = config.String("database.ssl.keystore.password"),
-            ConnectTimeout = TimeSpan.FromMilliseconds(config.Int("connect.timeout.ms")),
+            Truststore = config[MySqlProperties.SslTruststore],
+            TruststorePassword = config[MySqlProperties.SslTruststorePassword],
+            Keystore = config[MySqlProperties.SslKeystore],
+            KeystorePassword = config[MySqlProperties.SslKeystorePassword],
+            ConnectTimeout = TimeSpan.FromMilliseconds(config[MySqlProperties.ConnectTimeoutMs]),
         };
     }
 }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
+using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Types;
 using Millrace.Connect.Sources;
@@ -54,13 +55,13 @@ internal sealed class SchemaChanges(ConnectorConfig config, BinlogSource source)
         new("source", BinlogSource.SchemaOf(source.Connector)), new("ts_ms", Schema.Int64), new("databaseName", Text),
         new("schemaName", Text), new("ddl", Text), new("tableChanges", Schema.ArrayOf(Change)));
 
-    public bool IsEnabled { get; } = config.Bool("include.schema.changes");
+    public bool IsEnabled { get; } = config[MySqlProperties.IncludeSchemaChanges];
 
-    public string Topic { get; } = config.String("topic.prefix");
+    public string Topic { get; } = config[CaptureProperties.TopicPrefix];
 
     /// <summary>Debezium's connector for MariaDB includes comments whatever the property says.</summary>
     public static bool HasComments(ConnectorConfig config, string connector) =>
-        connector == "mariadb" || config.Bool("include.schema.comments");
+        connector == "mariadb" || config[MySqlProperties.IncludeSchemaComments];
 
     public static string TypeName(ColumnDefinition column) =>
         column.Type.ToUpperInvariant() + (column.Unsigned ? " UNSIGNED" : "") + (column.Zerofill ? " ZEROFILL" : "");

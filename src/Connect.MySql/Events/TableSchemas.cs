@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Servers;
@@ -73,7 +74,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
     {
         var schema = TypeOf(column).Schema;
         var padding = column.Type is "timestamp" or "binary" ? column.Length : column.Scale;
-        return Server.Context.Config.Bool("key.converter.schemas.enable")
+        return Server.Context.Config[CaptureProperties.KeyHasSchema]
             ? $"{schema} {padding ?? 0} {column.NotNull} {Convert.ToHexString(Types.DefaultOf(column) ?? [])}"
             : $"{(schema.Type is "int16" or "int32" ? "int64" : schema.Type)} {schema.Name} {padding ?? 0}";
     }

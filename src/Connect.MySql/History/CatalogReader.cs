@@ -25,13 +25,15 @@ internal sealed class CatalogReader(Server server)
         ["database.include.list", "database.exclude.list", "signal.data.collection"];
 
     private readonly ConnectorConfig _config = server.Context.Config;
-    private readonly UserPattern[] _included = Patterns(server.Context.Config, "database.include.list");
-    private readonly UserPattern[] _excluded = Patterns(server.Context.Config, "database.exclude.list");
+    private readonly UserPattern[] _included =
+        [.. server.Context.Config.Regexes(MySqlProperties.DatabaseIncludeList)];
+    private readonly UserPattern[] _excluded =
+        [.. server.Context.Config.Regexes(MySqlProperties.DatabaseExcludeList)];
 
     /// <inheritdoc cref="SchemaHistory.Scope"/>
     public string Scope => string.Join('\n', ScopeProperties
-        .Concat(_config.Bool(MySqlProperties.OnlyCapturedTables) ? ["table.include.list", "table.exclude.list"] : [])
-        .Select(_config.String).Concat(server.Context.Tables.Added.Order(StringComparer.Ordinal)));
+        .Concat(_config[MySqlProperties.OnlyCapturedTables] ? ["table.include.list", "table.exclude.list"] : [])
+        .Select(name => _config.All[name]).Concat(server.Context.Tables.Added.Order(StringComparer.Ordinal)));
 
     /// <summary>The statements that the last <see cref="CompleteAsync"/> read, by table.</summary>
     public Dictionary<TableName, string> Statements { get; } = [];
@@ -179,14 +181,11 @@ internal sealed class CatalogReader(Server server)
     private static string Literal(string text) =>
         $"'{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)}'";
 
-    private static UserPattern[] Patterns(ConnectorConfig config, string property) =>
-        [.. config.Regexes(property)];
-
     private bool IsTracked(TableName name)
     {
         if (name.Table.Length > 0 && IsCaptured(name))
             return true;
-        return !IsSystem(name.Database) && (name.Table.Length == 0 || !_config.Bool(MySqlProperties.OnlyCapturedTables))
+        return !IsSystem(name.Database) && (name.Table.Length == 0 || !_config[MySqlProperties.OnlyCapturedTables])
             && (_included.Length > 0 ? _included.Any(it => it.IsMatch(name.Database))
                 : !_excluded.Any(it => it.IsMatch(name.Database)));
     }

@@ -150,7 +150,7 @@ internal sealed class Server : IAsyncDisposable
     }
 
     public string SpoolDirectory =>
-        Context.Config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
+        Context.Config[MySqlProperties.StreamingSpoolDirectory] is { Length: > 0 } own ? own : Path.GetTempPath();
 
     /// <summary>Reads the binlog from a position to its present end, beside the connector's stream.</summary>
     public async IAsyncEnumerable<BinlogEvent> ScanAsync(
@@ -217,7 +217,7 @@ internal sealed class Server : IAsyncDisposable
         var sql = await ServerConnection.OpenAsync(endpoint, cancellation);
         try
         {
-            if (context.Config.Int("database.query.timeout.ms") is var timeout and > 0)
+            if (context.Config[MySqlProperties.QueryTimeoutMs] is var timeout and > 0)
                 sql.ReadTimeout = TimeSpan.FromMilliseconds(timeout);
             return (sql, await SessionSetup.RunAsync(sql, context.Config, cancellation));
         }

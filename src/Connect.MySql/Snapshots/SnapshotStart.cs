@@ -1,3 +1,4 @@
+using Millrace.Connect.MySql.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Servers;
 using Millrace.Connect.MySql.Sessions.Io;
@@ -96,14 +97,14 @@ internal sealed class SnapshotStart(Server server, IReadOnlyList<TableName> capt
     private async Task<ServerConnection?> LockAsync(CancellationToken cancellation)
     {
         var config = server.Context.Config;
-        if (config.String("snapshot.locking.mode") == "none" || captured.Count == 0)
+        if (config[MySqlProperties.SnapshotLockingMode] == "none" || captured.Count == 0)
             return null;
         var session = await server.ConnectAsync(cancellation);
         var isHeld = false;
         try
         {
             await session.QueryAsync("SET SESSION lock_wait_timeout=1", cancellation);
-            var deadline = Environment.TickCount64 + config.Int("snapshot.lock.timeout.ms");
+            var deadline = Environment.TickCount64 + config[MySqlProperties.SnapshotLockTimeoutMs];
             while (true)
             {
                 try

@@ -36,7 +36,7 @@ internal sealed class ChangeStream : IDisposable
         _transaction.TakenOver = _position.Server is null ? _position : null;
         _prepared = new PreparedTransactions(_server, NewAssembler);
         var config = _server.Context.Config;
-        _sources = config.Bool("gtid.source.filter.dml.events") ? new GtidSources(config) : null;
+        _sources = config[MySqlProperties.GtidSourceFilterDmlEvents] ? new GtidSources(config) : null;
         if (!_server.HasGtids)
             _position = _position with { Gtids = null };
     }
@@ -48,7 +48,7 @@ internal sealed class ChangeStream : IDisposable
         if (_history is not null)
         {
             // After a change of the lists, the catalog also lacks the tables that it did not have to keep.
-            var keepsAll = !_server.Context.Config.Bool(MySqlProperties.OnlyCapturedTables);
+            var keepsAll = !_server.Context.Config[MySqlProperties.OnlyCapturedTables];
             _tables.Reveal((await _tables.Reader.RevealedAsync(_tables.Catalog, _position, cancellation))
                 .Where(name => isSameScope || (keepsAll && _tables.Catalog.CharsetOf(name.Database) is not null)));
         }
@@ -58,7 +58,7 @@ internal sealed class ChangeStream : IDisposable
             _tables.Reader.Statements.Clear();
             await publisher.StoreAsync(_position, cancellation);
         }
-        var id = _server.Context.Config.Long("database.server.id") is var given and > 0
+        var id = _server.Context.Config[MySqlProperties.ServerId] is var given and > 0
             ? (uint)given : (uint)RandomNumberGenerator.GetInt32(1 << 30, int.MaxValue);
         var request = await _server.RequestAsync(_position, id, cancellation);
         await using var stream = await BinlogStream.OpenAsync(_server.Endpoint, request, cancellation);
@@ -88,7 +88,7 @@ internal sealed class ChangeStream : IDisposable
     }
 
     private TransactionAssembler NewAssembler() =>
-        new(_tables.IsCaptured, _server.Context.Config.Bool("include.query"), _server.SpoolDirectory);
+        new(_tables.IsCaptured, _server.Context.Config[MySqlProperties.IncludeQuery], _server.SpoolDirectory);
 
     /// <summary>Behind a proxy or a DNS name, the stream may have reached another server than the queries.</summary>
     private ValueTask StartAsync(BinlogEvent first, CancellationToken cancellation) =>

@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
 using Millrace.Protocol;
@@ -38,7 +39,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
     /// <summary>Reports a stored definition that the server's has replaced.</summary>
     public void Replaced(TableDefinition stored, TableDefinition present)
     {
-        var (name, resyncs) = (present.Name.ToString(), _context.Config.String("gap.policy") == "resync");
+        var (name, resyncs) = (present.Name.ToString(), _context.Config[SnapshotProperties.GapPolicy] == "resync");
         Hint("definition_changed", $"the definition of {name} differs from the one that the binlog gave, as after DDL "
             + "with sql_log_bin=0. The server's is used from now on, and earlier events may have wrong values",
             resyncs ? "none needed: the table is read again"
@@ -94,7 +95,7 @@ internal sealed class DdlEffects(TableSchemas schemas, StreamTables tables, ICha
 
     private async ValueTask TruncateAsync(TableName name, CancellationToken cancellation)
     {
-        if (_context.Config.List("skipped.operations").Contains("t") && _truncated.Add(name))
+        if (_context.Config[CaptureProperties.SkippedOperations].Contains("t") && _truncated.Add(name))
             _context.Log($"a TRUNCATE of {name.ToString().As("table")} is skipped, so its topic keeps "
                 + $"the old keys. To publish truncates, set skipped.operations without t, such as none");
         await output.PublishAsync(await tables.SchemaOfAsync(name, cancellation),

@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Binlog;
 using Millrace.Connect.MySql.Ddl;
 using Millrace.Connect.MySql.Events;
@@ -21,7 +22,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
     private readonly BinlogSource _source = (BinlogSource)output.Source;
     private readonly SchemaChanges _schemaChanges = new(server.Context.Config, (BinlogSource)output.Source);
     private readonly RowChange _change = new();
-    private readonly bool _hasMetadata = server.Context.Config.Bool("provide.transaction.metadata");
+    private readonly bool _hasMetadata = server.Context.Config[CaptureProperties.ProvideTransactionMetadata];
     private readonly DdlEffects _effects = new(tables.Schemas, tables, output);
     private readonly StatementSessions _sessions = new(server, tables);
     private int _storedVersion = tables.Catalog.Version;
@@ -110,7 +111,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
     {
         var config = server.Context.Config;
         var included = SnapshotSelect.Included(config);
-        foreach (var name in tables.Revealed.Where(name => config.String("snapshot.mode") != "no_data"
+        foreach (var name in tables.Revealed.Where(name => config[SnapshotProperties.Mode] != "no_data"
             && included(new SourceTable(name.Database, name.Table))))
         {
             server.Context.Log($"{name.ToString().As("table")} has become visible and was in no snapshot, "
@@ -186,7 +187,7 @@ internal sealed class TransactionPublisher(Server server, StreamTables tables, I
     private void Missed(Finding finding, List<TableName> affected, string? remedy = null)
     {
         var context = server.Context;
-        if (context.Config.String("gap.policy") != "resync")
+        if (context.Config[SnapshotProperties.GapPolicy] != "resync")
             throw new ConnectorException($"{finding.Name}: {finding.Problem}",
                 remedy ?? $"set gap.policy=resync to read the table again and continue. To prevent it, {finding.Cure}");
         context.Findings.Replace(it => it.Name == finding.Name, [finding with { Severity = Severity.Hint }],

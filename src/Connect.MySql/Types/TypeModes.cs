@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
+using Millrace.Connect.MySql.Config;
 
 namespace Millrace.Connect.MySql.Types;
 
@@ -17,8 +18,8 @@ internal sealed record TypeModes(ValueModes Values)
 
     public static TypeModes Of(ConnectorConfig config) => new(ValueModes.Of(config))
     {
-        IsUnsignedPrecise = config.String("bigint.unsigned.handling.mode") == "precise",
-        AdjustsYears = config.Bool("enable.time.adjuster"),
-        FailsOnLoss = config.String("event.converting.failure.handling.mode") == "fail",
+        IsUnsignedPrecise = config[MySqlProperties.BigintUnsignedHandlingMode] == "precise",
+        AdjustsYears = config[MySqlProperties.EnableTimeAdjuster],
+        FailsOnLoss = config[MySqlProperties.EventConvertingFailureHandlingMode] == "fail",
     };
 }

@@ -1,7 +1,6 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
-using static Millrace.Protocol.Config.ConfigRule;
 
 namespace Millrace.Connect.Objects.Iceberg;
 
@@ -10,57 +9,10 @@ public sealed class IcebergSink : ISink
 {
     private const string Tables = TableSettings.Tables;
     private const string Catalog = RestCatalog.Prefix;
-    private static readonly string[] Urls = [Catalog + "uri", Catalog + "oauth2-server-uri", Catalog + "s3.endpoint"];
-    private static readonly ConfigRule Url = new("must be an http or https URL without a user", text => text.Length == 0
-        || (Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" }));
+    private static readonly StringSetting[] Urls =
+        [IcebergProperties.CatalogUri, IcebergProperties.Oauth2ServerUri, IcebergProperties.S3Endpoint];
 
-    public IEnumerable<ConfigDefinition> Properties =>
-    [
-        new(Tables, ConfigType.List, "", "The tables, as NAMESPACE.TABLE; ${topic} stands for the topic."),
-        new(Tables + ".route-field", ConfigType.String, "", "The field that chooses a record's tables."),
-        new(Tables + ".dynamic-enabled", ConfigType.Boolean, "false", "The route field holds the table's name."),
-        new(Tables + ".upsert-mode-enabled", ConfigType.Boolean, "false", "Keeps the last row of each key."),
-        new(Tables + ".default-id-columns", ConfigType.List, "", "The key; by default the table's or the record's."),
-        new(Tables + ".default-partition-by", ConfigType.String, "", "Partitions of a new table, such as day(at)."),
-        new(Tables + ".default-commit-branch", ConfigType.String, "", "The branch to commit to; main if empty."),
-        new(Tables + ".auto-create-enabled", ConfigType.Boolean, "false", "Creates missing tables."),
-        new(Tables + ".evolve-schema-enabled", ConfigType.Boolean, "false", "Adds and widens columns for the records."),
-        new(Tables + ".schema-case-insensitive", ConfigType.Boolean, "false", "Matches fields to columns in any case."),
-        new(Tables + ".maintenance-enabled", ConfigType.Boolean, "true", "Compacts files and expires snapshots."),
-        new("iceberg.control.commit.interval-ms", ConfigType.Int, "300000", "The time between commits.", AtLeast(0)),
-        new("max.buffer.bytes", ConfigType.Int, "67108864", "Bytes of records after which a task commits early.",
-            Between(1024, 512 << 20)),
-        new(Catalog + "type", ConfigType.String, "rest", "The kind of catalog.", Among("rest")),
-        new(Catalog + "catalog-impl", ConfigType.String, "", "The same, as a class.",
-            Among("", "org.apache.iceberg.rest.RESTCatalog")),
-        new(Catalog + "uri", ConfigType.String, "", "The URL of the REST catalog.", Url) { Required = true },
-        new(Catalog + "warehouse", ConfigType.String, "", "The warehouse, if the catalog has several."),
-        new(Catalog + "prefix", ConfigType.String, "", "The prefix of its paths, unless the catalog names it."),
-        new(Catalog + "token", ConfigType.Password, "", "A bearer token."),
-        new(Catalog + "credential", ConfigType.Password, "", "ID:SECRET for OAuth 2's client credentials."),
-        new(Catalog + "oauth2-server-uri", ConfigType.String, "", "The token endpoint; the catalog's if empty.", Url),
-        new(Catalog + "scope", ConfigType.String, "catalog", "The scope of the token."),
-        new(Catalog + "audience", ConfigType.String, "", "The audience of the token, if the server needs one."),
-        new(Catalog + "resource", ConfigType.String, "", "The resource of the token, if the server needs one."),
-        new(Catalog + "rest.sigv4-enabled", ConfigType.Boolean, "false", "Signs requests for AWS Glue or S3 Tables."),
-        new(Catalog + "rest.auth.type", ConfigType.String, "", "With sigv4, the same.",
-            Among("", "none", "oauth2", "sigv4")),
-        new(Catalog + "rest.signing-name", ConfigType.String, "execute-api", "The service: glue or s3tables."),
-        new(Catalog + "rest.signing-region", ConfigType.String, "", "The catalog's region; client.region if empty."),
-        new(Catalog + "rest.access-key-id", ConfigType.String, "", "The key that signs; the SDK's default if empty."),
-        new(Catalog + "rest.secret-access-key", ConfigType.Password, "", "The secret of that key."),
-        new(Catalog + "rest.session-token", ConfigType.Password, "", "The token of that key, if it is temporary."),
-        new(Catalog + "s3.endpoint", ConfigType.String, "", "The URL of an S3-compatible store.", Url),
-        new(Catalog + "client.region", ConfigType.String, "", "The bucket's region."),
-        new(Catalog + "s3.access-key-id", ConfigType.String, "", "The access key, unless the catalog hands one out."),
-        new(Catalog + "s3.secret-access-key", ConfigType.Password, "", "The secret of the access key."),
-        new(Catalog + "s3.session-token", ConfigType.Password, "", "The token of a temporary access key."),
-        new(Catalog + "s3.checksum-enabled", ConfigType.Boolean, "false", "Sends a checksum with every upload."),
-        new(Catalog + "s3.sse.type", ConfigType.String, "", "Server-side encryption.", Among("", "none", "s3", "kms")),
-        new(Catalog + "s3.sse.key", ConfigType.Password, "", "The KMS key of kms."),
-        new(Catalog + "s3.remote-signing-enabled", ConfigType.String, "",
-            "With false, the worker's identity is used for a catalog that wants to sign.", Among("", "false")),
-    ];
+    public IEnumerable<ConfigDefinition> Properties => IcebergProperties.All;
 
     public OriginalProperties Original => OriginalProperties.None
         .Harmless("tasks commit without a control topic",
@@ -81,14 +33,14 @@ public sealed class IcebergSink : ISink
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {
-        var (isDynamic, settings) = (config.Bool(Tables + ".dynamic-enabled"), new TableSettings(config));
-        if (isDynamic == config.List(Tables).Count > 0)
+        var (isDynamic, settings) = (config[IcebergProperties.DynamicEnabled], new TableSettings(config));
+        if (isDynamic == config[IcebergProperties.Tables].Count > 0)
             report.Add(Tables, null, $"give either it or {Tables}.dynamic-enabled=true");
         if (isDynamic && !settings.IsRouted)
-            report.Add(Tables + ".route-field", null, $"is required by {Tables}.dynamic-enabled");
+            report.Add(IcebergProperties.RouteField, null, $"is required by {Tables}.dynamic-enabled");
         foreach (var name in settings.OfTopic("topic").Where(name => !TableSettings.IsName(name)))
             report.Add(Tables, name, "must be NAMESPACE.TABLE, of letters, digits, _ and -");
-        foreach (var key in config.List(Tables).Select(name => $"iceberg.table.{name}.route-regex"))
+        foreach (var key in config[IcebergProperties.Tables].Select(name => $"iceberg.table.{name}.route-regex"))
         {
             if (settings.IsRouted != config.All.ContainsKey(key))
                 report.Add(key, null, $"must be given exactly if {Tables}.route-field is");
@@ -102,22 +54,24 @@ public sealed class IcebergSink : ISink
                 && (key + value).Any(c => c is < ' ' or > '~'))
                 report.Add(key, null, "must be printable ASCII");
         }
-        foreach (var prefix in (string[])[Catalog + "s3.", Catalog + "rest."])
-        {
-            if (config.String(prefix + "access-key-id").Length > 0
-                != config.String(prefix + "secret-access-key").Length > 0)
-                report.Add(prefix + "access-key-id", null, $"must be given together with {prefix}secret-access-key");
-        }
+        Together(IcebergProperties.S3AccessKeyId, IcebergProperties.S3SecretAccessKey);
+        Together(IcebergProperties.RestAccessKeyId, IcebergProperties.RestSecretAccessKey);
         if (RestCatalog.Signs(config) && RestCatalog.SigningRegion(config).Length == 0)
-            report.Add(Catalog + "rest.signing-region", null, "is required for SigV4");
-        if (RestCatalog.Signs(config) && config.String(Catalog + "token") + config.String(Catalog + "credential") != "")
-            report.Add(Catalog + "rest.sigv4-enabled", null, "cannot be combined with a token or a credential");
+            report.Add(IcebergProperties.RestSigningRegion, null, "is required for SigV4");
+        if (RestCatalog.Signs(config) && config[IcebergProperties.Token] + config[IcebergProperties.Credential] != "")
+            report.Add(IcebergProperties.RestSigv4Enabled, null, "cannot be combined with a token or a credential");
+
+        void Together(StringSetting id, StringSetting secret)
+        {
+            if (config[id].Length > 0 != config[secret].Length > 0)
+                report.Add(id, null, $"must be given together with {secret}");
+        }
     }
 
     public IEnumerable<string> Hosts(ConnectorConfig config) =>
-        Urls.Select(config.String).Where(url => url.Length > 0).Select(url => new Uri(url).IdnHost);
+        Urls.Select(config.TextOf).Where(url => url.Length > 0).Select(url => new Uri(url).IdnHost);
 
-    public bool IsKeyed(ConnectorConfig config) => config.Bool(Tables + ".upsert-mode-enabled");
+    public bool IsKeyed(ConnectorConfig config) => config[IcebergProperties.UpsertModeEnabled];
 
     public async Task<IReadOnlyList<Finding>> PreflightAsync(ConnectorConfig config, CancellationToken cancellation)
     {

@@ -36,7 +36,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     /// <summary>Of several tables, one that does not depend on the topic is the one that topics share.</summary>
     public SinkTargetName TargetOf(string topic, Struct? source)
     {
-        var formats = context.Config.List(TableSettings.Tables);
+        var formats = context.Config[IcebergProperties.Tables];
         var address = string.Join(' ', AddressProperties.Select(context.Config.All.GetValueOrDefault));
         if (_settings.IsRouted || formats.Count == 0)
         {
@@ -85,8 +85,9 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     public async Task<IReadOnlyDictionary<TopicPartition, long>?> FlushAsync(
         bool isFinal, CancellationToken cancellation)
     {
-        if (!isFinal && _bytes < context.Config.Int("max.buffer.bytes") && Stopwatch.GetElapsedTime(_committedAt)
-            < TimeSpan.FromMilliseconds(context.Config.Int("iceberg.control.commit.interval-ms")))
+        if (!isFinal && _bytes < context.Config[IcebergProperties.MaxBufferBytes]
+            && Stopwatch.GetElapsedTime(_committedAt)
+            < TimeSpan.FromMilliseconds(context.Config[IcebergProperties.CommitIntervalMs]))
             return _durable;
         foreach (var writer in _writers.Values)
             await writer.CommitAsync(_settings.Maintains && !isFinal, cancellation);
@@ -143,7 +144,7 @@ internal sealed class IcebergTask(SinkContext context) : ISinkTask
     private void LeaveOut(SinkRecord record, string reason)
     {
         var config = context.Config;
-        if (config.String("errors.tolerance") == "all" && config.String("errors.deadletterqueue.topic.name") != "")
+        if (config[SinkProperties.Tolerance] == "all" && config[SinkProperties.DeadLetters] != "")
             throw new FieldException(_settings.RouteField, reason);
         if (!_hasNotedUnrouted)
             context.Log($"records such as {record.Id.As("record")} are left out: {reason.As("reason")}. To keep them, "

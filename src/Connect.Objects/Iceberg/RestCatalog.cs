@@ -17,10 +17,10 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     private const string Delegation = "X-Iceberg-Access-Delegation";
     private static readonly HttpOptions Options = new() { MaxResponseBytes = 256 << 20, FollowsRedirects = true };
     private readonly HttpClient _http = config.Context.Http.Create(Options);
-    private readonly string _uri = config.String(Prefix + "uri").TrimEnd('/') + "/v1/";
-    private readonly RequestSigner? _signer = !Signs(config) ? null : new(config.String(Prefix + "rest.signing-name"),
-        SigningRegion(config), config.String(Prefix + "rest.access-key-id"),
-        config.String(Prefix + "rest.secret-access-key"), config.String(Prefix + "rest.session-token"));
+    private readonly string _uri = config[IcebergProperties.CatalogUri].TrimEnd('/') + "/v1/";
+    private readonly RequestSigner? _signer = !Signs(config) ? null : new(config[IcebergProperties.RestSigningName],
+        SigningRegion(config), config[IcebergProperties.RestAccessKeyId],
+        config[IcebergProperties.RestSecretAccessKey], config[IcebergProperties.RestSessionToken]);
 
     private Dictionary<string, string>? _settings;
 
@@ -33,11 +33,11 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     private TokenSource Tokens => field ??= NewTokens();
 
     public static bool Signs(ConnectorConfig config) =>
-        config.Bool(Prefix + "rest.sigv4-enabled") || config.String(Prefix + "rest.auth.type") == "sigv4";
+        config[IcebergProperties.RestSigv4Enabled] || config[IcebergProperties.RestAuthType] == "sigv4";
 
     public static string SigningRegion(ConnectorConfig config) =>
-        config.String(Prefix + "rest.signing-region") is { Length: > 0 } own ? own
-            : config.String(Prefix + "client.region");
+        config[IcebergProperties.RestSigningRegion] is { Length: > 0 } own ? own
+            : config[IcebergProperties.ClientRegion];
 
     public static Dictionary<string, string> Texts(JsonNode? map) =>
         map?.AsObject().ToDictionary(pair => pair.Key, pair => $"{pair.Value}") ?? [];
@@ -45,7 +45,7 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     /// <summary>Returns null if there is no such table.</summary>
     public async Task<Table?> LoadAsync(string name, string branch, CancellationToken cancellation) =>
         await CallAsync(PathOf(name), null, HttpStatusCode.NotFound, cancellation) is { } result
-            ? new Table(name, branch, result, config.Bool(TableSettings.Tables + ".schema-case-insensitive")) : null;
+            ? new Table(name, branch, result, config[IcebergProperties.SchemaCaseInsensitive]) : null;
 
     /// <summary>Creates a table and its namespace, unless they exist.</summary>
     public async Task CreateAsync(string name, JsonObject request, CancellationToken cancellation)
@@ -102,7 +102,7 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     {
         if (_settings is not null)
             return;
-        var warehouse = config.String(Prefix + "warehouse");
+        var warehouse = config[IcebergProperties.Warehouse];
         var found = (await SendAsync(warehouse.Length == 0 ? "config"
             : $"config?warehouse={Uri.EscapeDataString(warehouse)}", null, default, cancellation))!;
         var own = config.Family(Prefix).Where(p => p.Value.Length > 0)
@@ -131,8 +131,8 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     private async Task<JsonNode?> SendAsync(
         string path, JsonNode? body, HttpStatusCode expected, CancellationToken cancellation)
     {
-        if (config.String(Prefix + "credential").Length == 0)
-            return await SendOnceAsync(path, body, config.String(Prefix + "token"), expected, cancellation);
+        if (config[IcebergProperties.Credential].Length == 0)
+            return await SendOnceAsync(path, body, config[IcebergProperties.Token], expected, cancellation);
         if (Tokens.Current is { } known)
         {
             try
@@ -159,7 +159,7 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
             request.Headers.Authorization = new("Bearer", token);
         foreach (var (key, value) in config.Family(Prefix + "header."))
             request.Headers.TryAddWithoutValidation(key[(Prefix + "header.").Length..], value);
-        if (config.String(Prefix + "s3.access-key-id").Length == 0 && !request.Headers.Contains(Delegation))
+        if (config[IcebergProperties.S3AccessKeyId].Length == 0 && !request.Headers.Contains(Delegation))
             request.Headers.Add(Delegation, "vended-credentials");
         if (_signer is not null)
             await _signer.SignAsync(request, cancellation);
@@ -169,15 +169,15 @@ internal sealed class RestCatalog(ConnectorConfig config) : IDisposable
     /// <summary>The credential is ID:SECRET, or a secret alone.</summary>
     private TokenSource NewTokens()
     {
-        var credential = config.String(Prefix + "credential").Split(':', 2);
+        var credential = config[IcebergProperties.Credential].Split(':', 2);
         var client = new OAuthClient(credential.Length > 1 ? credential[0] : "", credential[^1])
         {
             Authentication = ClientAuthentication.Form,
-            Scope = config.String(Prefix + "scope"),
+            Scope = config[IcebergProperties.Scope],
             Fields =
-                [("audience", config.String(Prefix + "audience")), ("resource", config.String(Prefix + "resource"))],
+                [("audience", config[IcebergProperties.Audience]), ("resource", config[IcebergProperties.Resource])],
         };
-        var url = config.String(Prefix + "oauth2-server-uri") is { Length: > 0 } own ? own : _uri + "oauth/tokens";
+        var url = config[IcebergProperties.Oauth2ServerUri] is { Length: > 0 } own ? own : _uri + "oauth/tokens";
         return new(new Uri(url), client, () => Http.Create(Options)) { DefaultLifetime = TimeSpan.FromHours(1) };
     }
 

@@ -8,7 +8,6 @@ namespace Millrace.Connect.Objects.Iceberg;
 /// <summary>A table's id columns, and their cells in a record.</summary>
 internal sealed class RowKeys
 {
-    private const string Property = TableSettings.Tables + ".default-id-columns";
     private readonly Cells _converter;
     private readonly bool _isConfigured;
     private Schema? _fittingKey;
@@ -28,7 +27,7 @@ internal sealed class RowKeys
             && (ids.Count == 0 || ids.Contains(c.Id))).Select(c => c with { IsRequired = true })];
         Columns = columns.Length > 0 && columns.Length == places.Count ? table.Root with { Children = columns }
             : throw new ConnectorException($"an upsert needs id columns at the top level of table {table.Name}",
-                $"set {Property} to columns of the table");
+                "set iceberg.tables.default-id-columns to columns of the table");
     }
 
     /// <summary>A struct of the id columns.</summary>
@@ -60,7 +59,8 @@ internal sealed class RowKeys
         var cell = _converter.Of(column, found!.Value.Schema, found.Value.Value);
         if (HasValue(inKey) && !inKey!.Value.Value.Equals(found.Value.Value) && IsOtherCell(column, inKey.Value, cell))
             throw new FieldException(column.Name, "the key and the row have different values for this id column, so "
-                + $"a delete would remove another row. Set {Property} to the key's columns, which is _id for MongoDB");
+                + "a delete would remove another row. Set iceberg.tables.default-id-columns to the "
+                + "key's columns, which is _id for MongoDB");
         return cell;
     }
 
@@ -89,7 +89,8 @@ internal sealed class RowKeys
             throw new ConnectorException(
                 $"the key of {record.Id} has the fields {string.Join(", ", key.Fields!.Select(field => field.Name))}, "
                     + $"but its table's id columns are {string.Join(", ", Columns.Children.Select(c => c.Name))}",
-                $"if the primary key has changed, change the table's identifier fields; or set {Property}");
+                "if the primary key has changed, change the table's identifier fields; "
+                + "or set iceberg.tables.default-id-columns");
         _fittingKey = key;
     }
 

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect.Config;
 using Millrace.Connect.Objects.Columns;
 using Millrace.Connect.Sinks;
+using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Types;
 
@@ -14,7 +15,7 @@ internal sealed class TableSettings(ConnectorConfig config)
 
     /// <summary>As many as the metadata files that Iceberg keeps by write.metadata.previous-versions-max.</summary>
     private const int KeptOfUpserts = 100;
-    private readonly IReadOnlyList<string> _tables = config.List(Tables);
+    private readonly IReadOnlyList<string> _tables = config[IcebergProperties.Tables];
     private readonly Dictionary<string, string[]> _ofTopic = [];
     private readonly Dictionary<string, UserPattern> _routes = config.Family("iceberg.table.")
         .Where(p => p.Key.EndsWith(".route-regex", StringComparison.Ordinal))
@@ -23,27 +24,27 @@ internal sealed class TableSettings(ConnectorConfig config)
 
     public string Connector => config.Name;
 
-    public bool Upserts { get; } = config.Bool(Tables + ".upsert-mode-enabled");
+    public bool Upserts { get; } = config[IcebergProperties.UpsertModeEnabled];
 
     public Cells Cells { get; } = new(config.AllowedLosses);
 
     public bool Rounds { get; } = config.AllowedLosses.HasFlag(Loss.Rounding);
 
-    public bool Creates { get; } = config.Bool(Tables + ".auto-create-enabled");
+    public bool Creates { get; } = config[IcebergProperties.AutoCreateEnabled];
 
-    public bool Evolves { get; } = config.Bool(Tables + ".evolve-schema-enabled");
+    public bool Evolves { get; } = config[IcebergProperties.EvolveSchemaEnabled];
 
-    public bool Maintains { get; } = config.Bool(Tables + ".maintenance-enabled");
+    public bool Maintains { get; } = config[IcebergProperties.MaintenanceEnabled];
 
     public bool IsDynamic => _tables.Count == 0;
 
-    public string RouteField { get; } = config.String(Tables + ".route-field");
+    public string RouteField { get; } = config[IcebergProperties.RouteField];
 
     public bool IsRouted => RouteField.Length > 0;
 
     /// <summary>The tables whose names do not depend on a record.</summary>
     public IEnumerable<string> Fixed => _tables.Where(name => !NameTemplate.HasTopic(name))
-        .Union(config.List("topics").SelectMany(OfTopic));
+        .Union(config[SinkProperties.Topics].SelectMany(OfTopic));
 
     public static bool IsName(string name) => name.Length <= 255 && name.Split('.') is { Length: > 1 } parts
         && parts.All(part => part.Length > 0 && part.All(c => char.IsLetterOrDigit(c) || c is '_' or '-'));
@@ -69,17 +70,19 @@ internal sealed class TableSettings(ConnectorConfig config)
     ];
 
     /// <summary>Whether the tables follow from the properties and the topics that are read.</summary>
-    public bool NamesAllTables => _tables.Count > 0 && (config.List("transforms").Count == 0
+    public bool NamesAllTables => _tables.Count > 0 && (config[SinkProperties.Transforms].Count == 0
         || !_tables.Any(name => NameTemplate.HasTopic(name)));
 
     /// <summary>Whether one topic alone fills its tables.</summary>
     public bool HasTablesOfItsOwn => !IsRouted
-        && (config.List("topics").Count == 1 || _tables.All(name => NameTemplate.HasTopic(name)));
+        && (config[SinkProperties.Topics].Count == 1 || _tables.All(name => NameTemplate.HasTopic(name)));
 
-    public string Branch(string table) => Of(table, "commit-branch") is { Length: > 0 } branch ? branch : "main";
+    public string Branch(string table) =>
+        Of(table, IcebergProperties.DefaultCommitBranch) is { Length: > 0 } branch ? branch : "main";
 
     public IReadOnlyList<string> IdColumns(string table) =>
-        Of(table, "id-columns").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        Of(table, IcebergProperties.DefaultIdColumns)
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     /// <summary>The request that creates a table for a record's columns. All but the id columns are optional.</summary>
     public JsonObject Creation(string table, Column columns, SinkRecord record)
@@ -92,7 +95,7 @@ internal sealed class TableSettings(ConnectorConfig config)
         var root = IcebergTypes.Numbered(
             columns with { Children = [.. columns.Children.Select(c => c with { IsRequired = ids.Contains(c.Name) })] },
             ref lastId);
-        var fields = PartitionSpec.FieldsOf(Of(table, "partition-by"), root);
+        var fields = PartitionSpec.FieldsOf(Of(table, IcebergProperties.DefaultPartitionBy), root);
         _ = new PartitionSpec(0, fields, root);
         var properties = new JsonObject { ["format-version"] = "2" };
         foreach (var (key, value) in config.Family(Tables + ".auto-create-props."))
@@ -113,13 +116,14 @@ internal sealed class TableSettings(ConnectorConfig config)
     /// </summary>
     private void AddRetention(JsonObject properties)
     {
-        var intervals = (long)KeptOfUpserts * config.Int("iceberg.control.commit.interval-ms");
+        var intervals = (long)KeptOfUpserts * config[IcebergProperties.CommitIntervalMs];
         properties[Expiry.MaxAge] = $"{(Upserts ? Math.Min(intervals, Expiry.DefaultAgeMs) : Expiry.DefaultAgeMs)}";
         if (Upserts)
             properties[Expiry.MinKept] = $"{KeptOfUpserts}";
     }
 
-    private string Of(string table, string property) =>
-        config.All.GetValueOrDefault($"iceberg.table.{table}.{property}")
-            ?? config.String($"{Tables}.default-{property}");
+    /// <summary>The table's own value, iceberg.table.TABLE.NAME, or else iceberg.tables.default-NAME.</summary>
+    private string Of(string table, ConfigDefinition standard) =>
+        config.All.GetValueOrDefault($"iceberg.table.{table}.{standard.Name[$"{Tables}.default-".Length..]}")
+        ?? config.TextOf(standard);
 }

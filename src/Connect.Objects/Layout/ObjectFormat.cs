@@ -8,7 +8,7 @@ namespace Millrace.Connect.Objects.Layout;
 /// <summary>The properties that decide what an object contains.</summary>
 internal sealed class ObjectFormat(ConnectorConfig config, bool isGzip)
 {
-    public string Class { get; } = config.String("format.class");
+    public string Class { get; } = config[ObjectProperties.FormatClass];
 
     /// <summary>Whether all records of an object must fit the same columns.</summary>
     public bool HasColumns => Class is "AvroFormat" or "ParquetFormat";
@@ -17,20 +17,21 @@ internal sealed class ObjectFormat(ConnectorConfig config, bool isGzip)
 
     public bool IsGzip => isGzip && !HasColumns;
 
-    public bool IsReadable { get; } = config.String("json.decimal.format") == "NUMERIC";
+    public bool IsReadable { get; } = config[ObjectProperties.JsonDecimalFormat] == "NUMERIC";
 
-    public bool HasKeys { get; } = config.Bool("store.kafka.keys");
+    public bool HasKeys { get; } = config[ObjectProperties.StoreKafkaKeys];
 
-    public bool HasHeaders { get; } = config.Bool("store.kafka.headers");
+    public bool HasHeaders { get; } = config[ObjectProperties.StoreKafkaHeaders];
 
-    public bool Deflates => config.String("avro.codec") == "deflate";
+    public bool Deflates => config[ObjectProperties.AvroCodec] == "deflate";
 
-    public CompressionMethod Codec => Enum.Parse<CompressionMethod>(config.String("parquet.codec"), ignoreCase: true);
+    public CompressionMethod Codec =>
+        Enum.Parse<CompressionMethod>(config[ObjectProperties.ParquetCodec], ignoreCase: true);
 
     public string Suffix => Class switch
     {
         "AvroFormat" => ".avro",
-        "ParquetFormat" => config.String("parquet.codec") switch
+        "ParquetFormat" => config[ObjectProperties.ParquetCodec] switch
         {
             "none" => ".parquet",
             "gzip" => ".gz.parquet",

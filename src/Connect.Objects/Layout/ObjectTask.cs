@@ -10,8 +10,8 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
 {
     private readonly Dictionary<TopicPartition, PartitionWriter> _writers = [];
     private readonly Partitioner _partitioner = new(context.Config);
-    private readonly string _onNull = context.Config.String("behavior.on.null.values");
-    private readonly int _maxBytes = context.Config.Int("max.buffer.bytes");
+    private readonly string _onNull = context.Config[ObjectProperties.BehaviorOnNullValues];
+    private readonly int _maxBytes = context.Config[ObjectProperties.MaxBufferBytes];
     private bool _hasNotedTombstone;
 
     public IOriginStore Origins => Writers;
@@ -121,8 +121,9 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
     }
 
     private PartitionWriter WriterOf(string? key, PartitionState state) => new(store, format, _partitioner,
-        new Rotation(context.Config.Int("flush.size"), context.Config.Long("rotate.schedule.interval.ms"),
-            context.Config.Long("rotate.interval.ms")), key, state);
+        new Rotation(context.Config[ObjectProperties.FlushSize],
+            context.Config[ObjectProperties.RotateScheduleIntervalMs],
+            context.Config[ObjectProperties.RotateIntervalMs]), key, state);
 
     private Dictionary<TopicPartition, long> Durable() => _writers.Where(writer => writer.Value.Durable is not null)
         .ToDictionary(writer => writer.Key, writer => writer.Value.Durable!.Value);
@@ -131,7 +132,7 @@ internal sealed class ObjectTask(SinkContext context, ObjectFormat format, IObje
     {
         if (_onNull == "fail")
             throw new FormatException("the record is a tombstone, and behavior.on.null.values is fail");
-        if (!_hasNotedTombstone && !context.Config.Given.ContainsKey("behavior.on.null.values"))
+        if (!_hasNotedTombstone && !context.Config.Given.ContainsKey(ObjectProperties.BehaviorOnNullValues))
             context.Log($"tombstones such as {record.Id.As("record")} are left out; see behavior.on.null.values");
         _hasNotedTombstone = true;
         return _onNull == "write";

@@ -28,24 +28,27 @@ internal sealed class Partitioner
     /// <exception cref="ConfigException">The partitioner lacks a property, or has a wrong one.</exception>
     public Partitioner(ConnectorConfig config)
     {
-        (_config, _extractor) = (config, config.String("timestamp.extractor"));
+        (_config, _extractor) = (config, config[ObjectProperties.TimestampExtractor]);
         Root = string.Concat(
-            config.String("topics.dir").Split('/', StringSplitOptions.RemoveEmptyEntries).Select(part => part + '/'));
-        var (kind, zone) = (config.String("partitioner.class"), config.String("timezone"));
+            config[ObjectProperties.TopicsDir].Split('/', StringSplitOptions.RemoveEmptyEntries).Select(part =>
+                part + '/'));
+        var (kind, zone) = (config[ObjectProperties.PartitionerClass], config[ObjectProperties.Timezone]);
         _zone = zone == "UTC" ? TimeZoneInfo.Utc : TimeZoneInfo.TryFindSystemTimeZoneById(zone, out var found) ? found
-            : throw new ConfigException("timezone", zone, "is not in this machine's time zone database (tzdata)");
-        if (kind == "FieldPartitioner" && (_fields = config.List("partition.field.name")).Count == 0)
-            throw new ConfigException("partition.field.name", null, "is required by FieldPartitioner");
+            : throw new ConfigException(ObjectProperties.Timezone, zone,
+                "is not in this machine's time zone database (tzdata)");
+        if (kind == "FieldPartitioner" && (_fields = config[ObjectProperties.PartitionFieldName]).Count == 0)
+            throw new ConfigException(ObjectProperties.PartitionFieldName, null, "is required by FieldPartitioner");
         if (kind is "FieldPartitioner" or "DefaultPartitioner")
             return;
         (var pattern, _duration) = kind switch
         {
             "DailyPartitioner" => (Daily, 86_400_000),
             "HourlyPartitioner" => (Daily + "/'hour'=HH", 3_600_000),
-            _ => (config.String("path.format"), config.Long("partition.duration.ms")),
+            _ => (config[ObjectProperties.PathFormat], config[ObjectProperties.PartitionDurationMs]),
         };
         _format = _duration > 0 ? FormatOf(pattern)
-            : throw new ConfigException("partition.duration.ms", null, "must be above 0 for TimeBasedPartitioner");
+            : throw new ConfigException(ObjectProperties.PartitionDurationMs, null,
+                "must be above 0 for TimeBasedPartitioner");
     }
 
     /// <summary>The prefix of all objects: empty, or with a slash at its end.</summary>
@@ -64,7 +67,7 @@ internal sealed class Partitioner
     {
         if (_extractor != "RecordField")
             return _extractor == "Record" ? record.Timestamp : clock;
-        var name = _config.String("timestamp.field");
+        var name = _config[ObjectProperties.TimestampField];
         return record.Find(name) is { Value.IsNull: false } field
             ? Gregorian.Floor(Times.Of(new(name, ColumnTypes.TimestampTz), field.Schema, field.Value).AsInt64, 1000)
             : record.Kind != ChangeKind.Upsert ? record.Timestamp
@@ -76,7 +79,7 @@ internal sealed class Partitioner
     public string? DirectoryOf(SinkRecord record, long clock)
     {
         if (record.IsTombstone)
-            return _config.String("tombstone.encoded.partition").Trim('/');
+            return _config[ObjectProperties.TombstoneEncodedPartition].Trim('/');
         if (_format is null)
             return _fields.Count == 0 ? null : FieldDirectory(record);
         var period = PeriodOf(TimeOf(record, clock));
@@ -91,9 +94,9 @@ internal sealed class Partitioner
     /// </summary>
     public string KeyOf(SinkRecord first, string? directory, string? mark)
     {
-        var (id, delimiter) = (first.Partition, _config.String("file.delim"));
+        var (id, delimiter) = (first.Partition, _config[ObjectProperties.FileDelim]);
         var offset = first.Offset.ToString(CultureInfo.InvariantCulture)
-            .PadLeft(_config.Int("filename.offset.zero.pad.width"), '0');
+            .PadLeft(_config[ObjectProperties.FilenameOffsetZeroPadWidth], '0');
         var key = $"{Root}{Escape(first.Topic)}/{directory ?? $"partition={id.Partition}"}/"
             + string.Join(delimiter, id.Topic, id.Partition, offset) + (mark is null ? "" : delimiter + mark);
         return key.Length <= MaxKeyLength ? key
@@ -118,7 +121,8 @@ internal sealed class Partitioner
             && new JavaDateFormat(string.Join('\'', parts)) is var format && !pattern.Any(char.IsControl)
             && !format.Format(0).Trim('/').Split('/', '\\').Any(part => part is "" or "." or ".."))
             return format;
-        throw new ConfigException("path.format", pattern, "must be a relative path with the letters Y, M, d, D, E, H, "
+        throw new ConfigException(ObjectProperties.PathFormat, pattern,
+            "must be a relative path with the letters Y, M, d, D, E, H, "
             + $"m and s, and other text in quotes, such as {Daily}");
     }
 

@@ -10,25 +10,26 @@ namespace Millrace.Connect.Objects.Layout;
 /// <summary>Confluent's S3SinkConnector.</summary>
 public sealed class S3Sink() : ObjectSink("s3.compression.type")
 {
-    private const string Provider = "s3.credentials.provider.class";
     private const string Sdk1 = "com.amazonaws.auth.";
     private const string Sdk2 = "software.amazon.awssdk.auth.credentials.";
     private const string FromEnvironment = "EnvironmentVariableCredentialsProvider";
 
+    private static readonly SettingList Own = new();
+
+    private static readonly StringSetting SseaName = new(Own, "s3.ssea.name", "",
+        "Server-side encryption; empty for the bucket's default.", ConfigRule.Among("", "AES256", "aws:kms"));
+    private static readonly StringSetting SseKmsKeyId = new(Own, "s3.sse.kms.key.id", "", "The KMS key of aws:kms.");
+    private static readonly StringSetting AclCanned = new(Own, "s3.acl.canned", "", "The canned ACL of the objects.",
+        ConfigRule.Among("", "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read",
+            "log-delivery-write", "bucket-owner-read", "bucket-owner-full-control"));
+    private static readonly StringSetting Provider = new(Own, "s3.credentials.provider.class",
+        Sdk1 + "DefaultAWSCredentialsProviderChain",
+        "Where the credentials come from without aws.access.key.id: the default chain, or only the environment.",
+        ConfigRule.Among(Sdk1 + "DefaultAWSCredentialsProviderChain", Sdk2 + "DefaultCredentialsProvider",
+            Sdk1 + FromEnvironment, Sdk2 + FromEnvironment));
+
     private protected override IEnumerable<ConfigDefinition> StoreProperties =>
-    [
-        .. S3Settings.Properties.Select(p => p.Name == "s3.bucket.name" ? p with { Required = true } : p),
-        new("s3.ssea.name", ConfigType.String, "", "Server-side encryption; empty for the bucket's default.",
-            ConfigRule.Among("", "AES256", "aws:kms")),
-        new("s3.sse.kms.key.id", ConfigType.String, "", "The KMS key of aws:kms."),
-        new("s3.acl.canned", ConfigType.String, "", "The canned ACL of the objects.",
-            ConfigRule.Among("", "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read",
-                "log-delivery-write", "bucket-owner-read", "bucket-owner-full-control")),
-        new(Provider, ConfigType.String, Sdk1 + "DefaultAWSCredentialsProviderChain",
-            "Where the credentials come from without aws.access.key.id: the default chain, or only the environment.",
-            ConfigRule.Among(Sdk1 + "DefaultAWSCredentialsProviderChain", Sdk2 + "DefaultCredentialsProvider",
-                Sdk1 + FromEnvironment, Sdk2 + FromEnvironment)),
-    ];
+        [.. S3Properties.All.With(S3Properties.BucketName with { Required = true }), .. Own];
 
     public override IEnumerable<string> Hosts(ConnectorConfig config) => [S3Settings.Of(config).Host];
 
@@ -37,7 +38,7 @@ public sealed class S3Sink() : ObjectSink("s3.compression.type")
     {
         var settings = S3Settings.Of(config);
         if (settings.AccessKey.Length > 0
-            || !config.String(Provider).EndsWith(FromEnvironment, StringComparison.Ordinal))
+            || !config[Provider].EndsWith(FromEnvironment, StringComparison.Ordinal))
             return settings;
         var token = environment("AWS_SESSION_TOKEN") ?? "";
         return (environment("AWS_ACCESS_KEY_ID"), environment("AWS_SECRET_ACCESS_KEY"))
@@ -50,18 +51,18 @@ public sealed class S3Sink() : ObjectSink("s3.compression.type")
     private protected override void CheckStore(ConnectorConfig config)
     {
         _ = S3Settings.Of(config);
-        if (config.String("s3.sse.kms.key.id").Length > 0 && config.String("s3.ssea.name") != "aws:kms")
-            throw new ConfigException("s3.sse.kms.key.id", null, "needs s3.ssea.name=aws:kms");
+        if (config[SseKmsKeyId].Length > 0 && config[SseaName] != "aws:kms")
+            throw new ConfigException(SseKmsKeyId, null, "needs s3.ssea.name=aws:kms");
     }
 
     private protected override Task<IObjectStore> OpenStoreAsync(
         ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<IObjectStore>(new S3Store(SettingsOf(config, Environment.GetEnvironmentVariable) with
         {
-            Encryption = config.String("s3.ssea.name"),
-            KmsKey = config.String("s3.sse.kms.key.id"),
-            Acl = config.String("s3.acl.canned"),
-            FindsRegion = !config.Given.ContainsKey("s3.region"),
+            Encryption = config[SseaName],
+            KmsKey = config[SseKmsKeyId],
+            Acl = config[AclCanned],
+            FindsRegion = !config.Given.ContainsKey(S3Properties.RegionName),
         }, config.Context.Http));
 }
 
@@ -71,73 +72,81 @@ public sealed class AzureBlobSink() : ObjectSink("az.compression.type")
     private static readonly ConfigRule Name = new("must have only letters, digits and hyphens",
         text => text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-'));
 
-    private protected override IEnumerable<ConfigDefinition> StoreProperties =>
-    [
-        new("azblob.account.name", ConfigType.String, "", "The storage account.", Name) { Required = true },
-        new("azblob.account.key", ConfigType.Password, "", "The account's key."),
-        new("azblob.sas.token", ConfigType.Password, "", "A shared access signature, in place of the key."),
-        new("azblob.container.name", ConfigType.String, "default", "The container.", Name),
-        new("store.url", ConfigType.String, "", "The account's URL; empty for Azure's public cloud.", Url),
-    ];
+    private static readonly SettingList Own = new();
+
+    private static readonly StringSetting AccountName = new(Own, "azblob.account.name", "",
+        "The storage account.", Name)
+    { Required = true };
+    private static readonly PasswordSetting AccountKey = new(Own, "azblob.account.key", "", "The account's key.");
+    private static readonly PasswordSetting SasToken = new(Own, "azblob.sas.token", "",
+        "A shared access signature, in place of the key.");
+    private static readonly StringSetting ContainerName = new(Own, "azblob.container.name", "default",
+        "The container.", Name);
+    private static readonly StringSetting StoreUrl = new(Own, "store.url", "",
+        "The account's URL; empty for Azure's public cloud.", Url);
+
+    private protected override IEnumerable<ConfigDefinition> StoreProperties => Own;
 
     public override IEnumerable<string> Hosts(ConnectorConfig config) => [ContainerOf(config).IdnHost];
 
     private protected override void CheckStore(ConnectorConfig config)
     {
-        var key = config.String("azblob.account.key");
-        if (key.Length > 0 == config.String("azblob.sas.token").Length > 0)
-            throw new ConfigException("azblob.account.key", null, "give either it or azblob.sas.token");
+        var key = config[AccountKey];
+        if (key.Length > 0 == config[SasToken].Length > 0)
+            throw new ConfigException(AccountKey, null, "give either it or azblob.sas.token");
         if (!Base64.IsValid(key))
-            throw new ConfigException("azblob.account.key", null, "must be Base64, as the Azure portal shows it");
+            throw new ConfigException(AccountKey, null, "must be Base64, as the Azure portal shows it");
     }
 
     private protected override Task<IObjectStore> OpenStoreAsync(
         ConnectorConfig config, CancellationToken cancellation) =>
-        Task.FromResult<IObjectStore>(new AzureStore(ContainerOf(config), config.String("azblob.account.name"),
-            config.String("azblob.account.key"), config.String("azblob.sas.token"), config.Context.Http));
+        Task.FromResult<IObjectStore>(new AzureStore(ContainerOf(config), config[AccountName],
+            config[AccountKey], config[SasToken], config.Context.Http));
 
-    private static Uri ContainerOf(ConnectorConfig config) => new((config.String("store.url") is { Length: > 0 } url
-        ? url.TrimEnd('/') : $"https://{config.String("azblob.account.name")}.blob.core.windows.net")
-        + $"/{config.String("azblob.container.name")}");
+    private static Uri ContainerOf(ConnectorConfig config) => new((config[StoreUrl] is { Length: > 0 } url
+        ? url.TrimEnd('/') : $"https://{config[AccountName]}.blob.core.windows.net")
+        + $"/{config[ContainerName]}");
 }
 
 /// <summary>Confluent's GcsSinkConnector.</summary>
 public sealed class GcsSink() : ObjectSink("gcs.compression.type")
 {
-    private const string Json = "gcs.credentials.json";
-    private const string KeyFile = "gcs.credentials.path";
+    private static readonly SettingList Own = new();
 
-    private protected override IEnumerable<ConfigDefinition> StoreProperties =>
-    [
-        new("gcs.bucket.name", ConfigType.String, "", "The bucket.", new ConfigRule(
+    private static readonly StringSetting BucketName = new(Own, "gcs.bucket.name", "", "The bucket.",
+        new ConfigRule(
             "must be a bucket's name: letters, digits, dots, underscores and hyphens",
-            text => text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'))) { Required = true },
-        new(Json, ConfigType.Password, "", "A service account's key; without one, Application Default Credentials."),
-        new(KeyFile, ConfigType.String, "", "The file of that key."),
-        new("store.url", ConfigType.String, "", "The URL of the service; empty for Google's.", Url),
-    ];
+            text => text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_')))
+    { Required = true };
+    private static readonly PasswordSetting Json = new(Own, "gcs.credentials.json", "",
+        "A service account's key; without one, Application Default Credentials.");
+    private static readonly StringSetting KeyFile = new(Own, "gcs.credentials.path", "", "The file of that key.");
+    private static readonly StringSetting StoreUrl = new(Own, "store.url", "",
+        "The URL of the service; empty for Google's.", Url);
+
+    private protected override IEnumerable<ConfigDefinition> StoreProperties => Own;
 
     public override IEnumerable<string> Hosts(ConnectorConfig config) =>
-        config.String("store.url") is { Length: > 0 } url
+        config[StoreUrl] is { Length: > 0 } url
         ? [new Uri(url).IdnHost] : ["storage.googleapis.com", "oauth2.googleapis.com"];
 
     private protected override void CheckStore(ConnectorConfig config)
     {
-        if (config.String(Json).Length > 0 && config.String(KeyFile).Length > 0)
+        if (config[Json].Length > 0 && config[KeyFile].Length > 0)
             throw new ConfigException(KeyFile, null, $"excludes {Json}; give only one of them");
-        if (config.String("store.url").Length > 0 && config.String(Json).Length == 0)
-            throw new ConfigException("store.url", null,
+        if (config[StoreUrl].Length > 0 && config[Json].Length == 0)
+            throw new ConfigException(StoreUrl, null,
                 $"needs {Json}: the server's own credentials go only to Google");
     }
 
     private protected override async Task<IObjectStore> OpenStoreAsync(
         ConnectorConfig config, CancellationToken cancellation) =>
-        await GcsStore.OpenAsync(config.String("gcs.bucket.name"), config.String("store.url"),
+        await GcsStore.OpenAsync(config[BucketName], config[StoreUrl],
             await KeyAsync(config, cancellation), config.Context.Http, cancellation);
 
     private static async Task<GoogleKey?> KeyAsync(ConnectorConfig config, CancellationToken cancellation)
     {
-        var (path, json) = (config.String(KeyFile), config.String(Json));
+        var (path, json) = (config[KeyFile], config[Json]);
         try
         {
             if (path.Length > 0)
@@ -158,28 +167,28 @@ public sealed class GcsSink() : ObjectSink("gcs.compression.type")
 /// <summary>The same objects as files below a directory.</summary>
 public sealed class FileSink() : ObjectSink("file.compression.type")
 {
-    private protected override IEnumerable<ConfigDefinition> StoreProperties =>
-    [
-        new("store.url", ConfigType.String, "", $"The directory, which {AllowedDirectories.Setting} must allow.",
-            new ConfigRule("must be an absolute path or a file:/// URL", text => !text.Any(char.IsControl)
-                && (text is "" or ['/', ..] || text.StartsWith("file:///", StringComparison.Ordinal))))
-        {
-            Required = true,
-        },
-    ];
+    private static readonly SettingList Own = new();
+
+    private static readonly StringSetting StoreUrl = new(Own, "store.url", "",
+        $"The directory, which {AllowedDirectories.Setting} must allow.",
+        new ConfigRule("must be an absolute path or a file:/// URL", text => !text.Any(char.IsControl)
+            && (text is "" or ['/', ..] || text.StartsWith("file:///", StringComparison.Ordinal))))
+    { Required = true };
+
+    private protected override IEnumerable<ConfigDefinition> StoreProperties => Own;
 
     public override IEnumerable<string> Hosts(ConnectorConfig config) => [];
 
     private protected override void CheckStore(ConnectorConfig config)
     {
         if (RootOf(config).Contains('\0'))
-            throw new ConfigException("store.url", null, "must not contain %00");
+            throw new ConfigException(StoreUrl, null, "must not contain %00");
     }
 
     private protected override Task<IObjectStore> OpenStoreAsync(
         ConnectorConfig config, CancellationToken cancellation) =>
         Task.FromResult<IObjectStore>(new FileStore(Path.GetFullPath(RootOf(config)), config.Context.Directories));
 
-    private static string RootOf(ConnectorConfig config) => config.String("store.url") is ['/', ..] path ? path
-        : Uri.UnescapeDataString(config.String("store.url")["file://".Length..]);
+    private static string RootOf(ConnectorConfig config) => config[StoreUrl] is ['/', ..] path ? path
+        : Uri.UnescapeDataString(config[StoreUrl]["file://".Length..]);
 }

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
 using Millrace.Connect.Postgres.Sessions;
@@ -11,7 +12,7 @@ namespace Millrace.Connect.Postgres.Checks;
 internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlanner planner, PublicationPlan plan)
 {
     private const string OwnPublication = "give the connector a publication of its own with publication.name";
-    private readonly string _name = config.String("publication.name");
+    private readonly string _name = config[PostgresProperties.PublicationName];
     private readonly PublishedTables _now = new(plan.Now);
     private readonly PublishedTables _after = new(plan.After);
 
@@ -30,7 +31,7 @@ internal sealed class PublicationChecks(ConnectorConfig config, PublicationPlann
                 $"publication {_name} leaves out {string.Join(", ", lacking)}: such changes will be missing in the "
                 + "topics", $"{Alter} SET (publish = '{string.Join(", ", after.OperationList.Union(planner.Wanted))}');"
                 + " or list them in skipped.operations");
-        if (config.String("row.state.include.list").Length > 0
+        if (config.TextOf(PostgresProperties.RowStateIncludeList).Length > 0
             && new[] { "insert", "update", "delete" }.Except(after.OperationList).ToList() is { Count: > 0 } needed)
             yield return new Finding("row_state_operations",
                 $"the publication leaves out {string.Join(", ", needed)}, so row state cannot be maintained",

@@ -1,6 +1,8 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Postgres.Checks;
 
@@ -18,14 +20,17 @@ internal static class TableChecks
             // A connector that only takes a snapshot is a batch job, which must end.
             yield return new Finding("no_table", "no table matches the include and exclude lists", Remedy)
             {
-                Severity = config.String("snapshot.mode") == "initial_only" ? Severity.Error : Severity.Wait,
+                Severity = config[PostgresProperties.SnapshotMode] == "initial_only" ? Severity.Error : Severity.Wait,
             };
             yield break;
         }
-        foreach (var (list, name) in new (string, Func<TableDescription, string>)[]
-            { ("table.include.list", t => t.FullName), ("schema.include.list", t => t.Schema) })
+        foreach (var (list, name) in new (ListSetting, Func<TableDescription, string>)[]
         {
-            var unused = config.Regexes(list).Zip(ConnectorConfig.Split(config.String(list)))
+            (CaptureProperties.TableIncludeList, t => t.FullName),
+            (PostgresProperties.SchemaIncludeList, t => t.Schema),
+        })
+        {
+            var unused = config.Regexes(list).Zip(ConnectorConfig.Split(config.TextOf(list)))
                 .Where(e => !all.Any(t => e.First.IsMatch(name(t)))).Select(e => e.Second).ToList();
             if (unused.Count > 0)
                 yield return new Finding("pattern_without_table",

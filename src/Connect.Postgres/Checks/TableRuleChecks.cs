@@ -1,7 +1,9 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Types;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Postgres.Checks;
 
@@ -14,23 +16,23 @@ internal static class TableRuleChecks
         IReadOnlyList<TableDescription> all, IReadOnlyList<TableDescription> captured, TypeMapping types)
     {
         const string Tables = "table names have the form schema.table";
-        const string Overrides = "snapshot.select.statement.overrides";
         var capturedNames = captured.SelectMany(t => t.RuleNames);
         var typeNames = captured.SelectMany(t => t.Columns,
             (table, column) => table.RuleNames.Select(name => $"{name}.{types.NameOf(column.TypeOid)}"));
         var usedKeys = captured.Select(filter.Keys.RuleOf).ToHashSet();
         return
         [
-            .. Unmatched("table.exclude.list", all.Select(t => t.FullName), "table, so it excludes nothing", Tables),
-            .. Unmatched("schema.exclude.list", all.Select(t => t.Schema).Distinct(),
+            .. Unmatched(CaptureProperties.TableExcludeList, all.Select(t => t.FullName),
+                "table, so it excludes nothing", Tables),
+            .. Unmatched(PostgresProperties.SchemaExcludeList, all.Select(t => t.Schema).Distinct(),
                 "schema that has tables, so it excludes nothing", "it names schemas only"),
-            .. Unmatched("row.state.include.list", capturedNames, "captured table", Tables),
-            .. Unmatched("snapshot.include.collection.list", capturedNames, "captured table", Tables),
-            .. Unmatched("datatype.propagate.source.type", typeNames.SelectMany(names => names),
+            .. Unmatched(PostgresProperties.RowStateIncludeList, capturedNames, "captured table", Tables),
+            .. Unmatched(SnapshotProperties.IncludeCollectionList, capturedNames, "captured table", Tables),
+            .. Unmatched(CaptureProperties.DatatypePropagateSourceType, typeNames.SelectMany(names => names),
                     "type of a captured column", "type names have the form schema.table.type")
                 .Select(finding => finding with { Name = "pattern_without_type" }),
-            .. config.List(Overrides).Except(captured.Select(t => t.FullName)).Select(name => Hint(
-                $"'{name}' in {Overrides} is not a captured table, so its SELECT has no effect",
+            .. config[CaptureProperties.SelectOverrides].Except(captured.Select(t => t.FullName)).Select(name => Hint(
+                $"'{name}' in snapshot.select.statement.overrides is not a captured table, so its SELECT has no effect",
                 $"correct or remove it; {Tables} with their exact letter case, and a partition or child table that "
                 + "has its own topic needs its own SELECT")),
             .. filter.Keys.Rules.Where(rule => !usedKeys.Contains(rule)).Select(rule => Hint(
@@ -39,9 +41,10 @@ internal static class TableRuleChecks
                 + "published under its root has the root's key")),
         ];
 
-        IEnumerable<Finding> Unmatched(string property, IEnumerable<string> names, string what, string form) =>
+        IEnumerable<Finding> Unmatched(
+            ConfigDefinition property, IEnumerable<string> names, string what, string form) =>
             config.Regexes(property).Where(pattern => !names.Any(pattern.IsMatch))
-                .Select(pattern => Hint($"'{pattern}' in {property} matches no {what}",
+                .Select(pattern => Hint($"'{pattern}' in {property.Name} matches no {what}",
                     $"correct or remove it; {form}, and a pattern must match the whole name"));
     }
 

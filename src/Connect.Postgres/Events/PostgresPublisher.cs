@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Types;
 using Millrace.Connect.Sources;
 using Millrace.Protocol;
@@ -37,6 +38,6 @@ internal sealed class PostgresPublisher : ChangePublisher
             _messages.Key(message), _messages.Value(message, position), [], cancellation);
 
     private static SourceBlock SourceOf(ConnectorConfig config) => new(
-        typeof(PostgresPublisher).Assembly.GetName().Version?.ToString(3) ?? "0", config.String("topic.prefix"),
-        config.String("database.dbname"), config.ConverterSettings().ReplaceNullInValue);
+        typeof(PostgresPublisher).Assembly.GetName().Version?.ToString(3) ?? "0", config[CaptureProperties.TopicPrefix],
+        config[PostgresProperties.Database], config.ConverterSettings().ReplaceNullInValue);
 }

@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
@@ -90,10 +91,10 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         // A table created and dropped since the start is a scratch table; a later one with its name is just new.
         var existing = all.Select(t => t.Oid).ToHashSet();
         var members = before.Members.Where(m => m.Relation == 0 || existing.Contains(m.Relation) || IsFromStart(m));
-        var name = config.String("publication.name");
+        var name = config[PostgresProperties.PublicationName];
         var gaps = Gaps.OfPublication(
             before with { Members = [.. members] }, now, chosen, PublicationPlanner.OperationsOf(config), name);
-        if (gaps.Find(gap => !gap.IsWarning(config.String("gap.policy"))) is { } found)
+        if (gaps.Find(gap => !gap.IsWarning(config[SnapshotProperties.GapPolicy])) is { } found)
             throw new GapFoundException(found);
         if (now!.ViaRoot != before.ViaRoot)
             throw new IOException($"publish_via_partition_root of publication {name} has been changed");

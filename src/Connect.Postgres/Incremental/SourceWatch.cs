@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Sessions;
@@ -41,7 +42,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
     /// <summary>Runs until cancelled, or throws <see cref="GapFoundException"/> when changes are missing.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config.Int("gap.check.interval.ms")));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(config[PostgresProperties.GapCheckIntervalMs]));
         await using var sql = await SqlSession.OpenAsync(endpoint, $"millrace {config.Name} watch", 30, cancellation);
         var schemas = sql.PostgreSqlVersion.Major >= FirstWithSchemas
             ? " UNION ALL SELECT oid, xmin FROM pg_publication_namespace" : "";
@@ -64,7 +65,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
     {
         var (publication, all, chosen, _) = await tables.LookAsync(sql, cancellation);
         var published = new PublishedTables(publication);
-        if (config.String("publication.autocreate.mode") == "no_tables")
+        if (config[PostgresProperties.PublicationAutocreateMode] == "no_tables")
             chosen = [.. chosen.Where(published.Names)]; // The publication defines the captured tables.
         var selection = new TableSelection(sql, config, filter);
         var found = new List<Finding>();

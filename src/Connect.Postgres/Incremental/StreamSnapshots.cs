@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Signals.Io;
+using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
@@ -66,9 +67,9 @@ internal sealed class StreamSnapshots(SnapshotContext context, NpgsqlConnection 
         if (queue.Tables.Count > 0)
             log.Info($"incremental snapshot pending for: {string.Join(", ", queue.Tables.Select(t => t.Table))}");
         arrived.Arrived += _requests.Wake;
-        if (config.List("signal.enabled.channels").Contains("kafka"))
+        if (config[SnapshotProperties.SignalEnabledChannels].Contains("kafka"))
             _topic = new SignalTopic(bootstrapServers, config, queue.SignalOffset, arrived, log);
-        if (config.List("signal.enabled.channels").Contains("file"))
+        if (config[SnapshotProperties.SignalEnabledChannels].Contains("file"))
             _file = new SignalFile(config, arrived, log);
         _requesting = RequestPositionsAsync(_snapshot, failed);
         if (_snapshot.IsWaiting)

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -18,7 +19,7 @@ internal sealed class SlotWatch(ConnectorConfig config, ConnectorProgress progre
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(10);
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
-    private readonly string _slot = config.String("slot.name");
+    private readonly string _slot = config[PostgresProperties.SlotName];
     private long _warnedAtBytes = long.MaxValue;
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;
 
 namespace Millrace.Connect.Postgres.Publications;
@@ -12,7 +13,6 @@ namespace Millrace.Connect.Postgres.Publications;
 /// </summary>
 internal sealed class PublicationPlanner
 {
-    private const string ModeProperty = "publication.autocreate.mode";
     private static readonly string[] AllOperations = ["insert", "update", "delete", "truncate"];
     private readonly ConnectorConfig _config;
 
@@ -49,20 +49,20 @@ internal sealed class PublicationPlanner
 
     public bool MayChange { get; }
 
-    public string Mode => _config.String(ModeProperty);
+    public string Mode => _config[PostgresProperties.PublicationAutocreateMode];
 
     /// <summary>The configuration itself says filtered, and the publication has a list of tables.</summary>
     public bool IsExplicit => Mode == "filtered" && Now is not { AllTables: true }
-        && !string.IsNullOrWhiteSpace(_config.Given.GetValueOrDefault(ModeProperty));
+        && !string.IsNullOrWhiteSpace(_config.Given.GetValueOrDefault(PostgresProperties.PublicationAutocreateMode));
 
-    public bool WantsViaRoot => _config.Bool("publish.via.partition.root");
+    public bool WantsViaRoot => _config[PostgresProperties.PublishViaPartitionRoot];
 
     /// <summary>How partitions are named once the connector has started.</summary>
     public bool ViaRoot => Now is null || MayChange ? WantsViaRoot : Now.ViaRoot;
 
     public static IReadOnlyList<string> OperationsOf(ConnectorConfig config)
     {
-        var skipped = config.List("skipped.operations");
+        var skipped = config[CaptureProperties.SkippedOperations];
         return [.. AllOperations.Where(name => !skipped.Contains(name == "insert" ? "c" : name[..1]))];
     }
 
@@ -106,7 +106,7 @@ internal sealed class PublicationPlanner
     /// <param name="tables">The tables to add.</param>
     /// <param name="isRequested">Whether a user requested the tables, which adds them in every mode.</param>
     public PublicationPlan ForAddition(IReadOnlyList<TableDescription> tables, bool isRequested) => Now is null
-        ? throw new IOException($"publication {_config.String("publication.name")} has been dropped")
+        ? throw new IOException($"publication {_config[PostgresProperties.PublicationName]} has been dropped")
         : Plan(Narrowed(Now, tables), [], isRequested || Mode == "filtered" ? tables : [], Whole);
 
     private static PublicationMember Whole(TableDescription table) => new(0, table.Oid, table.FullName, "", "");

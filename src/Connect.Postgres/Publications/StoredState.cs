@@ -9,8 +9,8 @@ namespace Millrace.Connect.Postgres.Publications;
 internal sealed record StoredState(SourceOffset? Offset, PublicationState? Publication)
 {
     public static OffsetKeys Keys(ConnectorConfig config) => new(
-        SourceOffset.Key(config.Name, config.String("topic.prefix")),
-        PublicationState.Key(config.Name, config.String("topic.prefix")));
+        SourceOffset.Key(config.Name, config[CaptureProperties.TopicPrefix]),
+        PublicationState.Key(config.Name, config[CaptureProperties.TopicPrefix]));
 
     public static StoredState Of(StoredOffsets stored) => new(
         stored.Position is { } position ? SourceOffset.FromJson(position) : null,

@@ -10,7 +10,7 @@ namespace Millrace.Connect.Postgres.Replication;
 internal sealed record LsnPosition(Lsn Lsn) : LogPosition
 {
     public static TopicAccess Access(ConnectorConfig config, string bootstrapServers) => new(bootstrapServers, config,
-        SourceOffset.Key(config.Name, config.String("topic.prefix")),
+        SourceOffset.Key(config.Name, config[CaptureProperties.TopicPrefix]),
         json => new LsnPosition(SourceOffset.FromJson(json).End));
 
     public override JsonObject ToJson() => new() { ["lsn"] = (long)Lsn.Value };

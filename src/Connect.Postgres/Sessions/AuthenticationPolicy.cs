@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Connect.Postgres.Sessions;
 
@@ -11,7 +12,6 @@ namespace Millrace.Connect.Postgres.Sessions;
 internal sealed record AuthenticationPolicy(IReadOnlyList<string> Methods, string ChannelBinding)
 {
     public const string Scram = "scram-sha-256";
-    private const string Property = "database.requireAuth";
     private static readonly string[] Supported = ["none", "password", "md5", Scram];
     private static readonly string[] Known = [.. Supported, "gss", "sspi", "oauth"];
 
@@ -31,20 +31,23 @@ internal sealed record AuthenticationPolicy(IReadOnlyList<string> Methods, strin
     /// <exception cref="ConfigException">The properties are malformed, or no login could satisfy them.</exception>
     public static AuthenticationPolicy Of(ConnectorConfig config)
     {
-        var (listed, binding) = (config.List(Property), config.String("database.channelBinding"));
+        var (listed, binding) = (config[PostgresProperties.RequireAuth], config[PostgresProperties.ChannelBinding]);
         var names = listed.Select(name => name.TrimStart('!').ToLowerInvariant()).ToList();
         var negated = listed.Count(name => name.StartsWith('!'));
         if (names.Except(Known).Any() || (negated > 0 && negated < names.Count))
-            throw new ConfigException(Property, config.String(Property), "must list either allowed methods "
+            throw new ConfigException(PostgresProperties.RequireAuth, config.TextOf(PostgresProperties.RequireAuth),
+                "must list either allowed methods "
                 + $"({string.Join(", ", Supported)}) or refused ones, each after a '!'");
         var methods = (negated == names.Count ? Supported.Except(names) : Supported.Intersect(names))
             .Where(method => binding != "require" || method == Scram).ToList();
         if (methods.Count == 0)
-            throw new ConfigException(Property, config.String(Property), binding == "require"
+            throw new ConfigException(PostgresProperties.RequireAuth, config.TextOf(PostgresProperties.RequireAuth),
+                binding == "require"
                 ? $"must allow {Scram}, which database.channelBinding=require needs"
                 : $"allows none of the supported methods: {string.Join(", ", Supported)}");
-        if (binding == "require" && config.String("database.sslmode") == "disable")
-            throw new ConfigException("database.channelBinding", binding, "needs TLS, but database.sslmode is disable");
+        if (binding == "require" && config[PostgresProperties.SslMode] == "disable")
+            throw new ConfigException(PostgresProperties.ChannelBinding, binding,
+                "needs TLS, but database.sslmode is disable");
         return new AuthenticationPolicy(methods, binding);
     }
 }

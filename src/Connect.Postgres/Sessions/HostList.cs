@@ -1,5 +1,6 @@
 using System.Text;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Postgres.Sessions;
@@ -10,7 +11,6 @@ namespace Millrace.Connect.Postgres.Sessions;
 /// </summary>
 internal static class HostList
 {
-    private const string Property = "database.hostname";
     private const int MaxHostBytes = 253;
 
     /// <summary>A socket's path has at most 107 bytes, of which its file name takes up to 15.</summary>
@@ -23,7 +23,8 @@ internal static class HostList
     /// password.</exception>
     public static List<(string Host, int Port)> Parse(string list, int defaultPort) =>
         [.. list.Split(',', StringSplitOptions.TrimEntries).Select((entry, index) => Entry(entry, defaultPort)
-            ?? throw new ConfigException(Property, null, $"entry {index + 1} is not a host, host:port or a socket "
+            ?? throw new ConfigException(PostgresProperties.Hostname, null,
+                $"entry {index + 1} is not a host, host:port or a socket "
                 + $"directory of at most {MaxDirectoryBytes} bytes. URLs are not supported: use database.user, "
                 + "database.password and database.dbname for their other parts"))];
 

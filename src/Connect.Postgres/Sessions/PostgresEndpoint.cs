@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Sessions;
@@ -52,17 +53,17 @@ internal sealed record PostgresEndpoint(string Host, int Port, string User, stri
     public static PostgresEndpoint Of(ConnectorConfig config)
     {
         var endpoint = new PostgresEndpoint(
-            config.String("database.hostname"), config.Int("database.port"), config.String("database.user"),
-            config.String("database.password"), config.String("database.dbname"))
+            config[PostgresProperties.Hostname], config[PostgresProperties.Port], config[PostgresProperties.User],
+            config[PostgresProperties.Password], config[PostgresProperties.Database])
         {
-            SslMode = config.String("database.sslmode"),
-            SslRootCertificate = config.String("database.sslrootcert"),
-            SslCertificate = config.String("database.sslcert"),
-            SslKey = config.String("database.sslkey"),
-            SslPassword = config.String("database.sslpassword"),
+            SslMode = config[PostgresProperties.SslMode],
+            SslRootCertificate = config[PostgresProperties.SslRootCert],
+            SslCertificate = config[PostgresProperties.SslCert],
+            SslKey = config[PostgresProperties.SslKey],
+            SslPassword = config[PostgresProperties.SslPassword],
             Authentication = AuthenticationPolicy.Of(config),
-            TcpKeepAlive = config.Bool("database.tcpKeepAlive"),
-            ReceiveTimeoutMs = config.Int("database.receive.timeout.ms"),
+            TcpKeepAlive = config[PostgresProperties.TcpKeepAlive],
+            ReceiveTimeoutMs = config[PostgresProperties.ReceiveTimeoutMs],
         };
         return endpoint.Servers() is [var only] ? only : endpoint;
     }

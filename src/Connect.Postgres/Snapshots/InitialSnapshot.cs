@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Replication;
@@ -42,7 +43,7 @@ internal sealed class InitialSnapshot(SnapshotContext context, SnapshotSource so
     private readonly TransactionWriter _writer = context.Writer;
     private readonly SnapshotReport _report = context.Report;
     private readonly PostgresPublisher _publisher = context.Encode(context.Writer);
-    private readonly int _readers = context.Config.Int("snapshot.max.threads");
+    private readonly int _readers = context.Config[SnapshotProperties.MaxThreads];
     private readonly Channel<SnapshotRange> _work = Channel.CreateUnbounded<SnapshotRange>();
     private readonly RowChange _row = new() { Operation = Operation.Read };
     private readonly List<TableSnapshot> _skipped = [];

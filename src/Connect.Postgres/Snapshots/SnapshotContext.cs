@@ -18,6 +18,6 @@ internal sealed record SnapshotContext(ConnectorConfig Config, PostgresEndpoint 
     Func<IRecordWriter, PostgresPublisher> Encode, TransactionWriter Writer, SnapshotReport Report)
 {
     /// <summary>Creates a part for one table's records. Without transforms, they all go to one topic batch.</summary>
-    public TransactionPart NewPart() => Config.List("transforms").Count > 0 ? new TransactionPart(1 << 20)
+    public TransactionPart NewPart() => Config[CaptureProperties.Transforms].Count > 0 ? new TransactionPart(1 << 20)
         : new TransactionPart { Batch = new TopicBatch(Config.Compression()) };
 }

@@ -3,6 +3,7 @@ using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Incremental;
 using Millrace.Connect.Postgres.Progress;
@@ -59,7 +60,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         _config = config;
         _progress = progress;
         _log = log;
-        _slot = config.String("slot.name");
+        _slot = config[PostgresProperties.SlotName];
         _bootstrapServers = bootstrapServers;
         _endpoint = server;
         _output = new SourceWriter(bootstrapServers, config, StoredState.Keys(config), Committed, log);
@@ -106,7 +107,7 @@ internal sealed class PostgresTask : IAsyncDisposable
     public static async Task DropSlotAsync(ConnectorConfig config, CancellationToken cancellation)
     {
         await using var sql = await SqlSession.OpenAsync(PostgresEndpoint.Of(config), "millrace", 30, cancellation);
-        await ReplicationSlot.DropAsync(sql, config.String("slot.name"), cancellation);
+        await ReplicationSlot.DropAsync(sql, config[PostgresProperties.SlotName], cancellation);
     }
 
     public async ValueTask DisposeAsync()
@@ -124,7 +125,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             await Lease.ConfirmAsync(cancellation);
         var stored = StoredState.Of(await _output.OpenAsync(Fail, cancellation));
         await SqlSession.OpenAsync(
-            _sql, _endpoint, ApplicationName, _config.Int("database.query.timeout.ms") / 1000, cancellation);
+            _sql, _endpoint, ApplicationName, _config[PostgresProperties.QueryTimeoutMs] / 1000, cancellation);
         if (Lease is not null && stored.Offset is not null)
         {
             // A frozen former owner keeps the slot until wal_sender_timeout. Its producer is fenced by now.
@@ -151,7 +152,7 @@ internal sealed class PostgresTask : IAsyncDisposable
         var start = plan.Snapshot is { } snapshot
             ? await SnapshotAsync(snapshot, publication, plan.Start, slots, replication.Server, cancellation)
             : plan.Start;
-        if (start is null || _config.String("snapshot.mode") == "initial_only")
+        if (start is null || _config[PostgresProperties.SnapshotMode] == "initial_only")
             return;
         start = await ResyncAsync(start, plan.Resync, publication, cancellation);
         await ResumeRowsAsync(start, publication.Tables, cancellation);
@@ -182,7 +183,7 @@ internal sealed class PostgresTask : IAsyncDisposable
             await _snapshots.Report.SkippedAsync(cancellation);
             return start!;
         }
-        await Task.Delay(_config.Int("snapshot.delay.ms"), cancellation);
+        await Task.Delay(_config[SnapshotProperties.DelayMs], cancellation);
         await using var source = new SnapshotSource(_endpoint, _config);
         if (slots.ExportedSnapshot is { } exported)
         {
@@ -253,7 +254,7 @@ internal sealed class PostgresTask : IAsyncDisposable
     private async Task<RowState?> OpenRowsAsync(PublicationStart publication, IReadOnlyList<Gap> gaps,
         ServerIdentity server, CancellationToken cancellation)
     {
-        if (_config.String("row.state.include.list").Length == 0)
+        if (_config.TextOf(PostgresProperties.RowStateIncludeList).Length == 0)
             return null;
         var missing = new[] { "insert", "update", "delete" }
             .Except(_output.Publication!.Operations.Split(", ")).ToList();
@@ -265,9 +266,9 @@ internal sealed class PostgresTask : IAsyncDisposable
         // Nodes may share a machine. Another node may have seen gaps that this node's rows do not reflect.
         var (node, tenure) = Lease is null ? ("", "") : ($".node{Lease.NodeId}", $"/{Lease.Tenure}");
         var file = Path.Combine(
-            _config.String("row.state.directory"), $"{Uri.EscapeDataString(_config.Name)}{node}.rows");
+            _config[PostgresProperties.RowStateDirectory], $"{Uri.EscapeDataString(_config.Name)}{node}.rows");
         var rows = new RowState(file, _config.Context.MasterKeys,
-            $"{server.SystemId}/{_config.String("database.dbname")}/{_slot}{tenure}", _output.Writer,
+            $"{server.SystemId}/{_config[PostgresProperties.Database]}/{_slot}{tenure}", _output.Writer,
             stored => Volatile.Read(ref _stream)?.Confirm(stored));
         rows.Retain(publication.Tables.Where(t => _filter.KeepsRows(t)).Select(t => t.Oid).ToHashSet());
         var end = await ShapeQuery.EndAsync(_sql, cancellation);
@@ -300,7 +301,7 @@ internal sealed class PostgresTask : IAsyncDisposable
     private async Task StreamAsync(
         ReplicationConnection connection, SourceOffset start, TableCatalog tables, CancellationToken cancellation)
     {
-        var interval = _config.Int("status.update.interval.ms");
+        var interval = _config[PostgresProperties.StatusUpdateIntervalMs];
         await using var stream = await ReplicationStream.StartAsync(connection, RequestOf(start), cancellation);
         Volatile.Write(ref _stream, stream);
         _progress.Enter(ConnectorState.Streaming);
@@ -308,7 +309,8 @@ internal sealed class PostgresTask : IAsyncDisposable
         using var hardStop = CancellationTokenSource.CreateLinkedTokenSource(_failed.Token);
         await using var grace = cancellation.Register(
             () => hardStop.CancelAfter(FlushOnStop ? StopTimeout : TimeSpan.Zero));
-        var spools = _config.String("streaming.spool.directory") is { Length: > 0 } own ? own : Path.GetTempPath();
+        var spools = _config[PostgresProperties.StreamingSpoolDirectory] is { Length: > 0 } own ? own
+            : Path.GetTempPath();
         using var inProgress = new StreamedTransactions(spools);
         var newTables = NewTablesOf(tables);
         var source = new SourceWatch(_endpoint, _config, _filter, newTables, Signals, _progress, _log);
@@ -318,9 +320,9 @@ internal sealed class PostgresTask : IAsyncDisposable
             Rows = _rows,
         };
         var transactions = new TransactionPublisher(
-            tables, _publisher, _output.Writer, start, _config.Bool("provide.transaction.metadata"))
+            tables, _publisher, _output.Writer, start, _config[CaptureProperties.ProvideTransactionMetadata])
         {
-            Xmin = _config.Int("xmin.fetch.interval.ms") is var age and > 0
+            Xmin = _config[PostgresProperties.XminFetchIntervalMs] is var age and > 0
                 ? new SlotXmin(_sql, _slot, age).ReadAsync : null,
             Complete = ReselectedColumns.Of(_config) is { } reselected
                 ? (table, relation, change, transaction, token) =>
@@ -330,10 +332,11 @@ internal sealed class PostgresTask : IAsyncDisposable
             IncrementalSnapshot = await snapshots.StartAsync(start, stream, _bootstrapServers, Fail, cancellation),
         };
         var changes = new ChangeStream(stream, transactions, _publisher, inProgress,
-            new StreamSettings(_config.Int("heartbeat.interval.ms"), interval)
+            new StreamSettings(_config[CaptureProperties.HeartbeatIntervalMs], interval)
             {
                 Delivered = _progress.Delivered,
-                HeartbeatAction = token => SqlSession.TryAsync(_sql, _config, "heartbeat.action.query", _log, token),
+                HeartbeatAction = token =>
+                    SqlSession.TryAsync(_sql, _config, CaptureProperties.HeartbeatActionQuery, _log, token),
             });
         using var stopWatch = new CancellationTokenSource();
         var watch = WatchAsync(source, stopWatch.Token);
@@ -379,10 +382,10 @@ internal sealed class PostgresTask : IAsyncDisposable
     }
 
     private StreamRequest RequestOf(SourceOffset start) => new(
-        _slot, _config.String("publication.name"), _rows?.Position ?? start.End, _sql.PostgreSqlVersion.Major)
+        _slot, _config[PostgresProperties.PublicationName], _rows?.Position ?? start.End, _sql.PostgreSqlVersion.Major)
     {
-        StatusInterval = TimeSpan.FromMilliseconds(_config.Int("status.update.interval.ms")),
-        Confirms = _config.String("lsn.flush.mode") != "manual",
+        StatusInterval = TimeSpan.FromMilliseconds(_config[PostgresProperties.StatusUpdateIntervalMs]),
+        Confirms = _config[PostgresProperties.LsnFlushMode] != "manual",
         NeedsWholeTransactions = NeedsWholeTransactions,
         Options = StreamRequest.OptionsOf(_config),
     };

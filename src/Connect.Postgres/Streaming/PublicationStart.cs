@@ -1,6 +1,7 @@
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Incremental;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
@@ -57,9 +58,9 @@ internal sealed class PublicationStart(
         var gaps = selected.GapsOf(config);
         if (_history.LackedPublication && _before is not null && _found is not null
             && (_before.IsRecreated || _before.Oid != _found.Oid))
-            gaps = [Gaps.Recreated(config.String("publication.name"))];
+            gaps = [Gaps.Recreated(config[PostgresProperties.PublicationName])];
         _history.LackedPublication = false;
-        _warnings = gaps.FindAll(gap => gap.IsWarning(config.String("gap.policy")));
+        _warnings = gaps.FindAll(gap => gap.IsWarning(config[SnapshotProperties.GapPolicy]));
         return [.. gaps.Except(_warnings)];
     }
 
@@ -70,7 +71,7 @@ internal sealed class PublicationStart(
         if (_found is not null && changes.Count > 0)
             log.Info($"changed the publication: {string.Join("; ", changes).As("changed")}");
         var now = await _publication.StateAsync(cancellation)
-            ?? throw new IOException($"publication {config.String("publication.name")} was just dropped");
+            ?? throw new IOException($"publication {config[PostgresProperties.PublicationName]} was just dropped");
         foreach (var gap in _warnings)
             NewTables.Warn(gap, config, progress, log);
         var published = Tables.Where(new PublishedTables(now).Names).ToList();
@@ -97,7 +98,8 @@ internal sealed class PublicationStart(
     {
         var planner = await _publication.PlannerAsync(_all, filter.Captured(_all), cancellation);
         if (planner.ViaRoot != filter.ViaRoot)
-            throw new IOException($"another reader of publication {config.String("publication.name")} has just "
+            throw new IOException(
+                $"another reader of publication {config[PostgresProperties.PublicationName]} has just "
                 + "changed publish_via_partition_root");
         var plan = planner.ForStart(Tables, _before);
         Stop(await new PublicationPreflight(sql, config, planner).RunAsync(plan, Tables, cancellation));
@@ -107,7 +109,7 @@ internal sealed class PublicationStart(
     private async Task FindUnreadAsync(
         PublicationState now, List<TableDescription> published, CancellationToken cancellation)
     {
-        var isNoData = config.String("snapshot.mode") == "no_data";
+        var isNoData = config[PostgresProperties.SnapshotMode] == "no_data";
         if (_before is null)
         {
             Unread = isNoData && _history.AwaitsTables

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables;
@@ -39,7 +40,7 @@ internal sealed class ReselectedColumns
         _byEventKey = options.Flag("reselect.use.event.key", false);
         _fails = options.Choice("reselect.error.handling.mode", "warn", "warn", "fail") == "fail";
         IsOn = options.Flag("reselect.unavailable.values", true);
-        _publication = config.String("publication.name");
+        _publication = config[PostgresProperties.PublicationName];
         // Accepted and ignored: a null in the stream is null in the table, and a cache would save nothing.
         foreach (var without in new[]
         {
@@ -57,7 +58,7 @@ internal sealed class ReselectedColumns
     public static ReselectedColumns? Of(ConnectorConfig config)
     {
         ReselectedColumns? reselected = null;
-        foreach (var name in config.List("post.processors"))
+        foreach (var name in config[PostgresProperties.PostProcessors])
         {
             var options = new TransformOptions(name + ".", config.All, _ => { });
             if (!options.Required("type").EndsWith(Processor, StringComparison.Ordinal))

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
@@ -25,8 +26,8 @@ internal sealed class SlotStart(
 
     private const int FirstWithFailover = 17;
     private static readonly TimeSpan WaitReport = TimeSpan.FromSeconds(5);
-    private readonly string _slot = config.String("slot.name");
-    private readonly string _mode = config.String("snapshot.mode");
+    private readonly string _slot = config[PostgresProperties.SlotName];
+    private readonly string _mode = config[PostgresProperties.SnapshotMode];
     private SourceOffset? _stored;
 
     public string? ExportedSnapshot { get; private set; }
@@ -37,11 +38,12 @@ internal sealed class SlotStart(
     /// </summary>
     public static Finding? Unknown(ConnectorConfig config)
     {
-        var slot = config.String("slot.name");
-        return config.String("snapshot.mode") is "no_data" or "when_needed" or "initial_only" ? null : new Finding(
+        var slot = config[PostgresProperties.SlotName];
+        return config[PostgresProperties.SnapshotMode] is "no_data" or "when_needed" or "initial_only" ? null
+            : new Finding(
             "slot_without_position",
             $"replication slot {slot} exists, but connector '{config.Name}' has no stored position in "
-            + $"{config.String("offset.storage.topic")}: the slot may belong to another consumer",
+            + $"{config[KafkaProperties.OffsetStorageTopic]}: the slot may belong to another consumer",
             $"choose another slot.name; or, if it is not in use: SELECT pg_drop_replication_slot('{slot}'); or stream "
             + "from the slot's position with snapshot.mode=no_data");
     }
@@ -49,8 +51,9 @@ internal sealed class SlotStart(
     /// <summary>Returns the finding that describes how a gap affects the start.</summary>
     public static Finding Missing(ConnectorConfig config, Gap gap)
     {
-        var action = gap.IsWarning(config.String("gap.policy")) ? "the stream continues"
-            : config.String("gap.policy") == "resync" || config.String("snapshot.mode") == "when_needed"
+        var action = gap.IsWarning(config[SnapshotProperties.GapPolicy]) ? "the stream continues"
+            : config[SnapshotProperties.GapPolicy] == "resync"
+            || config[PostgresProperties.SnapshotMode] == "when_needed"
                 ? "the affected tables are re-read at startup" : null;
         return action is null ? new Finding(gap.Name, gap.Missing, FixFor([gap]))
             : new Finding(gap.Name, gap.Missing, $"none needed: {action}") { Severity = Severity.Hint };
@@ -156,7 +159,7 @@ internal sealed class SlotStart(
         foreach (var gap in gaps)
             progress.Found(gap);
         var missing = string.Join("; ", gaps);
-        var isResync = config.String("gap.policy") == "resync";
+        var isResync = config[SnapshotProperties.GapPolicy] == "resync";
         if (!isResync && _mode != "when_needed")
             throw new ConnectorException(missing, FixFor(gaps));
         log($"{missing.As("missing")}: reading {(isResync ? "the affected tables" : "the tables")} again");
@@ -179,8 +182,8 @@ internal sealed class SlotStart(
 
     private bool FailsOver()
     {
-        if (!config.Bool("slot.failover") || sql.PostgreSqlVersion.Major >= FirstWithFailover)
-            return config.Bool("slot.failover");
+        if (!config[PostgresProperties.SlotFailover] || sql.PostgreSqlVersion.Major >= FirstWithFailover)
+            return config[PostgresProperties.SlotFailover];
         log($"slot.failover has no effect before PostgreSQL {FirstWithFailover.As("first_with_failover")}");
         return false;
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Connect.Postgres.Tables;
 
@@ -23,17 +24,17 @@ internal sealed class TableFilter
 
     public TableFilter(ConnectorConfig config)
     {
-        _schemaInclude = config.Regexes("schema.include.list");
-        _schemaExclude = config.Regexes("schema.exclude.list");
-        _tableInclude = config.Regexes("table.include.list");
-        _tableExclude = config.Regexes("table.exclude.list");
+        _schemaInclude = config.Regexes(PostgresProperties.SchemaIncludeList);
+        _schemaExclude = config.Regexes(PostgresProperties.SchemaExcludeList);
+        _tableInclude = config.Regexes(CaptureProperties.TableIncludeList);
+        _tableExclude = config.Regexes(CaptureProperties.TableExcludeList);
         Columns = new ColumnRules(config);
-        ViaRoot = config.Bool("publish.via.partition.root");
-        Lists = string.Join('\n', ChoosingProperties.Select(config.String));
-        _rowState = config.Regexes("row.state.include.list");
+        ViaRoot = config[PostgresProperties.PublishViaPartitionRoot];
+        Lists = string.Join('\n', ChoosingProperties.Select(name => config.All[name]));
+        _rowState = config.Regexes(PostgresProperties.RowStateIncludeList);
         Keys = new RecordKeys(config);
-        NeedsOldRows = !config.List("skipped.operations").ToHashSet().IsSupersetOf(["u", "d"]);
-        if (config.String("signal.data.collection") is { Length: > 0 } signals)
+        NeedsOldRows = !config[CaptureProperties.SkippedOperations].ToHashSet().IsSupersetOf(["u", "d"]);
+        if (config[SnapshotProperties.SignalDataCollection] is { Length: > 0 } signals)
             Add(signals);
     }
 

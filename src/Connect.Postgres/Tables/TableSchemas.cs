@@ -16,8 +16,8 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
 {
     private readonly PostgresValueModes _modes = config.ValueModes();
     private readonly ConverterSettings _converters = config.ConverterSettings();
-    private readonly NameAdjustment _schemaNames = new(config.String("schema.name.adjustment.mode"));
-    private readonly NameAdjustment _fieldNames = new(config.String("field.name.adjustment.mode"));
+    private readonly NameAdjustment _schemaNames = new(config[CaptureProperties.SchemaNameAdjustmentMode]);
+    private readonly NameAdjustment _fieldNames = new(config[CaptureProperties.FieldNameAdjustmentMode]);
     private readonly TopicNaming _topics = new(config);
 
     /// <param name="table">The table; with a relation, under the name that it has there.</param>

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Connect.Postgres.Types;
 
@@ -7,10 +8,10 @@ internal static class ValueModesConfig
 {
     public static PostgresValueModes ValueModes(this ConnectorConfig config) => new(Cdc.ValueModes.Of(config))
     {
-        IntervalAsText = config.String("interval.handling.mode") == "string",
-        HstoreAsMap = config.String("hstore.handling.mode") == "map",
-        MoneyFractionDigits = config.Given.ContainsKey("money.fraction.digits")
-            ? config.Int("money.fraction.digits") : null,
-        UnknownAsBytes = config.Bool("include.unknown.datatypes"),
+        IntervalAsText = config[PostgresProperties.IntervalHandlingMode] == "string",
+        HstoreAsMap = config[PostgresProperties.HstoreHandlingMode] == "map",
+        MoneyFractionDigits = config.Given.ContainsKey(PostgresProperties.MoneyFractionDigits)
+            ? config[PostgresProperties.MoneyFractionDigits] : null,
+        UnknownAsBytes = config[PostgresProperties.IncludeUnknownDatatypes],
     };
 }

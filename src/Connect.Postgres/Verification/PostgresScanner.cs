@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
@@ -28,9 +29,9 @@ internal sealed class PostgresScanner : ITableScanner
         _config = config;
         Filter = new TableFilter(config);
         Session = new TableSession(PostgresEndpoint.Of(config), "millrace verify", Filter,
-            new TableSchemas(Filter, config), config.String("publication.name"));
+            new TableSchemas(Filter, config), config[PostgresProperties.PublicationName]);
         Source = new Events.SourceBlock(
-            "0", config.String("topic.prefix"), config.String("database.dbname"), replaceNull: false);
+            "0", config[CaptureProperties.TopicPrefix], config[PostgresProperties.Database], replaceNull: false);
         Access = LsnPosition.Access(config, bootstrapServers);
     }
 
@@ -53,7 +54,8 @@ internal sealed class PostgresScanner : ITableScanner
         await Session.OpenAsync(cancellation);
         Tables = await MatchAsync([".*"], cancellation);
         _rowFilters =
-            await new SourceFacts(Session.Sql).RowFiltersAsync(_config.String("publication.name"), cancellation);
+            await new SourceFacts(Session.Sql)
+                .RowFiltersAsync(_config[PostgresProperties.PublicationName], cancellation);
     }
 
     public async Task<IReadOnlyCollection<string>> MatchAsync(

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Driver;
 
 namespace Millrace.Connect.SqlServer.Catalog;
@@ -28,7 +29,7 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
         found.AddRange(HiddenTables.Findings(catalog));
         found.AddRange(await catalog.LogAsync(cancellation) is { } log ? CaptureJob.Stalled(catalog.Name, log)
             : [CaptureJob.NeverRan(catalog.Name)]);
-        if (context.Config.String("snapshot.isolation.mode") == "snapshot" && !state.AllowsSnapshots)
+        if (context.Config[SqlServerProperties.SnapshotIsolationMode] == "snapshot" && !state.AllowsSnapshots)
             found.Add(new("snapshot_isolation", $"database {catalog.Name} does not allow snapshot isolation",
                 $"ALTER DATABASE {TSql.Name(catalog.Name)} SET ALLOW_SNAPSHOT_ISOLATION ON;"));
         var skipped = tables.Except(chosen).Select(listed => listed.Table)
@@ -65,7 +66,7 @@ internal sealed class DatabaseChecks(SourceContext context, DatabaseCatalog cata
             yield return new("select_privilege", $"the user may not read {table.FullName}, so no snapshot can",
                 $"{_use} GRANT SELECT ON {TSql.Name(table.Schema, table.Name)} TO {user};")
             {
-                Severity = context.Config.String("snapshot.mode") == "no_data" ? Severity.Hint : Severity.Error,
+                Severity = context.Config[SnapshotProperties.Mode] == "no_data" ? Severity.Hint : Severity.Error,
             };
         if (table.Key.Except(instance.Columns.Where(column => column.Type != "sql_variant").Select(c => c.Name))
             .ToList() is { Count: > 0 } lacking)

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Catalog;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Protocol;
@@ -20,7 +21,7 @@ internal sealed class ChangeStream(
     private const int MaxRememberedDeletes = 100_000;
 
     private readonly InstanceSchemas _schemas = new(context);
-    private readonly IReadOnlyList<string> _databases = context.Config.List("database.names");
+    private readonly IReadOnlyList<string> _databases = context.Config[SqlServerProperties.Databases];
     private readonly RowChange _change = new();
     private readonly HashSet<UInt128> _deletes = [];
     private readonly Dictionary<DatabaseCatalog, IReadOnlyList<CaptureInstance>> _instances = [];
@@ -47,7 +48,8 @@ internal sealed class ChangeStream(
     public async Task RunAsync(IChangeOutput output, CancellationToken cancellation)
     {
         await output.AdvanceAsync(_position, cancellation);
-        for (var interval = context.Config.Int("poll.interval.ms"); ; await Task.Delay(interval, cancellation))
+        for (var interval =
+            context.Config[SqlServerProperties.PollIntervalMs]; ; await Task.Delay(interval, cancellation))
         {
             foreach (var catalog in catalogs)
                 await PollAsync(catalog, output, cancellation);
@@ -118,7 +120,7 @@ internal sealed class ChangeStream(
         await output.BeginAsync(null, 0, cancellation);
         output.Store(_coverage = _coverage.With(added).Without(plan.Gone));
         output.SchemaChanged();
-        foreach (var (table, _) in added.Where(_ => context.Config.String("snapshot.mode") != "no_data"))
+        foreach (var (table, _) in added.Where(_ => context.Config[SnapshotProperties.Mode] != "no_data"))
             output.Resync(table);
         foreach (var table in plan.Gone)
             context.Log($"{table.As("table")} was dropped, renamed or excluded; its topic keeps its last rows");

@@ -15,7 +15,7 @@ internal sealed class SqlServerSourceBlock(ConnectorConfig config, SqlServerPosi
         new("schema", Schema.String), new("table", Schema.String), new("change_lsn", Schema.String.AsOptional()),
         new("commit_lsn", Schema.String.AsOptional()), new("event_serial_no", Schema.Int64.AsOptional()));
 
-    private readonly IReadOnlyList<string> _databases = config.List("database.names");
+    private readonly IReadOnlyList<string> _databases = config[SqlServerProperties.Databases];
     private (string Qualifier, string Schema, string? Commit) _last = ("", "", null);
 
     /// <summary>The transaction of a streamed change; null for snapshot rows.</summary>

@@ -46,20 +46,20 @@ internal class ChangePublisher
         _keyedTruncates = TableCompaction.Of(config)?.ForTruncates(writer) ?? writer;
         _notes = new FieldNotes(config);
         _progress = progress;
-        _server = config.String("topic.prefix");
+        _server = config[CaptureProperties.TopicPrefix];
         var settings = config.ConverterSettings();
         _source = source;
         _envelope = source.NewEnvelope();
         _control = new ControlRecords(settings);
         _pipeline = new RecordPipeline(config, log, finding => progress.Findings.Add(finding, log));
-        _failure = config.String("event.processing.failure.handling.mode");
+        _failure = config[CaptureProperties.FailureHandlingMode];
         _unmapped = new UnmappedText(_failure, source, log);
         _log = log;
-        _tombstones = config.Bool("tombstones.on.delete");
-        _skipped = [.. config.List("skipped.operations").Where(o => o.Length == 1).Select(o => o[0])];
-        _skipsUnchanged = config.All.GetValueOrDefault("skip.messages.without.change") == "true";
+        _tombstones = config[CaptureProperties.TombstonesOnDelete];
+        _skipped = [.. config[CaptureProperties.SkippedOperations].Where(o => o.Length == 1).Select(o => o[0])];
+        _skipsUnchanged = config.All.GetValueOrDefault(CaptureProperties.SkipMessagesWithoutChange) == "true";
         Topics = new TopicNaming(config);
-        if (!config.Bool("extended.headers.enabled"))
+        if (!config[CaptureProperties.ExtendedHeadersEnabled])
             return;
         _context =
         [

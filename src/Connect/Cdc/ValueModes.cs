@@ -22,13 +22,13 @@ internal record ValueModes
     /// <exception cref="ConfigException">The placeholder is malformed.</exception>
     public static ValueModes Of(ConnectorConfig config) => new()
     {
-        Decimal = config.String("decimal.handling.mode") switch
+        Decimal = config[CaptureProperties.DecimalHandlingMode] switch
         {
             "double" => DecimalMode.Double,
             "string" => DecimalMode.String,
             _ => DecimalMode.Precise,
         },
-        Time = config.String("time.precision.mode") switch
+        Time = config[CaptureProperties.TimePrecisionMode] switch
         {
             "adaptive_time_microseconds" => TimeMode.AdaptiveTimeMicroseconds,
             "connect" => TimeMode.Connect,
@@ -38,7 +38,7 @@ internal record ValueModes
             "structured" => TimeMode.Structured,
             _ => TimeMode.Adaptive,
         },
-        Binary = config.String("binary.handling.mode") switch
+        Binary = config[CaptureProperties.BinaryHandlingMode] switch
         {
             "base64" => BinaryMode.Base64,
             "base64-url-safe" => BinaryMode.Base64UrlSafe,
@@ -46,7 +46,7 @@ internal record ValueModes
             _ => BinaryMode.Bytes,
         },
         IsExact = ExactProfile.IsOn(config.All),
-        Placeholder = PlaceholderOf(config.String("unavailable.value.placeholder")),
+        Placeholder = PlaceholderOf(config[CaptureProperties.Placeholder]),
     };
 
     private static byte[] PlaceholderOf(string text)
@@ -59,7 +59,7 @@ internal record ValueModes
         }
         catch (FormatException)
         {
-            throw new ConfigException("unavailable.value.placeholder", text, "needs hexadecimal digits after hex:");
+            throw new ConfigException(CaptureProperties.Placeholder, text, "needs hexadecimal digits after hex:");
         }
     }
 }

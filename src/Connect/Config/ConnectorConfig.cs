@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Millrace.Protocol.Config;
 using Millrace.Protocol.Io.Certificates;
@@ -17,7 +16,7 @@ public sealed class ConnectorConfig : SettingValues
     internal ConnectorConfig(Dictionary<string, string> values, IReadOnlyDictionary<string, string> given) =>
         (_values, Given) = (values, given);
 
-    public string Name => String("name");
+    public string Name => _values["name"];
 
     /// <summary>The properties as they were given.</summary>
     public IReadOnlyDictionary<string, string> Given { get; }
@@ -39,7 +38,7 @@ public sealed class ConnectorConfig : SettingValues
         _ => Task.FromResult<IReadOnlyList<NearbySource>>([]);
 
     /// <summary>The connector's own bootstrap.servers; null if it is not set.</summary>
-    public string? BootstrapServers => String("bootstrap.servers") is { Length: > 0 } own ? own : null;
+    public string? BootstrapServers => this[KafkaProperties.BootstrapServers] is { Length: > 0 } own ? own : null;
 
     /// <summary>
     /// Returns the connector's properties, with the client's connection settings added if they do not set
@@ -118,22 +117,11 @@ public sealed class ConnectorConfig : SettingValues
 
     public override string TextOf(ConfigDefinition setting) => _values[setting.Name];
 
-    public string String(string key) => _values[key];
-
     /// <summary>A property that is a part of a <see cref="Keystore"/> or a <see cref="Truststore"/>.</summary>
-    public TlsSetting Tls(string key) => new(key, _values[key]);
-
-    public bool Bool(string key) => _values[key] == "true";
-
-    public int Int(string key) => int.Parse(_values[key], CultureInfo.InvariantCulture);
-
-    public long Long(string key) => long.Parse(_values[key], CultureInfo.InvariantCulture);
-
-    public IReadOnlyList<string> List(string key) =>
-        _values[key].Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    public TlsSetting Tls(StringSetting key) => new(key.Name, this[key]);
 
     /// <summary>Comma-separated expressions, each matching whole names without regard to case.</summary>
-    public IReadOnlyList<UserPattern> Regexes(string key) => Regexes(key, _values[key]);
+    public IReadOnlyList<UserPattern> Regexes(ConfigDefinition key) => Regexes(key.Name, TextOf(key));
 
     /// <summary>The expressions of a property that not every kind of connector has.</summary>
     internal IReadOnlyList<UserPattern> RegexesIfAny(string key) => Regexes(key, _values.GetValueOrDefault(key, ""));

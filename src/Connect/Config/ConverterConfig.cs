@@ -24,18 +24,18 @@ internal static class ConverterConfig
             $"key.schema.id.serializer={PrefixedId}", $"value.schema.id.serializer={PrefixedId}");
 
     /// <summary>Whether transforms or converters make the records differ from the change events.</summary>
-    public static bool ChangesRecords(this ConnectorConfig config) => config.List("transforms").Count > 0
+    public static bool ChangesRecords(this ConnectorConfig config) => config[CaptureProperties.Transforms].Count > 0
         || !(config.KeyConverter() is JsonConverter { IsNumeric: false }
             && config.ValueConverter() is JsonConverter { IsNumeric: false });
 
     /// <summary>Whether each transform, if there is any, has one of these class names, without their packages.
     /// </summary>
     public static bool HasOnlyTransforms(this ConnectorConfig config, params string[] classes) =>
-        config.List("transforms").All(name =>
+        config[CaptureProperties.Transforms].All(name =>
             classes.Contains(config.All.GetValueOrDefault($"transforms.{name}.type", "").Trim().Split('.')[^1]));
 
     public static CompressionType Compression(this ConnectorConfig config) =>
-        Enum.Parse<CompressionType>(config.String("compression.type"), ignoreCase: true);
+        Enum.Parse<CompressionType>(config[KafkaProperties.CompressionType], ignoreCase: true);
 
     public static IRecordConverter KeyConverter(this ConnectorConfig config) => Converter(config, "key");
 
@@ -51,17 +51,17 @@ internal static class ConverterConfig
         config.ChangesRecords() ? new(false, false, false, false) : config.RecordConverterSettings();
 
     public static ConverterSettings RecordConverterSettings(this ConnectorConfig config) => new(
-        config.Bool("key.converter.schemas.enable"), config.Bool("value.converter.schemas.enable"),
-        config.Bool("key.converter.replace.null.with.default"),
-        config.Bool("value.converter.replace.null.with.default"));
+        config[CaptureProperties.KeyHasSchema], config[CaptureProperties.ValueHasSchema],
+        config[CaptureProperties.KeyReplacesNull],
+        config[CaptureProperties.ValueReplacesNull]);
 
     /// <summary>The setting that stops the value converter from replacing null; null if it does not do so.</summary>
     public static string? SettingThatKeepsNull(this ConnectorConfig config)
     {
         var plugin = PluginOf(config, "value");
         var options = OptionsOf(config, "value", plugin, "value.converter.").Values;
-        return options.GetValueOrDefault("replace.null.with.default") != "true"
-            || options.GetValueOrDefault("ignore.default.for.nullables") == "true" ? null
+        return options.GetValueOrDefault(RegistryProperties.ReplaceNullWithDefault) != "true"
+            || options.GetValueOrDefault(RegistryProperties.IgnoreDefaultForNullables) == "true" ? null
             : plugin.UsesRegistry ? "value.converter.ignore.default.for.nullables=true"
             : "value.converter.replace.null.with.default=false";
     }
@@ -112,13 +112,15 @@ internal static class ConverterConfig
         var options = OptionsOf(config, part, plugin, prefix);
         if (config.Given.ContainsKey(prefix + "schemas.enable"))
             report.Warn(prefix + "schemas.enable", "the chosen converter has no such setting");
-        var writes = config.All.ContainsKey("topic.prefix"); // A sink reads with the latest version in any case.
-        if (writes && options["auto.register.schemas"] == "true" && options["use.latest.version"] == "true")
-            report.Warn(prefix + "use.latest.version", "it needs auto.register.schemas=false");
-        if (writes && options["auto.register.schemas"] == "true" && options["use.latest.with.metadata"].Length > 0)
-            report.Warn(prefix + "use.latest.with.metadata", "it needs auto.register.schemas=false");
-        if (options["auto.register.schemas"] == "true" && options["use.schema.id"] != "-1")
-            report.Warn(prefix + "use.schema.id", "it needs auto.register.schemas=false");
+        var registers = options[RegistryProperties.AutoRegisterSchemas];
+        var writes =
+            config.All.ContainsKey(CaptureProperties.TopicPrefix); // A sink reads with the latest version in any case.
+        if (writes && registers && options[RegistryProperties.UseLatestVersion])
+            report.Warn(prefix + RegistryProperties.UseLatestVersion, "it needs auto.register.schemas=false");
+        if (writes && registers && options[RegistryProperties.UseLatestWithMetadata].Length > 0)
+            report.Warn(prefix + RegistryProperties.UseLatestWithMetadata, "it needs auto.register.schemas=false");
+        if (registers && options[RegistryProperties.UseSchemaId] != -1)
+            report.Warn(prefix + RegistryProperties.UseSchemaId, "it needs auto.register.schemas=false");
         foreach (var key in config.Given.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)))
         {
             var name = key[prefix.Length..].Replace(RegistryHttp.Prefix, "", StringComparison.Ordinal);
@@ -129,7 +131,7 @@ internal static class ConverterConfig
         }
         try
         {
-            if (options[SchemaRegistries.Url].Length > 0)
+            if (options[RegistryProperties.Url].Length > 0)
                 options.OpenRegistry(options.Values)?.Dispose();
         }
         catch (RegistryException invalid)
@@ -142,7 +144,7 @@ internal static class ConverterConfig
     {
         var usable = ConverterPlugins.All
             .Where(plugin => part == "header" ? !plugin.UsesRegistry : !plugin.IsForHeadersOnly).ToList();
-        var name = config.String($"{part}.converter");
+        var name = config.All[$"{part}.converter"];
         return ConverterPlugins.Named(name) is { } found && usable.Contains(found) ? found
             : throw new ConfigException($"{part}.converter", name,
                 $"is not a supported converter; use one of {string.Join(", ", usable.Select(plugin => plugin.Class))}");

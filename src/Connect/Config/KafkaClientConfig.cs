@@ -30,5 +30,5 @@ public static class KafkaClientConfig
 
     /// <summary>The transactional ID, by which a new instance of a connector fences the previous one.</summary>
     public static string TransactionalId(this ConnectorConfig config) =>
-        $"millrace-connect-{config.Name}-{config.String("topic.prefix")}";
+        $"millrace-connect-{config.Name}-{config[CaptureProperties.TopicPrefix]}";
 }

@@ -19,11 +19,40 @@ internal static class KafkaProperties
         "ssl.secure.random.implementation", "security.providers", "sasl.login.", "sasl.kerberos.", "sasl.oauthbearer.",
     ];
 
-    public static IEnumerable<ConfigDefinition> All => [.. Log(), .. ClientProperties.All];
+    private static readonly SettingList Own = new();
+
+    public static readonly StringSetting BootstrapServers = new(Own, "bootstrap.servers", "",
+        "Kafka cluster to write to; the embedded broker if empty");
+    public static readonly StringSetting OffsetStorageTopic = new(Own, "offset.storage.topic", "connect-offsets",
+        "Compacted topic that holds the connector's position")
+    { Aliases = ["offsets.storage.topic"] };
+    public static readonly IntSetting OffsetFlushIntervalMs = new(Own, "offset.flush.interval.ms", 60_000,
+        "Without effect: the position is in every Kafka transaction");
+    public static readonly StringSetting ExactlyOnceSupport = new(Own, "exactly.once.support", "required",
+        "Always exactly once", Among("required", "requested"));
+    public static readonly IntSetting TransactionBoundaryIntervalMs = new(Own, "transaction.boundary.interval.ms", 50,
+        "How long a Kafka transaction stays open for more source transactions; up to a second under backlog",
+        AtLeast(0));
+    public static readonly IntSetting TransactionTimeoutMs = new(Own, "transaction.timeout.ms", 900_000,
+        "Kafka transaction timeout; must cover a source transaction", AtLeast(1000));
+    public static readonly StringSetting CompressionType = new(Own, "compression.type", "none",
+        "Compression codec of produced batches. lz4 is the fastest; not every consumer supports every codec",
+        Among("none", "gzip", "snappy", "lz4", "zstd"));
+    public static readonly BoolSetting TopicCreationEnable = new(Own, "topic.creation.enable", true,
+        "Create missing topics");
+    public static readonly ListSetting TopicCreationGroups = new(Own, "topic.creation.groups", "",
+        "Groups of new topics; see topic.creation.GROUP.include, .exclude, .partitions, .replication.factor, and any "
+        + "topic config");
+    public static readonly IntSetting DefaultPartitions = new(Own, "topic.creation.default.partitions", 1,
+        "Partitions of new topics; -1: the broker's default", AtLeast(-1));
+    public static readonly IntSetting DefaultReplicationFactor = new(Own, "topic.creation.default.replication.factor",
+        -1, "Replicas of new topics; -1: the broker's default", AtLeast(-1));
+
+    public static IEnumerable<ConfigDefinition> All => [.. Own, .. ClientProperties.All];
 
     /// <summary>The connection properties of any Kafka client, including those that are not connectors.</summary>
     public static IReadOnlyList<ConfigDefinition> Client { get; } =
-        [.. Log().Where(p => p.Name == "bootstrap.servers"), .. ClientProperties.All];
+        [BootstrapServers, .. ClientProperties.All];
 
     /// <summary>The client's property that a key with one of Kafka Connect's prefixes sets; null for other keys.
     /// </summary>
@@ -39,34 +68,4 @@ internal static class KafkaProperties
 
     /// <summary>Whether the property is a security setting of the Java client that is not needed here.</summary>
     public static bool IsNeedless(string key) => Needless.Any(name => key.StartsWith(name, StringComparison.Ordinal));
-
-    private static IEnumerable<ConfigDefinition> Log() =>
-    [
-        new("bootstrap.servers", ConfigType.String, "", "Kafka cluster to write to; the embedded broker if empty"),
-        new("offset.storage.topic", ConfigType.String, "connect-offsets",
-            "Compacted topic that holds the connector's position")
-        {
-            Aliases = ["offsets.storage.topic"],
-        },
-        new("offset.flush.interval.ms", ConfigType.Int, "60000",
-            "Without effect: the position is in every Kafka transaction"),
-        new("exactly.once.support", ConfigType.String, "required", "Always exactly once",
-            Among("required", "requested")),
-        new("transaction.boundary.interval.ms", ConfigType.Int, "50",
-            "How long a Kafka transaction stays open for more source "
-            + "transactions; up to a second under backlog", AtLeast(0)),
-        new("transaction.timeout.ms", ConfigType.Int, "900000",
-            "Kafka transaction timeout; must cover a source transaction", AtLeast(1000)),
-        new("compression.type", ConfigType.String, "none",
-            "Compression codec of produced batches. lz4 is the fastest; not "
-            + "every consumer supports every codec", Among("none", "gzip", "snappy", "lz4", "zstd")),
-        new("topic.creation.enable", ConfigType.Boolean, "true", "Create missing topics"),
-        new("topic.creation.groups", ConfigType.List, "",
-            "Groups of new topics; see topic.creation.GROUP.include, .exclude, "
-            + ".partitions, .replication.factor, and any topic config"),
-        new("topic.creation.default.partitions", ConfigType.Int, "1",
-            "Partitions of new topics; -1: the broker's default", AtLeast(-1)),
-        new("topic.creation.default.replication.factor", ConfigType.Int, "-1",
-            "Replicas of new topics; -1: the broker's default", AtLeast(-1)),
-    ];
 }

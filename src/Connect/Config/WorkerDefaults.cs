@@ -76,7 +76,7 @@ public sealed class WorkerDefaults
             return config;
         var isSink = config.All.ContainsKey("topics");
         var own = LoginOf(config, isSink ? Override : "");
-        if (isSink && config.String(Override + "bootstrap.servers").Length > 0)
+        if (isSink && config.All[Override + "bootstrap.servers"].Length > 0)
             own.Clear(); // A mirror's consumer logs in to the cluster that it reads, which is not the worker's.
         var replaced = Credentials.Any(own.ContainsKey) ? Credentials : [];
         foreach (var (key, value) in LoginOf(ClientOf(isSink ? Consumer : "producer."), ""))
@@ -101,8 +101,8 @@ public sealed class WorkerDefaults
 
     private static Dictionary<string, string> LoginOf(ConnectorConfig config, string prefix) => ClientProperties.All
         .Where(property => IsOfLogin(property.Name)
-            && config.String(prefix + property.Name) != (property.Default ?? ""))
-        .ToDictionary(property => property.Name, property => config.String(prefix + property.Name));
+            && config.All[prefix + property.Name] != (property.Default ?? ""))
+        .ToDictionary(property => property.Name, property => config.All[prefix + property.Name]);
 
     private ConnectorConfig ClientOf(string prefix) => ConnectorConfig.OfClient(_worker
         .Where(p => p.Key.StartsWith(prefix, StringComparison.Ordinal) && IsOfLogin(p.Key[prefix.Length..]))

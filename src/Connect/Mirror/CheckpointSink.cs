@@ -10,24 +10,20 @@ namespace Millrace.Connect.Mirror;
 /// </summary>
 public sealed class CheckpointSink : ISink
 {
-    private const string Enabled = "sync.group.offsets.enabled";
+    private static readonly SettingList Own = new();
 
-    public IEnumerable<ConfigDefinition> Properties =>
-    [
-        .. MirrorClusters.Properties,
-        .. MirrorSink.Policy,
-        new(Enabled, ConfigType.Boolean, null, "Must be true: the connector commits the groups' offsets in the target")
-        {
-            Required = true,
-        },
-        new("sync.group.offsets.interval.seconds", ConfigType.Int, "60", "How often the offsets are translated",
-            ConfigRule.AtLeast(1)),
-        new("groups", ConfigType.List, ".*", "Names or regular expressions of the source's groups"),
-        new("groups.exclude", ConfigType.List, "console-consumer-.*,connect-.*,__.*", "Groups to leave out")
-        {
-            Aliases = ["groups.blacklist"],
-        },
-    ];
+    public static readonly BoolSetting Enabled = new(Own, "sync.group.offsets.enabled", null,
+        "Must be true: the connector commits the groups' offsets in the target")
+    { Required = true };
+    public static readonly IntSetting IntervalSeconds = new(Own, "sync.group.offsets.interval.seconds", 60,
+        "How often the offsets are translated", ConfigRule.AtLeast(1));
+    public static readonly ListSetting Groups = new(Own, "groups", ".*",
+        "Names or regular expressions of the source's groups");
+    public static readonly ListSetting GroupsExclude = new(Own, "groups.exclude", "console-consumer-.*,connect-.*,__.*",
+        "Groups to leave out")
+    { Aliases = ["groups.blacklist"] };
+
+    public IEnumerable<ConfigDefinition> Properties => [.. MirrorClusters.Properties, .. MirrorSink.Policy, .. Own];
 
     public OriginalProperties Original { get; } = MirrorClusters.Original.Harmless(
         "it belongs to MirrorSourceConnector",
@@ -36,14 +32,14 @@ public sealed class CheckpointSink : ISink
     public IReadOnlyDictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
     {
         var properties = MirrorClusters.Translate(given, MirrorClusters.Target, report);
-        properties["topics"] = PositionLog.TopicOf(given.GetValueOrDefault(MirrorClusters.Source + "alias", "").Trim());
+        properties["topics"] = PositionLog.TopicOf(given.GetValueOrDefault(MirrorClusters.SourceAlias, "").Trim());
         return properties;
     }
 
     public void Check(ConnectorConfig config, ConfigReport report)
     {
         MirrorClusters.Check(config, report);
-        if (!config.Bool(Enabled))
+        if (!config[Enabled])
             report.Add(Enabled, "false", "must be true: there is no checkpoint topic, so the connector would be idle");
         report.Check(() => Selection(config, "groups"));
         report.Check(() => Selection(config, "topics"));
@@ -62,6 +58,6 @@ public sealed class CheckpointSink : ISink
 
     /// <summary>The groups or topics of the source that the user selected.</summary>
     internal static UserPattern Selection(ConnectorConfig config, string key) => new(key,
-        $@"(?!(?:{MirrorClusters.AnyOf($"{key}.exclude", config.String($"{key}.exclude"))})\z)"
+        $@"(?!(?:{MirrorClusters.AnyOf($"{key}.exclude", config.All[$"{key}.exclude"])})\z)"
         + $"(?:{MirrorClusters.AnyOf(key, config.Given.GetValueOrDefault(key, ".*"))})");
 }

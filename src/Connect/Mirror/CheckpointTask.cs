@@ -39,7 +39,7 @@ internal sealed class CheckpointTask(SinkContext context) : ISinkTask
     public async Task<IReadOnlyDictionary<TopicPartition, long>?> FlushAsync(
         bool isFinal, CancellationToken cancellation)
     {
-        var interval = TimeSpan.FromSeconds(context.Config.Int("sync.group.offsets.interval.seconds"));
+        var interval = TimeSpan.FromSeconds(context.Config[CheckpointSink.IntervalSeconds]);
         if (isFinal || (_syncedAt is { } last && Stopwatch.GetElapsedTime(last) < interval))
             return null;
         var copies = await CopiesAsync(cancellation);

@@ -1,7 +1,7 @@
 using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Config;
-using Millrace.Connect.Sinks.Tasks;
+using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
 
@@ -23,18 +23,27 @@ internal static class MirrorClusters
     public static ConfigRule NamePart { get; } = new("must consist of letters, digits, '.', '_' and '-'",
         text => text.Length < 200 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'));
 
+    private static readonly SettingList Own = new();
+
+    public static readonly StringSetting SourceAlias = new(Own, "source.cluster.alias", null,
+        "Name of the source cluster; required, may be empty", NamePart);
+    public static readonly StringSetting TargetAlias = new(Own, "target.cluster.alias", "target",
+        "Name of the target cluster", NamePart);
+    public static readonly StringSetting SourceServers = new(Own, "source.cluster.bootstrap.servers", "",
+        "Cluster to copy from; the worker's if empty");
+    public static readonly StringSetting TargetServers = new(Own, "target.cluster.bootstrap.servers", "",
+        "Cluster to copy to; the worker's if empty");
+    public static readonly StringSetting DefaultServers = new(Own, "bootstrap.servers", "",
+        $"Default of {Target}{Servers}");
+    public static readonly ListSetting Topics = new(Own, "topics", ".*",
+        "Names or regular expressions of the source's topics");
+    public static readonly ListSetting TopicsExclude = new(Own, "topics.exclude", @"mm2.*\.internal,.*\.replica,__.*",
+        "Topics to leave out")
+    { Aliases = ["topics.blacklist"] };
+
     public static IEnumerable<ConfigDefinition> Properties =>
     [
-        new(Source + "alias", ConfigType.String, null, "Name of the source cluster; required, may be empty", NamePart),
-        new(Target + "alias", ConfigType.String, "target", "Name of the target cluster", NamePart),
-        new(Source + Servers, ConfigType.String, "", "Cluster to copy from; the worker's if empty"),
-        new(Target + Servers, ConfigType.String, "", "Cluster to copy to; the worker's if empty"),
-        new(Servers, ConfigType.String, "", $"Default of {Target}{Servers}"),
-        new("topics", ConfigType.List, ".*", "Names or regular expressions of the source's topics"),
-        new("topics.exclude", ConfigType.List, @"mm2.*\.internal,.*\.replica,__.*", "Topics to leave out")
-        {
-            Aliases = ["topics.blacklist"],
-        },
+        .. Own,
         .. Converters.Select(name => new ConfigDefinition(
             name, ConfigType.String, ConverterPlugins.Bytes, "A mirror always copies the bytes")),
         .. new[] { Source, Target }.SelectMany(_ => ClientProperties.All, (side, property) => property with
@@ -94,23 +103,24 @@ internal static class MirrorClusters
         foreach (var (key, value) in properties.Where(p => p.Key.StartsWith(read, StringComparison.Ordinal)
             && IsOfClient(p.Key[read.Length..])).ToList())
             properties[SinkProperties.Consumer + key[read.Length..]] = value;
-        if (!given.ContainsKey(Source + "alias"))
-            report.Add(Source + "alias", null, "is required: Name of the source cluster");
-        if (given.GetValueOrDefault("transforms", "").Trim().Length > 0)
-            report.Add("transforms", null, "are not supported: a mirror copies records unchanged. To keep the topics' "
+        if (!given.ContainsKey(SourceAlias))
+            report.Add(SourceAlias, null, "is required: Name of the source cluster");
+        if (given.GetValueOrDefault(SinkProperties.Transforms, "").Trim().Length > 0)
+            report.Add(SinkProperties.Transforms, null,
+                "are not supported: a mirror copies records unchanged. To keep the topics' "
                 + "names, set replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy");
         return properties;
     }
 
     public static void Check(ConnectorConfig config, ConfigReport report)
     {
-        if (config.String(Source + Servers).Length + config.String(Target + Servers).Length == 0)
+        if (config[SourceServers].Length + config[TargetServers].Length == 0)
             report.Add(Source + Servers, null, $"is required, unless {Target}{Servers} is given");
         foreach (var side in new[] { Source, Target })
         {
             try
             {
-                PropertyChecks.CheckAddresses(config.String(side + Servers));
+                PropertyChecks.CheckAddresses(config.All[side + Servers]);
                 Settings(config, side, "");
             }
             catch (ConfigException wrong)
@@ -123,7 +133,7 @@ internal static class MirrorClusters
     /// <summary>Only the worker's own cluster gets the worker's login.</summary>
     public static ClientSettings Settings(ConnectorConfig config, string side, string workerServers)
     {
-        var client = config.With(SinkProperties.Client.ToDictionary(p => p.Name, p => config.String(side + p.Name)));
+        var client = config.With(SinkProperties.Client.ToDictionary(p => p.Name, p => config.All[side + p.Name]));
         return client.ClientSettings(client.BootstrapServers ?? workerServers, $"connector-mirror-{config.Name}");
     }
 
@@ -131,7 +141,7 @@ internal static class MirrorClusters
     public static async Task<IReadOnlyList<Finding>> PreflightAsync(
         ConnectorConfig config, string side, Func<RequestRouter, Task> check)
     {
-        if (config.String(side + Servers).Length == 0)
+        if (config.All[side + Servers].Length == 0)
             return [];
         using var router = new RequestRouter(Settings(config, side, ""));
         await check(router);

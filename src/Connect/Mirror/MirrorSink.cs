@@ -13,38 +13,35 @@ public sealed class MirrorSink : ISink
     private const string Identity = Policies + "IdentityReplicationPolicy";
 
     /// <summary>The properties that name the copies, which the checkpoint connector accepts too.</summary>
-    internal static IReadOnlyList<ConfigDefinition> Policy { get; } =
-    [
-        new("replication.policy.class", ConfigType.String, Policies + "DefaultReplicationPolicy",
-            "The default policy puts the source's alias before a topic's name; the identity policy keeps the name",
-            Among(Policies + "DefaultReplicationPolicy", Identity)),
-        new("replication.policy.separator", ConfigType.String, ".", "Text between the alias and the topic's name",
-            MirrorClusters.NamePart),
-    ];
+    internal static readonly SettingList Policy = new();
 
-    public IEnumerable<ConfigDefinition> Properties =>
-    [
-        .. MirrorClusters.Properties,
-        .. Policy,
-        new("replication.factor", ConfigType.Short, "-1", "Replicas of new topics; -1: the target's default",
-            BetweenOr(-1, 1, short.MaxValue)),
-        new("sync.topic.configs.enabled", ConfigType.Boolean, "true",
-            "Whether later changes of a topic's settings are copied"),
-        new("sync.topic.configs.interval.seconds", ConfigType.Int, "600", "How often they are copied", AtLeast(1)),
-        new("config.properties.exclude", ConfigType.List,
-            @"(leader|follower)\.replication\.throttled\.replicas,message\.timestamp\..*,"
-            + @"unclean\.leader\.election\.enable,min\.insync\.replicas", "Topic settings that are not copied")
-        {
-            Aliases = ["config.properties.blacklist"],
-        },
-        new("compression.type", ConfigType.String, "none", "Compression codec of the copied batches",
-            Among("none", "gzip", "snappy", "lz4", "zstd"))
-        {
-            Aliases = MirrorClusters.Codecs,
-        },
-        new("exactly.once.support", ConfigType.String, "required", "Always exactly once",
-            Among("required", "requested")),
-    ];
+    private static readonly SettingList Own = new();
+
+    public static readonly StringSetting PolicyClass = new(Policy, "replication.policy.class",
+        Policies + "DefaultReplicationPolicy",
+        "The default policy puts the source's alias before a topic's name; the identity policy keeps the name",
+        Among(Policies + "DefaultReplicationPolicy", Identity));
+    public static readonly StringSetting Separator = new(Policy, "replication.policy.separator", ".",
+        "Text between the alias and the topic's name", MirrorClusters.NamePart);
+
+    public static readonly ShortSetting ReplicationFactor = new(Own, "replication.factor", -1,
+        "Replicas of new topics; -1: the target's default", BetweenOr(-1, 1, short.MaxValue));
+    public static readonly BoolSetting SyncTopicConfigsEnabled = new(Own, "sync.topic.configs.enabled", true,
+        "Whether later changes of a topic's settings are copied");
+    public static readonly IntSetting SyncTopicConfigsIntervalSeconds = new(Own, "sync.topic.configs.interval.seconds",
+        600, "How often they are copied", AtLeast(1));
+    public static readonly ListSetting ConfigPropertiesExclude = new(Own, "config.properties.exclude",
+        @"(leader|follower)\.replication\.throttled\.replicas,message\.timestamp\..*,"
+            + @"unclean\.leader\.election\.enable,min\.insync\.replicas",
+        "Topic settings that are not copied")
+    { Aliases = ["config.properties.blacklist"] };
+    public static readonly StringSetting CompressionType = new(Own, "compression.type", "none",
+        "Compression codec of the copied batches", Among("none", "gzip", "snappy", "lz4", "zstd"))
+    { Aliases = MirrorClusters.Codecs };
+    public static readonly StringSetting ExactlyOnceSupport = new(Own, "exactly.once.support", "required",
+        "Always exactly once", Among("required", "requested"));
+
+    public IEnumerable<ConfigDefinition> Properties => [.. MirrorClusters.Properties, .. Policy, .. Own];
 
     public OriginalProperties Original { get; } = MirrorClusters.Original
         .Harmless("it belongs to MirrorCheckpointConnector", "groups", "groups.*", "sync.group.*");
@@ -54,7 +51,7 @@ public sealed class MirrorSink : ISink
         var properties = MirrorClusters.Translate(given, MirrorClusters.Source, report);
         var (included, excluded) = ("(?!)", "(?!)");
         report.Check(() => included = Text("topics.regex") is { Length: > 0 } pattern
-            && !given.ContainsKey("topics") ? pattern : MirrorClusters.AnyOf("topics", Text("topics")));
+            && !given.ContainsKey(MirrorClusters.Topics) ? pattern : MirrorClusters.AnyOf("topics", Text("topics")));
         report.Check(() => excluded = MirrorClusters.AnyOf("topics.exclude", Text("topics.exclude")));
 
         // A topic that came from the target is not copied back.
@@ -78,7 +75,7 @@ public sealed class MirrorSink : ISink
     public void Check(ConnectorConfig config, ConfigReport report)
     {
         MirrorClusters.Check(config, report);
-        MirrorClusters.AnyOf("config.properties.exclude", config.String("config.properties.exclude"));
+        MirrorClusters.AnyOf("config.properties.exclude", config.TextOf(ConfigPropertiesExclude));
     }
 
     /// <summary>The runtime checks the hosts of every property that ends in bootstrap.servers.</summary>
@@ -95,6 +92,6 @@ public sealed class MirrorSink : ISink
 
     /// <summary>The name of a topic's copy.</summary>
     internal static string CopyOf(ConnectorConfig config, string topic) =>
-        config.String("replication.policy.class") == Identity ? topic
-            : config.String(MirrorClusters.Source + "alias") + config.String("replication.policy.separator") + topic;
+        config[PolicyClass] == Identity ? topic
+            : config[MirrorClusters.SourceAlias] + config[Separator] + topic;
 }

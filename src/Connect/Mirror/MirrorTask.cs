@@ -69,8 +69,8 @@ internal sealed class MirrorTask(SinkContext context) : ISinkTask
     public async Task<IReadOnlyDictionary<TopicPartition, long>?> FlushAsync(
         bool isFinal, CancellationToken cancellation)
     {
-        var interval = TimeSpan.FromSeconds(context.Config.Int("sync.topic.configs.interval.seconds"));
-        if (isFinal || !context.Config.Bool("sync.topic.configs.enabled")
+        var interval = TimeSpan.FromSeconds(context.Config[MirrorSink.SyncTopicConfigsIntervalSeconds]);
+        if (isFinal || !context.Config[MirrorSink.SyncTopicConfigsEnabled]
             || (_syncedAt is { } last && Stopwatch.GetElapsedTime(last) < interval))
             return null;
         _syncedAt = Stopwatch.GetTimestamp();

@@ -35,7 +35,7 @@ internal sealed class MirrorWriter : IDisposable
         (_target, _context, _log) = (target, context, new PositionLog(target, context.Config));
         TopicPartition[] sorted = [.. partitions.Order()];
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(
-            $"{context.Config.String(MirrorClusters.Source + "alias")} {string.Join(' ', sorted)}"));
+            $"{context.Config[MirrorClusters.SourceAlias]} {string.Join(' ', sorted)}"));
         _claim = new(context.Name, $"millrace-connect-{context.Name}-{Convert.ToHexStringLower(hash, 0, 8)}", sorted)
         {
             Copies = new(copies),

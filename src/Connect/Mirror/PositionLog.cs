@@ -40,7 +40,7 @@ internal sealed class PositionLog(RequestRouter target, ConnectorConfig config)
         RespectRequiredConstructorParameters = true,
     };
 
-    private readonly TopicPartition _log = new(TopicOf(config.String(MirrorClusters.Source + "alias")), 0);
+    private readonly TopicPartition _log = new(TopicOf(config[MirrorClusters.SourceAlias]), 0);
     private long _next;
 
     public static string TopicOf(string alias) => $"{Prefix}{alias}.internal";

@@ -18,7 +18,7 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
 
     public async Task EnsureLogAsync(bool validatesOnly, CancellationToken cancellation)
     {
-        var name = PositionLog.TopicOf(config.String(MirrorClusters.Source + "alias"));
+        var name = PositionLog.TopicOf(config[MirrorClusters.SourceAlias]);
         if ((await DescribeAsync(target, [name], cancellation)).Topics.Count == 0)
         {
             await CreateAsync([(name, 1, new() { ["cleanup.policy"] = "compact", ["segment.bytes"] = $"{16 << 20}" })],
@@ -38,7 +38,7 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
     {
         var (sourceCluster, originals) = await DescribeAsync(source, topics, cancellation);
         var (targetCluster, copies) = await DescribeAsync(target, topics.Select(CopyOf), cancellation);
-        var selected = new UserPattern("topics", config.String("topics.regex"));
+        var selected = new UserPattern(MirrorClusters.Topics, config[SinkProperties.TopicsRegex]);
         if (sourceCluster == targetCluster && topics.FirstOrDefault(name => selected.IsMatch(CopyOf(name))) is { } own)
             throw new ConnectorException($"source and target are one cluster, and {CopyOf(own)}, the copy of topic "
                 + $"{own}, would be copied again without end", "check both bootstrap.servers, or narrow topics");
@@ -122,8 +122,8 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
     private async Task<Dictionary<string, Dictionary<string, string>>> SettingsAsync(
         RequestRouter source, List<string> topics, CancellationToken cancellation)
     {
-        const string Key = "config.properties.exclude";
-        var excluded = new UserPattern(Key, MirrorClusters.AnyOf(Key, config.String(Key)));
+        var excluded = new UserPattern(MirrorSink.ConfigPropertiesExclude, MirrorClusters.AnyOf(
+            MirrorSink.ConfigPropertiesExclude, config.TextOf(MirrorSink.ConfigPropertiesExclude)));
         var results = await ConfigsAsync(source, topics, cancellation);
         foreach (var result in results)
             ClusterException.Check(result.ErrorCode, $"the settings of the source's topic {result.ResourceName}");
@@ -148,7 +148,7 @@ internal sealed class TargetTopics(RequestRouter target, ConnectorConfig config)
                 {
                     Name = topic.Name,
                     NumPartitions = topic.Partitions,
-                    ReplicationFactor = (short)config.Int("replication.factor"),
+                    ReplicationFactor = (short)config[MirrorSink.ReplicationFactor],
                     Configs = [.. topic.Settings.Select(
                         it => new CreateTopicsRequest.CreatableTopicConfig { Name = it.Key, Value = it.Value })],
                 })],

@@ -18,13 +18,12 @@ public static class Losses
         ["infinity"] = Loss.Infinity,
     };
 
-    internal static ConfigDefinition Definition { get; } = new(Property, ConfigType.List, "",
-        "Changes that a value may undergo to fit the target's type; any other change refuses the record",
-        ConfigRule.Among([.. Names.Keys]));
+    internal static ConfigRule Rule { get; } = ConfigRule.Among([.. Names.Keys]);
 
     extension(ConnectorConfig config)
     {
-        public Loss AllowedLosses => config.List(Property).Aggregate(Loss.None, (all, name) => all | Names[name]);
+        public Loss AllowedLosses =>
+            config[SinkProperties.AllowedLosses].Aggregate(Loss.None, (all, name) => all | Names[name]);
     }
 
     /// <summary>How to make the target take a value that it has refused for these losses.</summary>

@@ -5,8 +5,6 @@ namespace Millrace.Connect.Sinks;
 /// <summary>Some originals have a property of their own for skipping what the target refuses.</summary>
 public static class OriginalTolerance
 {
-    private const string Property = "errors.tolerance";
-
     /// <summary>Reads such a property as errors.tolerance=all, unless that is given.</summary>
     /// <param name="properties">The properties to change.</param>
     /// <param name="report">Receives the warning.</param>
@@ -16,9 +14,9 @@ public static class OriginalTolerance
         Dictionary<string, string> properties, ConfigReport report, string key, params string[] skipping)
     {
         if (!skipping.Contains(properties.GetValueOrDefault(key, "").Trim(), StringComparer.OrdinalIgnoreCase)
-            || !properties.TryAdd(Property, "all"))
+            || !properties.TryAdd(SinkProperties.Tolerance, "all"))
             return;
         properties.Remove(key);
-        report.Warn(key, $"it is read as {Property}=all, which also skips records that cannot be converted");
+        report.Warn(key, "it is read as errors.tolerance=all, which also skips records that cannot be converted");
     }
 }

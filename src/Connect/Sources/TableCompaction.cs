@@ -26,9 +26,10 @@ internal sealed class TableCompaction
         var naming = new TopicNaming(config);
         _tablePrefix = naming.TablePrefix;
         _otherTopics =
-            [naming.Transaction, naming.Message, naming.Heartbeat, config.String("notification.sink.topic.name")];
+            [naming.Transaction, naming.Message, naming.Heartbeat,
+                config[SnapshotProperties.NotificationSinkTopicName]];
         _noKey = config.KeyConverter() is not JsonConverter ? []
-            : config.Bool("key.converter.schemas.enable") ? """{"schema":null,"payload":null}"""u8.ToArray()
+            : config[CaptureProperties.KeyHasSchema] ? """{"schema":null,"payload":null}"""u8.ToArray()
             : "null"u8.ToArray();
     }
 

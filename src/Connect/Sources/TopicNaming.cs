@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Millrace.Connect.Config;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Sources;
 
@@ -14,12 +15,6 @@ internal sealed class TopicNaming
     public const int MaxLength = 249;
     public const string Property = "topic.naming.strategy";
 
-    public static readonly string[] Strategies =
-    [
-        .. new[] { "Schema", "SchemaUnicode", "SchemaRegex", "Default", "DefaultUnicode", "DefaultRegex" }
-            .Select(kind => $"io.debezium.schema.{kind}TopicNamingStrategy"),
-    ];
-
     private readonly string _prefix;
     private readonly string _delimiter;
     private readonly bool _hasSchema;
@@ -30,21 +25,22 @@ internal sealed class TopicNaming
     /// <exception cref="ConfigException">A property of a Regex strategy is missing or invalid.</exception>
     public TopicNaming(ConnectorConfig config, string? strategy = null, string? delimiter = null)
     {
-        strategy ??= config.String(Property);
-        _prefix = config.String("topic.prefix");
-        _delimiter = delimiter ?? config.String("topic.delimiter");
+        strategy ??= config[CaptureProperties.TopicNamingStrategy];
+        _prefix = config[CaptureProperties.TopicPrefix];
+        _delimiter = delimiter ?? config[CaptureProperties.TopicDelimiter];
         _hasSchema = strategy.Contains(".Schema", StringComparison.Ordinal);
         _isUnicode = strategy.Contains("Unicode", StringComparison.Ordinal);
         Message = Sanitised(_prefix + _delimiter + "message");
-        Transaction = Sanitised(_prefix + _delimiter + config.String("topic.transaction"));
-        Heartbeat = Sanitised(config.String("topic.heartbeat.name") is { Length: > 0 } name ? name
-            : $"{config.String("topic.heartbeat.prefix")}.{_prefix}");
+        Transaction = Sanitised(_prefix + _delimiter + config[CaptureProperties.TopicTransaction]);
+        Heartbeat = Sanitised(config[CaptureProperties.TopicHeartbeatName] is { Length: > 0 } name ? name
+            : $"{config[CaptureProperties.TopicHeartbeatPrefix]}.{_prefix}");
         if (!strategy.Contains("Regex", StringComparison.Ordinal))
             return;
-        _route = Rewrite(config, "topic.regex", "topic.replacement")
-            ?? throw new ConfigException("topic.regex", null, $"is required with {Property}={strategy}");
-        _identifier = Rewrite(config, "topic.key.field.regex", "topic.key.field.replacement");
-        KeyField = config.Bool("topic.key.enforce.uniqueness") ? config.String("topic.key.field.name") : null;
+        _route = Rewrite(config, CaptureProperties.TopicRegex, CaptureProperties.TopicReplacement)
+            ?? throw new ConfigException(CaptureProperties.TopicRegex, null, $"is required with {Property}={strategy}");
+        _identifier = Rewrite(config, CaptureProperties.TopicKeyFieldRegex, CaptureProperties.TopicKeyFieldReplacement);
+        KeyField = config[CaptureProperties.TopicKeyEnforceUniqueness] ? config[CaptureProperties.TopicKeyFieldName]
+            : null;
     }
 
     public string Delimiter => _delimiter;
@@ -100,12 +96,13 @@ internal sealed class TopicNaming
         return escaped.ToString();
     }
 
-    private static (UserPattern, string)? Rewrite(ConnectorConfig config, string regex, string replacement)
+    private static (UserPattern, string)? Rewrite(ConnectorConfig config, StringSetting regex,
+        StringSetting replacement)
     {
-        if (config.String(regex) is not { Length: > 0 } expression)
+        if (config[regex] is not { Length: > 0 } expression)
             return null;
-        if (config.String(replacement).Length == 0)
+        if (config[replacement].Length == 0)
             throw new ConfigException(replacement, null, $"is required with {regex}");
-        return (new UserPattern(regex, expression), config.String(replacement));
+        return (new UserPattern(regex, expression), config[replacement]);
     }
 }

@@ -27,7 +27,7 @@ internal sealed class RecordPipeline
     {
         _transforms = TransformChain.Of(config.All, log, found);
         _keyFields = FillerKeys.FieldsOf(config.All);
-        _tolerates = config.String("errors.tolerance") == "all";
+        _tolerates = config[CaptureProperties.ErrorsTolerance] == "all";
         _log = log;
         _isWritten = !config.ChangesRecords();
         _keys = config.KeyConverter();

@@ -16,18 +16,20 @@ public static class ConverterPlugins
     public const string JsonSchema = "io.confluent.connect.json.JsonSchemaConverter";
     public const string SimpleHeader = "org.apache.kafka.connect.storage.SimpleHeaderConverter";
 
-    private static readonly ConfigDefinition[] OfJson =
-    [
-        new("schemas.enable", ConfigType.Boolean, "true", "Whether each record holds its schema beside its payload"),
-        new("replace.null.with.default", ConfigType.Boolean, "true", "Whether null becomes the field's default"),
-        new("decimal.format", ConfigType.String, "BASE64", "Decimals as Base64 bytes or as JSON numbers",
-            Among("BASE64", "NUMERIC")),
-    ];
+    private static readonly SettingList OfJson = new();
+
+    private static readonly BoolSetting SchemasEnable = new(OfJson, "schemas.enable", true,
+        "Whether each record holds its schema beside its payload");
+    private static readonly BoolSetting ReplaceNullWithDefault = new(OfJson, "replace.null.with.default", true,
+        "Whether null becomes the field's default");
+    private static readonly StringSetting DecimalFormat = new(OfJson, "decimal.format", "BASE64",
+        "Decimals as Base64 bytes or as JSON numbers", Among("BASE64", "NUMERIC"));
 
     public static IReadOnlyList<ConverterPlugin> All { get; } =
     [
         new(Json, [.. OfJson, DeclaredJson.Definition],
-            options => options[DeclaredJson.Property] is [_, ..] schema ? new DeclaredJson(schema) : NewJson(options))
+            options =>
+                options.TextOf(DeclaredJson.Definition) is [_, ..] schema ? new DeclaredJson(schema) : NewJson(options))
         {
             Aliases = ["json"],
         },
@@ -59,8 +61,10 @@ public static class ConverterPlugins
         Func<ISchemaRegistry>? ownRegistry = null)
     {
         var plugin = Named(name) ?? throw new ArgumentException($"{name} is not a converter", nameof(name));
-        return plugin.Create(
-            plugin.Options(part, settings) with { OpenRegistry = all => SchemaRegistries.Open(all, ownRegistry) });
+        return plugin.Create(new ConverterOptions(part, plugin.Options(part, settings).Values)
+        {
+            OpenRegistry = all => SchemaRegistries.Open(all, ownRegistry),
+        });
     }
 
     private static ConverterPlugin OfRegistry(
@@ -72,9 +76,9 @@ public static class ConverterPlugins
         };
 
     private static JsonConverter NewJson(ConverterOptions options) =>
-        new(options["schemas.enable"] == "true", options["replace.null.with.default"] == "true")
+        new(options[SchemasEnable], options[ReplaceNullWithDefault])
         {
-            IsNumeric = options["decimal.format"] == "NUMERIC",
+            IsNumeric = options[DecimalFormat] == "NUMERIC",
         };
 }
 
@@ -96,13 +100,17 @@ public sealed record ConverterPlugin(
 }
 
 /// <summary>The settings of one converter, validated and with their defaults.</summary>
-/// <param name="Part">"key", "value" or "header".</param>
-/// <param name="Values">The values by the names in <see cref="ConverterPlugin.Properties"/>.</param>
-public sealed record ConverterOptions(string Part, IReadOnlyDictionary<string, string> Values)
+/// <param name="part">"key", "value" or "header".</param>
+/// <param name="values">The values by the names in <see cref="ConverterPlugin.Properties"/>.</param>
+public sealed class ConverterOptions(string part, IReadOnlyDictionary<string, string> values) : SettingValues
 {
+    public string Part => part;
+
+    public IReadOnlyDictionary<string, string> Values => values;
+
     /// <summary>Opens the registry that the settings name; null if there is none.</summary>
     public Func<IReadOnlyDictionary<string, string>, ISchemaRegistry?> OpenRegistry { get; init; } =
         settings => SchemaRegistries.Open(settings);
 
-    public string this[string name] => Values[name];
+    public override string TextOf(ConfigDefinition setting) => values[setting.Name];
 }

@@ -13,58 +13,71 @@ internal static class RegistryProperties
     private static readonly string[] StrategyNames =
         ["TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy", "AssociatedNameStrategy"];
 
-    private static readonly ConfigDefinition Scrub =
-        Switch("scrub.invalid.names", false, "Adjust field names that the format does not allow");
+    private static readonly SettingList Common = new();
+    private static readonly SettingList OfNames = new();
+    private static readonly SettingList OfAvro = new();
+    private static readonly SettingList OfProtobuf = new();
+    private static readonly SettingList OfJson = new();
 
-    public static IReadOnlyList<ConfigDefinition> Avro { get; } =
-    [
-        .. Common(), Scrub,
-        Switch("connect.meta.data", true, "Keep Connect's names, versions and parameters in the schema"),
-    ];
+    // Every format
+    public static readonly StringSetting Url = new(Common, SchemaRegistries.Url, "",
+        "The registry's URLs; by default the server's own registry");
+    public static readonly BoolSetting AutoRegisterSchemas = new(Common, "auto.register.schemas", true,
+        "Register each new schema");
+    public static readonly BoolSetting NormalizeSchemas = new(Common, "normalize.schemas", false,
+        "Normalize schemas when they are registered or looked up");
+    public static readonly BoolSetting UseLatestVersion = new(Common, "use.latest.version", false,
+        "Read with the subject's latest version, and write with it if auto.register.schemas is false");
+    public static readonly StringSetting UseLatestWithMetadata = new(Common, "use.latest.with.metadata", "",
+        "Like use.latest.version, for the latest version whose metadata has these properties",
+        new ConfigRule("must be a list of name=value", text => Subjects.MetadataOf(text) is not null));
+    public static readonly BoolSetting LatestCompatibilityStrict = new(Common, "latest.compatibility.strict", true,
+        "Stop at a field that the latest version lacks; else leave it out");
+    public static readonly IntSetting UseSchemaId = new(Common, "use.schema.id", -1,
+        "Without auto.register.schemas: write with this schema", AtLeast(-1));
+    public static readonly BoolSetting IdCompatibilityStrict = new(Common, "id.compatibility.strict", true,
+        "Stop at a field that the schema of use.schema.id lacks");
+    public static readonly StringSetting KeySubjectNameStrategy = new(Common, "key.subject.name.strategy",
+        Strategies + StrategyNames[0], "How the subject of keys is named",
+        Among([.. StrategyNames.Select(name => Strategies + name), .. StrategyNames]));
+    public static readonly StringSetting ValueSubjectNameStrategy = new(Common, "value.subject.name.strategy",
+        Strategies + StrategyNames[0], "How the subject of values is named",
+        Among([.. StrategyNames.Select(name => Strategies + name), .. StrategyNames]));
+    public static readonly BoolSetting IgnoreDefaultForNullables = new(Common, "ignore.default.for.nullables", false,
+        "Keep null in a field that has a default");
+    public static readonly BoolSetting ReplaceNullWithDefault = new(Common, "replace.null.with.default", true,
+        "The opposite of ignore.default.for.nullables");
+
+    // Avro and Protobuf
+    public static readonly BoolSetting ScrubInvalidNames = new(OfNames, "scrub.invalid.names", false,
+        "Adjust field names that the format does not allow");
+
+    public static readonly BoolSetting ConnectMetaData = new(OfAvro, "connect.meta.data", true,
+        "Keep Connect's names, versions and parameters in the schema");
+
+    public static readonly BoolSetting OptionalForNullables = new(OfProtobuf, "optional.for.nullables", true,
+        "Declare nullable fields optional; otherwise null is read as zero");
+    public static readonly BoolSetting WrapperForNullables = new(OfProtobuf, "wrapper.for.nullables", false,
+        "Use Google's wrapper messages for nullable fields");
+
+    // JSON Schema
+    public static readonly StringSetting DecimalFormat = new(OfJson, "decimal.format", "BASE64",
+        "Decimals as Base64 bytes or as JSON numbers", Among("BASE64", "NUMERIC"));
+    public static readonly StringSetting ObjectAdditionalProperties = new(OfJson, "object.additional.properties", "",
+        "Whether objects allow other members; by default as in the subject, and false in a new one",
+        Among("", "true", "false"));
+    public static readonly BoolSetting JsonFailInvalidSchema = new(OfJson, "json.fail.invalid.schema", false,
+        "Check each record against its schema before it is written");
+
+    public static IReadOnlyList<ConfigDefinition> Avro { get; } = [.. Common, .. OfClient, .. OfNames, .. OfAvro];
 
     public static IReadOnlyList<ConfigDefinition> Protobuf { get; } =
-    [
-        .. Common(), Scrub,
-        Switch("optional.for.nullables", true, "Declare nullable fields optional; otherwise null is read as zero"),
-        Switch("wrapper.for.nullables", false, "Use Google's wrapper messages for nullable fields"),
-    ];
+        [.. Common, .. OfClient, .. OfNames, .. OfProtobuf];
 
-    public static IReadOnlyList<ConfigDefinition> Json { get; } =
-    [
-        .. Common(),
-        new("decimal.format", ConfigType.String, "BASE64", "Decimals as Base64 bytes or as JSON numbers",
-            Among("BASE64", "NUMERIC")),
-        new("object.additional.properties", ConfigType.String, "",
-            "Whether objects allow other members; by default as in the subject, and false in a new one",
-            Among("", "true", "false")),
-        Switch("json.fail.invalid.schema", false, "Check each record against its schema before it is written"),
-    ];
+    public static IReadOnlyList<ConfigDefinition> Json { get; } = [.. Common, .. OfClient, .. OfJson];
 
-    private static IEnumerable<ConfigDefinition> Common() =>
-    [
-        new(SchemaRegistries.Url, ConfigType.String, "", "The registry's URLs; by default the server's own registry"),
-        Switch("auto.register.schemas", true, "Register each new schema"),
-        Switch("normalize.schemas", false, "Normalize schemas when they are registered or looked up"),
-        Switch("use.latest.version", false, "Read with the subject's latest version, and write with it if "
-            + "auto.register.schemas is false"),
-        new("use.latest.with.metadata", ConfigType.String, "",
-            "Like use.latest.version, for the latest version whose metadata has these properties",
-            new ConfigRule("must be a list of name=value", text => Subjects.MetadataOf(text) is not null)),
-        Switch("latest.compatibility.strict", true, "Stop at a field that the latest version lacks; else leave it out"),
-        new("use.schema.id", ConfigType.Int, "-1", "Without auto.register.schemas: write with this schema",
-            AtLeast(-1)),
-        Switch("id.compatibility.strict", true, "Stop at a field that the schema of use.schema.id lacks"),
-        .. new[] { "key", "value" }.Select(part => new ConfigDefinition($"{part}.subject.name.strategy",
-            ConfigType.String, Strategies + StrategyNames[0], $"How the subject of {part}s is named",
-            Among([.. StrategyNames.Select(name => Strategies + name), .. StrategyNames]))),
-        Switch("ignore.default.for.nullables", false, "Keep null in a field that has a default"),
-        Switch("replace.null.with.default", true, "The opposite of ignore.default.for.nullables"),
-        .. RegistryHttp.Settings.Where(name => name is not ("url" or "bearer.auth.token.endpoint.query"))
-            .Select(Client),
-    ];
-
-    private static ConfigDefinition Switch(string name, bool standard, string documentation) =>
-        new(name, ConfigType.Boolean, standard ? "true" : "false", documentation);
+    private static IEnumerable<ConfigDefinition> OfClient =>
+        RegistryHttp.Settings.Where(name => name is not ("url" or "bearer.auth.token.endpoint.query")).Select(Client);
 
     private static ConfigDefinition Client(string name)
     {

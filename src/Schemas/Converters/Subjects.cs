@@ -22,20 +22,21 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     private readonly Dictionary<(string Subject, string Schema), SubjectWriter> _writers = [];
 
     /// <summary>Whether the registered schemas are generated from the records' own.</summary>
-    public bool IsGenerated => Registers || !(UsesLatest || options["use.schema.id"] != "-1");
+    public bool IsGenerated => Registers || !(UsesLatest || options[RegistryProperties.UseSchemaId] != -1);
 
-    public bool Registers => Is("auto.register.schemas");
+    public bool Registers => Is(RegistryProperties.AutoRegisterSchemas);
 
     private string Part => options.Part == "key" ? "key" : "value";
 
-    private string Strategy => options[$"{Part}.subject.name.strategy"];
+    private string Strategy => options[
+        Part == "key" ? RegistryProperties.KeySubjectNameStrategy : RegistryProperties.ValueSubjectNameStrategy];
 
     /// <summary>Without associations, Confluent's AssociatedNameStrategy names subjects after topics too.</summary>
     private bool IsByTopic => !Strategy.EndsWith("RecordNameStrategy", StringComparison.Ordinal);
 
-    private string Metadata => options.Values.GetValueOrDefault("use.latest.with.metadata", "");
+    private string Metadata => options.Values.GetValueOrDefault(RegistryProperties.UseLatestWithMetadata, "");
 
-    private bool UsesLatest => Is("use.latest.version") || Metadata.Length > 0;
+    private bool UsesLatest => Is(RegistryProperties.UseLatestVersion) || Metadata.Length > 0;
 
     /// <summary>Parses use.latest.with.metadata; null if an entry is not name=value.</summary>
     public static List<(string Name, string Value)>? MetadataOf(string text)
@@ -94,7 +95,7 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     [GeneratedRegex(@"oldSchemaVersion: ([0-9]{1,9})")]
     private static partial Regex OldVersion();
 
-    private bool Is(string setting) => options.Values.GetValueOrDefault(setting) == "true";
+    private bool Is(BoolSetting setting) => options.Values.GetValueOrDefault(setting) == "true";
 
     /// <summary>The latest version with the wanted metadata, soft-deleted ones included; null without a subject.
     /// </summary>
@@ -127,18 +128,21 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
     private CodecOptions CodecOptions() => new(new Coercion
     {
         IsByPosition = IsGenerated,
-        ReplacesNull = !Is("ignore.default.for.nullables") && options["replace.null.with.default"] == "true",
+        ReplacesNull = !Is(RegistryProperties.IgnoreDefaultForNullables)
+            && options[RegistryProperties.ReplaceNullWithDefault],
     })
     {
-        IsNumeric = options.Values.GetValueOrDefault("decimal.format") == "NUMERIC",
-        Validates = Is("json.fail.invalid.schema"),
+        IsNumeric = options.Values.GetValueOrDefault(RegistryProperties.DecimalFormat) == "NUMERIC",
+        Validates = Is(RegistryProperties.JsonFailInvalidSchema),
     };
 
     private SchemaText TextOf(Schema schema, bool isOpen, ProtobufNumbers numbers) => new(format.Name(), format switch
     {
-        SchemaFormat.Avro => new AvroText(Is("connect.meta.data"), Is("scrub.invalid.names")).Of(schema),
+        SchemaFormat.Avro =>
+            new AvroText(Is(RegistryProperties.ConnectMetaData), Is(RegistryProperties.ScrubInvalidNames)).Of(schema),
         SchemaFormat.Protobuf => new ProtobufText(
-            Is("optional.for.nullables"), Is("wrapper.for.nullables"), Is("scrub.invalid.names")).Of(schema, numbers),
+            Is(RegistryProperties.OptionalForNullables), Is(RegistryProperties.WrapperForNullables),
+                Is(RegistryProperties.ScrubInvalidNames)).Of(schema, numbers),
         _ => new JsonSchemaText(isOpen, CodecOptions().IsNumeric).Of(schema),
     }, []);
 
@@ -151,11 +155,12 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
 
     private SubjectWriter Generated(string subject, Schema schema)
     {
-        var isOpen = format == SchemaFormat.Json && (options["object.additional.properties"] is { Length: > 0 } given
+        var isOpen = format == SchemaFormat.Json
+            && (options[RegistryProperties.ObjectAdditionalProperties] is { Length: > 0 } given
             ? given == "true" : registry.Version(subject)?.Parsed is JsonSchema latest
                 && !latest.Canonical.Contains("\"additionalProperties\":false", StringComparison.Ordinal));
         var numbers = format == SchemaFormat.Protobuf ? ProtobufNumbers.Of(History(subject)) : ProtobufNumbers.None;
-        var (text, normalize) = (TextOf(schema, isOpen, numbers), Is("normalize.schemas"));
+        var (text, normalize) = (TextOf(schema, isOpen, numbers), Is(RegistryProperties.NormalizeSchemas));
         if (!Registers)
         {
             // The schema may also be an older version, with its fields numbered by position.
@@ -214,7 +219,7 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
 
     private SubjectWriter Registered(string subject, Schema schema)
     {
-        var id = int.Parse(options["use.schema.id"], CultureInfo.InvariantCulture);
+        var id = options[RegistryProperties.UseSchemaId];
         var name = id < 0 ? $"the latest version of the subject {subject}" : $"schema {id}";
         var (found, parsed) = (id < 0 ? Latest(subject)
             : registry.Load(name, (it, stop) => it.GetByIdAsync(id, subject, stop)))
@@ -225,7 +230,8 @@ internal sealed partial class Subjects(SchemaFormat format, ConverterOptions opt
         var message = parsed is ProtobufSchema file ? MessageFor(file, schema, name) : null;
         name = message is null ? name : $"the message {message} of {name}";
         var codec = CodecOptions();
-        var isStrict = Is(id < 0 ? "latest.compatibility.strict" : "id.compatibility.strict");
+        var isStrict =
+            Is(id < 0 ? RegistryProperties.LatestCompatibilityStrict : RegistryProperties.IdCompatibilityStrict);
         var writer = WriterOf(found.Id, parsed, message,
             codec with { Coercion = codec.Coercion with { DropsUnknownFields = !isStrict, ChecksDigits = true } });
         if (SchemaChanges.SharesNoField(writer.Codec.Schema, schema))

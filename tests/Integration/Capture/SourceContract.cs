@@ -184,7 +184,7 @@ public abstract class SourceContract(Servers servers)
             "errors.log.enable=true", "auto.create=true", "database.server.name=old");
         rig.Properties.Remove("topic.prefix");
         var config = source.Plugin.Validate(rig.Properties);
-        Assert.Equal("old", config.String("topic.prefix"));
+        Assert.Equal("old", config.All["topic.prefix"]);
         Assert.All(["schemas.enable", "schema.history.internal.kafka.topic", "auto.create"],
             name => Assert.Contains(name, Assert.Single(config.Ignored), StringComparison.Ordinal));
 

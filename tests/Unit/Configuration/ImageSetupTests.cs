@@ -65,8 +65,8 @@ public sealed class ImageSetupTests : IDisposable
             """);
 
         Assert.Equal("north", settings.Broker.Text("sql.state.dir"));
-        Assert.Equal("north", settings.Connectors[0].String("topic.prefix"));
-        Assert.Equal(Environment.GetEnvironmentVariable("PATH"), settings.Connectors[0].String("database.user"));
+        Assert.Equal("north", settings.Connectors[0].All["topic.prefix"]);
+        Assert.Equal(Environment.GetEnvironmentVariable("PATH"), settings.Connectors[0].All["database.user"]);
     }
 
     [Fact]

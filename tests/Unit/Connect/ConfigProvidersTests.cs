@@ -27,7 +27,7 @@ public sealed class ConfigProvidersTests : IDisposable
     [InlineData("open/db")]
     [InlineData("open/inside")]
     public void AnAllowedFileIsRead(string file) => Assert.Equal("hunter2",
-        _providers.Resolve(With("database.password", file)).Config.String("database.password"));
+        _providers.Resolve(With("database.password", file)).Config.All["database.password"]);
 
     [Theory]
     [InlineData("open-not/db")]
@@ -50,7 +50,7 @@ public sealed class ConfigProvidersTests : IDisposable
     {
         var stored = With("database.password", "open/db");
         var resolved = new ConfigProviders([], PostgresConfig.Of).Resolve(stored, isFromOlderVersion: true);
-        Assert.Equal(stored["database.password"], resolved.Config.String("database.password"));
+        Assert.Equal(stored["database.password"], resolved.Config.All["database.password"]);
         Assert.Single(resolved.Unresolved);
     }
 

@@ -11,8 +11,8 @@ public sealed class ConnectorConfigTests
     public void DefaultsAreFilledIn()
     {
         var config = Of();
-        Assert.Equal(5432, config.Int("database.port"));
-        Assert.Equal("filtered", config.String("publication.autocreate.mode"));
+        Assert.Equal("5432", config.All["database.port"]);
+        Assert.Equal("filtered", config.All["publication.autocreate.mode"]);
     }
 
     [Fact]

@@ -73,7 +73,7 @@ public sealed class OriginalPropertiesTests
             ["connection.url"] = "http://search",
             ["topic.index.map"] = "orders:shop",
             ["topic.to.external.resource.mapping"] = "",
-        }).String("topic.index.map"));
+        }).All["topic.index.map"]);
 
     [Theory]
     [InlineData("elasticsearch-sink.txt", "behavior.on.malformed.documents=WARN", "all")]
@@ -85,7 +85,7 @@ public sealed class OriginalPropertiesTests
         var valid = File.ReadLines(Path.Combine(Folder, file)).TakeWhile(line => line != Separator);
         var given = Pairs(valid.Concat(properties.Split(' '))).ToDictionary(pair => pair[0], pair => pair[1]);
 
-        Assert.Equal(tolerance, Plugins.All.Validate(given).String("errors.tolerance"));
+        Assert.Equal(tolerance, Plugins.All.Validate(given).All["errors.tolerance"]);
     }
 
     private static IEnumerable<string[]> Pairs(IEnumerable<string> lines) =>

@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
@@ -40,7 +41,7 @@ public sealed class PostedConfigTests
     [InlineData("database.initial.statements=SET a='x;;y';SET b=1", "database.initial.statements",
         "SET a='x;y';SET b=1")]
     public void OldNamesAndSyntaxAreHonoured(string given, string name, string value) =>
-        Assert.Equal(value, Of(given.Split('|')).String(name));
+        Assert.Equal(value, Of(given.Split('|')).All[name]);
 
     [Theory]
     [InlineData("snapshot.mode=never", "successor is no_data")]
@@ -93,7 +94,7 @@ public sealed class PostedConfigTests
         const string Nested = @"public\.([a-z0-9]+_?)+_tmp";
         var config = Of($"table.include.list={Nested}", "topic.creation.groups=g",
             $"topic.creation.g.include={Nested}", "topic.creation.g.partitions=3");
-        var pattern = Assert.Single(config.Regexes("table.include.list"));
+        var pattern = Assert.Single(config.Regexes(CaptureProperties.TableIncludeList));
         Assert.False(pattern.IsMatch($"public.{LongName}"));
         Assert.True(pattern.IsMatch($"public.{LongName}_TMP"));
         Assert.Equal(1, new TopicGroups(config).For($"public.{LongName}").Partitions);
@@ -103,7 +104,8 @@ public sealed class PostedConfigTests
     [Fact]
     public void ATimeoutIsAnErrorThatNamesTheProperty()
     {
-        var pattern = Of("column.exclude.list=(?!x)([a-z0-9]+_?)+_tmp").Regexes("column.exclude.list")[0];
+        var config = Of("column.exclude.list=(?!x)([a-z0-9]+_?)+_tmp");
+        var pattern = config.Regexes(CaptureProperties.ColumnExcludeList)[0];
         Assert.Equal("column.exclude.list",
             Assert.Throws<PatternTimeoutException>(() => pattern.IsMatch(LongName + LongName)).Key);
     }

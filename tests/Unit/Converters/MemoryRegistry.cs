@@ -23,7 +23,8 @@ internal sealed class MemoryRegistry : ISchemaRegistry
     {
         var plugin = ConverterPlugins.Named(name)!;
         var given = settings.Select(setting => setting.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]);
-        return (RegistryConverter)plugin.Create(plugin.Options("value", given) with { OpenRegistry = _ => this });
+        var options = new ConverterOptions("value", plugin.Options("value", given).Values) { OpenRegistry = _ => this };
+        return (RegistryConverter)plugin.Create(options);
     }
 
     public int Add(string subject, string type, string text)

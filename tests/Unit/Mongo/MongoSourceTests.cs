@@ -38,7 +38,7 @@ public sealed class MongoSourceTests
     [InlineData("rs0/a:27017, b:27018", "mongodb://a:27017,b:27018/?replicaSet=rs0")]
     [InlineData("a", "mongodb://a")]
     public void ReadsTheOldListOfHosts(string hosts, string url) =>
-        Assert.Equal(url, Config(("mongodb.hosts", hosts), (ClientSettings.Url, "")).String(ClientSettings.Url));
+        Assert.Equal(url, Config(("mongodb.hosts", hosts), (ClientSettings.Url, "")).All[ClientSettings.Url]);
 
     [Fact]
     public void RefusesADeepPipelineWithoutParsingIt() => Assert.Contains("100 levels",
@@ -115,7 +115,7 @@ public sealed class MongoSourceTests
 
     [Fact]
     public void APasswordKeepsItsSpaces() =>
-        Assert.Equal(" secret ", Config(("mongodb.password", " secret ")).String("mongodb.password"));
+        Assert.Equal(" secret ", Config(("mongodb.password", " secret ")).All["mongodb.password"]);
 
     private static string Json(string document, bool isUpdate, (string, string) rule) =>
         Encoding.UTF8.GetString(ExtendedJson.Of(BsonType.Document, BsonDocument.Parse(document).ToBson(),

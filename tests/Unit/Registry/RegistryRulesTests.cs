@@ -132,7 +132,8 @@ public sealed class RegistryRulesTests : IAsyncLifetime
         Assert.Equal(1, await _registry.Register("here-value", Body("A", "x")));
         Assert.Equal(1, await _registry.Register(":.eu:there-value", Body("A", "y")));
         var plugin = ConverterPlugins.Named("avro")!;
-        var converter = plugin.Create(plugin.Options("value", new Dictionary<string, string>()) with
+        var defaults = plugin.Options("value", new Dictionary<string, string>()).Values;
+        var converter = plugin.Create(new ConverterOptions("value", defaults)
         {
             OpenRegistry = _ => new LocalRegistry(new RegistrySession(_registry.Store, RegistryAccess.All)),
         });

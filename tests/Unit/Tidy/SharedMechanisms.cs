@@ -21,10 +21,7 @@ public sealed class SharedMechanisms
     [InlineData("src/Connect.Postgres/", @"\b(RelationId|Xmin|LastCommitLsn|OriginLsn)\b")]
     public void OnlyItsOwnerDoesIt(string owner, string pattern)
     {
-        var users = SourceFile.Code
-            .Where(file => file.Path.StartsWith("src/", StringComparison.Ordinal) && Regex.IsMatch(file.Text, pattern))
-            .Select(file => file.Path)
-            .ToList();
+        var users = Matching(pattern).ToList();
 
         Assert.NotEmpty(users);
         Assert.All(users, path => Assert.StartsWith(owner, path, StringComparison.Ordinal));
@@ -68,4 +65,30 @@ public sealed class SharedMechanisms
         .Where(file => file.Path.Split('/') is ["src", "Core" or "Broker" or "Broker.Etcd" or "Millrace", ..])
         .Where(file => Regex.IsMatch(file.Text, @"(?i:settings|broker)\.(Text|Find)\(\s*\$?"""))
         .Select(file => file.Path));
+
+    /// <summary>A setting with a fixed name is read by its typed key, so that a misspelt name does not compile.
+    /// </summary>
+    [Fact]
+    public void SettingsAreReadByTheirKeys()
+    {
+        string[] byName =
+        [
+            "src/Connect/Cdc/Model/SourceKind.cs", // database.hostname, which each source defines itself
+            "src/Connect/Cdc/Tasks/SourceStart.cs", // database.names, likewise
+        ];
+        const string Read = @"(?i:config|broker)\.(All\[|(String|Text|Find|Int|Long|Bool|List)\()""";
+
+        Assert.Empty(Matching(Read).Except(byName));
+    }
+
+    /// <summary>Static fields are initialised from top to bottom, and a rule that is still null allows everything.
+    /// </summary>
+    [Fact]
+    public void RulesAreDeclaredAboveTheKeysOfTheirClass() =>
+        Assert.Empty(Matching(
+            @"static readonly \w+Setting \w+ =(.*\n(?!\}))*?.* static (readonly )?ConfigRule \w+ [={]"));
+
+    private static IEnumerable<string> Matching(string pattern) => SourceFile.Code
+        .Where(file => file.Path.StartsWith("src/", StringComparison.Ordinal) && Regex.IsMatch(file.Text, pattern))
+        .Select(file => file.Path);
 }

@@ -13,7 +13,7 @@ public sealed class ConnectorFormTests
             form.Tables.Add("shop.orders");
             var config = Plugins.All.Validate(form.Properties());
             Assert.Empty(config.Ignored);
-            Assert.Equal("shop.orders", config.String($"{source.Table}.include.list"));
+            Assert.Equal("shop.orders", config.All[$"{source.Table}.include.list"]);
             Assert.Equal(["db"], Plugins.All.Of(config.Given).Hosts(config));
         });
 }

@@ -30,7 +30,7 @@ internal sealed class ChoiceChecks(NpgsqlConnection sql, ConnectorConfig config,
         }
 
         // Without table.include.list, the user does not expect views to be captured.
-        var hasList = config.String("table.include.list").Length > 0;
+        var hasList = config.TextOf(CaptureProperties.TableIncludeList).Length > 0;
         var chosen = (await Inheritance.WithLineageAsync(sql, others, cancellation))
             .Where(t => filter.Includes(t) && (hasList || t.Kind == 'r' || t.Lineage.Count > 0));
         return [.. chosen.GroupBy(t => t.Kind).Select(NotCapturable), .. OfExclusions(all)];

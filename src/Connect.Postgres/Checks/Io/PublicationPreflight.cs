@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
 using Millrace.Connect.Postgres.Tables;
@@ -45,7 +46,7 @@ internal sealed class PublicationPreflight(NpgsqlConnection sql, ConnectorConfig
              WHERE c.oid = ANY ($2::oid[]) AND NOT pg_has_role(relowner, 'USAGE')))
         """;
 
-    private readonly string _name = config.String("publication.name");
+    private readonly string _name = config[PostgresProperties.PublicationName];
 
     public async Task<List<Finding>> RunAsync(
         PublicationPlan plan, IReadOnlyList<TableDescription> tables, CancellationToken cancellation)
@@ -67,7 +68,8 @@ internal sealed class PublicationPreflight(NpgsqlConnection sql, ConnectorConfig
                 Severity = Severity.Wait,
             });
         else if (await MissingGrantsAsync(plan, cancellation) is { Length: > 0 } grants)
-            found.Add(new Finding("publication_privilege", $"user {config.String("database.user")} lacks permission to "
+            found.Add(
+                new Finding("publication_privilege", $"user {config[PostgresProperties.User]} lacks permission to "
                 + (plan.Now is null ? $"create publication {_name}"
                     : $"add {TableChecks.Names(plan.Adds.Select(a => a.Table.FullName))} to publication {_name}")
                 + ": the role must own both the publication and its tables",

@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
@@ -17,14 +18,14 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
     /// <param name="position">The stored position; null if there is none.</param>
     public List<SnapshotTable> ReadByStart(SelectedTables selected, SourceOffset? position)
     {
-        var mode = config.String("snapshot.mode");
+        var mode = config[PostgresProperties.SnapshotMode];
         var isIncluded = SnapshotSelect.Included(config);
         var isInitial = mode != "no_data" && (position is not { SnapshotCompleted: true } || mode == "always");
         var queued = SnapshotQueue.FromJson(position?.IncrementalSnapshot).Tables
             .Where(t => t.IsResync || t.Signal == "initial").ToLookup(t => t.Table);
         var resync = (position?.Resync ?? []).ToHashSet();
         var covered = mode == "no_data" ? null : selected.Before?.Coverage?.Tables.ToHashSet();
-        var gaps = selected.GapsOf(config).FindAll(gap => !gap.IsWarning(config.String("gap.policy")));
+        var gaps = selected.GapsOf(config).FindAll(gap => !gap.IsWarning(config[SnapshotProperties.GapPolicy]));
         var read = new List<SnapshotTable>();
         foreach (var table in selected.Tables)
         {
@@ -58,9 +59,9 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
         if (doubtful.Count == 0)
             return [];
         var planner = new ReadPlanner(
-            sql, new TableSchemas(filter, config), config.String("publication.name"), inTransaction: false);
+            sql, new TableSchemas(filter, config), config[PostgresProperties.PublicationName], inTransaction: false);
         var plans = (await planner.PlanAsync(doubtful, cancellation)).ToLookup(r => required.Contains(r.Table.Oid));
-        var user = config.String("database.user");
+        var user = config[PostgresProperties.User];
         return
         [
             .. ReadFindings.Of([.. plans[true]], user),

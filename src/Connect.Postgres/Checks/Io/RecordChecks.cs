@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Postgres.Types;
@@ -46,9 +47,9 @@ internal sealed class RecordChecks(NpgsqlConnection sql, ConnectorConfig config,
                 .Run(),
             .. TableRuleChecks.Of(config, filter, all, captured, types),
         ];
-        if (config.String("topic.regex").Length > 0 && !new TopicNaming(config).IsRegex)
+        if (config[CaptureProperties.TopicRegex].Length > 0 && !new TopicNaming(config).IsRegex)
             found.Add(new Finding("topic_regex_unused", $"topic.regex has no effect with this {TopicNaming.Property}",
-                $"set {TopicNaming.Property}={TopicNaming.Strategies[2]}, or remove it")
+                $"set {TopicNaming.Property}={CaptureProperties.NamingStrategies[2]}, or remove it")
             { Severity = Severity.Hint });
         return found;
     }
@@ -82,7 +83,7 @@ internal sealed class RecordChecks(NpgsqlConnection sql, ConnectorConfig config,
         if (sql.PostgreSqlVersion.Major < 15)
             return lists;
         await using var command = new NpgsqlCommand(ColumnListsSql, sql);
-        command.Parameters.Add(new NpgsqlParameter { Value = config.String("publication.name") });
+        command.Parameters.Add(new NpgsqlParameter { Value = config[PostgresProperties.PublicationName] });
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         while (await reader.ReadAsync(cancellation))
             lists[reader.GetFieldValue<uint>(0)] = reader.GetFieldValue<string[]>(1);

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -27,12 +28,12 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
         FROM pg_roles r WHERE r.rolname = current_user
         """;
 
-    private readonly string _slot = config.String("slot.name");
-    private readonly string _user = config.String("database.user");
+    private readonly string _slot = config[PostgresProperties.SlotName];
+    private readonly string _user = config[PostgresProperties.User];
 
     public async Task<List<Finding>> RunAsync(CancellationToken cancellation)
     {
-        var slot = config.String("snapshot.mode") == "initial_only"
+        var slot = config[PostgresProperties.SnapshotMode] == "initial_only"
             ? null : await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
         var found = new List<Finding>();
         await using (var command = new NpgsqlCommand(FactsSql, sql))
@@ -84,7 +85,7 @@ internal sealed class ServerChecks(NpgsqlConnection sql, ConnectorConfig config)
 
     private async Task<List<Finding>> OfSlotAsync(ReplicationSlot slot, CancellationToken cancellation)
     {
-        if (slot.Plugin != "pgoutput" || slot.Database != config.String("database.dbname"))
+        if (slot.Plugin != "pgoutput" || slot.Database != config[PostgresProperties.Database])
             return
             [
                 new Finding("slot_of_another",

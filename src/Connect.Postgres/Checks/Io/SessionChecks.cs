@@ -40,7 +40,7 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         await reader.ReadAsync(cancellation);
         var found = new List<Finding>();
-        var needed = SessionsBesideReaders + (takesSnapshot ? config.Int("snapshot.max.threads") : 0);
+        var needed = SessionsBesideReaders + (takesSnapshot ? config[SnapshotProperties.MaxThreads] : 0);
 
         // Two more: older servers count the replication connection, and an incremental snapshot has its own.
         if (!reader.IsDBNull(0) && reader.GetInt32(0) is var limit && limit < needed + 2)
@@ -64,7 +64,7 @@ internal sealed class SessionChecks(NpgsqlConnection sql, ConnectorConfig config
     private Finding? OfEncoding() => SqlSession.EncodingOf(sql) is not { HasGaps: true } encoding ? null : Hint(
         "encoding", $"database {_endpoint.Database} has the encoding {encoding.Name}, which accepts bytes that "
         + (encoding.Name == ServerEncoding.SqlAscii ? "are not UTF-8" : "have no Unicode character")
-        + (config.String("event.processing.failure.handling.mode") == "fail"
+        + (config[CaptureProperties.FailureHandlingMode] == "fail"
             ? "; such a byte in a captured column stops the connector" : "; events have U+FFFD in their place"),
         "migrate the database to UTF8, or accept U+FFFD in their place with "
         + "event.processing.failure.handling.mode=warn");

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Npgsql;
 
@@ -17,9 +18,9 @@ internal static class SlotPeek
         NpgsqlConnection sql, ConnectorConfig config, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(Sql, sql);
-        command.Parameters.Add(new NpgsqlParameter { Value = config.String("slot.name") });
+        command.Parameters.Add(new NpgsqlParameter { Value = config[PostgresProperties.SlotName] });
         command.Parameters.Add(
-            new NpgsqlParameter { Value = PostgresEndpoint.Quoted(config.String("publication.name")) });
+            new NpgsqlParameter { Value = PostgresEndpoint.Quoted(config[PostgresProperties.PublicationName]) });
         try
         {
             await command.ExecuteNonQueryAsync(cancellation);

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
 using Millrace.Connect.Postgres.Tables;
@@ -24,7 +25,7 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
     public async Task<SelectedTables> SelectAsync(
         IReadOnlyList<TableDescription> all, PublicationState? stored, CancellationToken cancellation)
     {
-        filter.ViaRoot = config.Bool("publish.via.partition.root");
+        filter.ViaRoot = config[PostgresProperties.PublishViaPartitionRoot];
         var planner = await _publication.PlannerAsync(all, filter.Captured(all), cancellation);
         filter.ViaRoot = planner.ViaRoot;
         var before = stored is null ? null : Coverage.Upgraded(stored, planner.Now, all, filter);
@@ -129,12 +130,12 @@ internal sealed class TableSelection(NpgsqlConnection sql, ConnectorConfig confi
 
     private IEnumerable<Finding> Guardrail(int tables)
     {
-        if (config.Int("guardrail.collections.max") is var max and > 0 && tables > max)
+        if (config[CaptureProperties.GuardrailCollectionsMax] is var max and > 0 && tables > max)
             yield return new Finding("too_many_tables",
                 $"{tables} tables are captured, more than guardrail.collections.max={max}",
                 "choose fewer with table.include.list, or raise the limit")
             {
-                Severity = config.String("guardrail.collections.limit.action") == "fail"
+                Severity = config[CaptureProperties.GuardrailCollectionsLimitAction] == "fail"
                     ? Severity.Error : Severity.Hint,
             };
     }
@@ -149,5 +150,5 @@ internal sealed record SelectedTables(
 {
     /// <summary>Returns the gaps caused by changes to the publication since the connector last ran.</summary>
     public List<Gap> GapsOf(ConnectorConfig config) => Before is null ? [] : Gaps.OfPublication(
-        Before, Now, Tables, PublicationPlanner.OperationsOf(config), config.String("publication.name"));
+        Before, Now, Tables, PublicationPlanner.OperationsOf(config), config[PostgresProperties.PublicationName]);
 }

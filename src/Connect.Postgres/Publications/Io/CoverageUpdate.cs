@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Tables;
 using Npgsql;
@@ -23,7 +24,7 @@ internal sealed class CoverageUpdate(NpgsqlConnection sql, ConnectorConfig confi
         var inherited = covered.Where(t => !filter.IsListed(t.Schema, t.Name)).ToDictionary(t => t.Oid, _ => 0UL);
         var left = before?.Coverage!.Inherited.Where(table => !inherited.ContainsKey(table.Key)).ToList() ?? [];
         if (left.Count > 0
-            && await ReplicationSlot.ReadAsync(sql, config.String("slot.name"), cancellation) is { } slot)
+            && await ReplicationSlot.ReadAsync(sql, config[PostgresProperties.SlotName], cancellation) is { } slot)
         {
             foreach (var (table, end) in left.Where(t => t.Value == 0 || t.Value > slot.ConfirmedFlush.Value))
                 inherited[table] = end == 0 ? slot.ServerEnd.Value : end;

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Tables;
 using Npgsql;
 
@@ -42,7 +43,7 @@ internal sealed class Publication(NpgsqlConnection connection, ConnectorConfig c
 
     private const string ChangeLock = "hashtext('millrace publication change'), hashtext($1)";
 
-    private readonly string _name = config.String("publication.name");
+    private readonly string _name = config[PostgresProperties.PublicationName];
 
     /// <summary>The operations that the properties want, in SQL's words.</summary>
     public IReadOnlyList<string> Operations => PublicationPlanner.OperationsOf(config);

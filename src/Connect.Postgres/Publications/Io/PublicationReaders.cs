@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Npgsql;
 
 namespace Millrace.Connect.Postgres.Publications.Io;
@@ -29,20 +30,20 @@ internal static partial class PublicationReaders
 
     /// <summary>The comment on a publication that the connector has created.</summary>
     public static string Mark(ConnectorConfig config) =>
-        $"Created by Millrace for replication slot {config.String("slot.name")}";
+        $"Created by Millrace for replication slot {config[PostgresProperties.SlotName]}";
 
     /// <summary>Shows other connectors that this one reads the publication, until the session ends.</summary>
     public static async Task JoinAsync(NpgsqlConnection sql, ConnectorConfig config, CancellationToken cancellation)
     {
         await using var command = Command(sql, $"SELECT pg_advisory_lock_shared({ReaderLock}, hashtext($2))",
-            config.String("publication.name"), config.String("slot.name"));
+            config[PostgresProperties.PublicationName], config[PostgresProperties.SlotName]);
         await command.ExecuteNonQueryAsync(cancellation);
     }
 
     public static async Task<PublicationUse> ReadAsync(
         NpgsqlConnection sql, ConnectorConfig config, CancellationToken cancellation)
     {
-        var (name, slot) = (config.String("publication.name"), config.String("slot.name"));
+        var (name, slot) = (config[PostgresProperties.PublicationName], config[PostgresProperties.SlotName]);
         var (readers, subscriptions, possible) = (new List<string>(), new List<string>(), new List<string>());
         await using (var slots = Command(sql, SlotsSql, slot))
         {

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
@@ -14,7 +15,8 @@ internal sealed class PublicationSql(NpgsqlConnection connection, ConnectorConfi
     /// <summary>Each table takes a lock until the commit, and the server's lock table holds some thousands.</summary>
     private const int TablesPerTransaction = 1000;
 
-    private readonly string _publication = $"PUBLICATION {PostgresEndpoint.Quoted(config.String("publication.name"))}";
+    private readonly string _publication =
+        $"PUBLICATION {PostgresEndpoint.Quoted(config[PostgresProperties.PublicationName])}";
 
     public static string NameOf(TableDescription table) => (table.Kind == 'r' ? "ONLY " : "") + table.QuotedName;
 

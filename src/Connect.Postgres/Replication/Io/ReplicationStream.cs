@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 
@@ -235,15 +236,15 @@ internal sealed record StreamRequest(string Slot, string Publication, Lsn Start,
     /// <exception cref="ConfigException">The list is malformed, or has an option that the connector sets.</exception>
     public static IReadOnlyList<(string Name, string Value)> OptionsOf(ConnectorConfig config)
     {
-        const string Property = "slot.stream.params";
         const StringSplitOptions Clean = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
-        var text = config.String(Property);
+        var text = config[PostgresProperties.SlotStreamParams];
         return [.. text.Split(';', Clean).Select(part =>
         {
             var option = part.Split('=', 2, StringSplitOptions.TrimEntries);
             return option.Length < 2 || option[0] is "proto_version" or "publication_names" or "streaming" or "messages"
                 or "binary" or "two_phase"
-                ? throw new ConfigException(Property, text, "must be name=value;... of options, such as origin, that "
+                ? throw new ConfigException(PostgresProperties.SlotStreamParams, text,
+                    "must be name=value;... of options, such as origin, that "
                     + "the connector does not set itself")
                 : (option[0], option[1]);
         })];

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Millrace.Connect.Config;
 using Millrace.Protocol;
+using Millrace.Protocol.Config;
 using Millrace.Protocol.Sasl;
 using Npgsql;
 
@@ -58,10 +59,10 @@ internal static class SqlSession
         ServerEncodings.Find(EncodingName(connection), connection.PostgreSqlVersion.Major);
 
     /// <summary>Runs the SQL of a property, if it is set. A server error is only logged.</summary>
-    public static async Task TryAsync(NpgsqlConnection connection, ConnectorConfig config, string property,
+    public static async Task TryAsync(NpgsqlConnection connection, ConnectorConfig config, StringSetting property,
         Action<Notice> log, CancellationToken cancellation)
     {
-        if (config.String(property) is not { Length: > 0 } sql)
+        if (config[property] is not { Length: > 0 } sql)
             return;
         try
         {

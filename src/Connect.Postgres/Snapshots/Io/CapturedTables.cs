@@ -2,6 +2,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks.Io;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
@@ -93,5 +94,5 @@ internal sealed class CapturedTables(NpgsqlConnection sql, ConnectorConfig confi
     }
 
     private UnreadableTableException NoTable(string name) => new("UNKNOWN_SCHEMA",
-        $"there is no table {name} in database {config.String("database.dbname")}", "name it as schema.table");
+        $"there is no table {name} in database {config[PostgresProperties.Database]}", "name it as schema.table");
 }

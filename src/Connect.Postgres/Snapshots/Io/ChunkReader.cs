@@ -2,6 +2,8 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
+using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
@@ -16,9 +18,9 @@ namespace Millrace.Connect.Postgres.Snapshots.Io;
 internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) : IAsyncDisposable
 {
     private readonly TableSession _session = new(context.Endpoint, $"millrace {context.Config.Name} snapshot", filter,
-        context.Schemas, context.Config.String("publication.name"));
+        context.Schemas, context.Config[PostgresProperties.PublicationName]);
 
-    private readonly int _maxSize = context.Config.Int("incremental.snapshot.chunk.size");
+    private readonly int _maxSize = context.Config[SnapshotProperties.ChunkSize];
     private readonly Row _row = new();
     private byte[] _key = new byte[256];
     private (TableRead Read, IReadOnlyList<KeyColumn> Columns)? _order;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -93,7 +94,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
             endpoint with { Replicates = false }, $"millrace {config.Name} snapshot", cancellation);
         try
         {
-            await connection.QueryAsync(SessionSettings + config.String("database.initial.statements"), cancellation);
+            await connection.QueryAsync(SessionSettings + config[PostgresProperties.InitialStatements], cancellation);
             return connection;
         }
         catch
@@ -133,7 +134,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
 
     /// <summary>Plans reads of tables as the snapshot shows them.</summary>
     public ReadPlanner Planner(TableSchemas schemas) =>
-        new(_sql, schemas, config.String("publication.name"), inTransaction: true);
+        new(_sql, schemas, config[PostgresProperties.PublicationName], inTransaction: true);
 
     public ValueTask DisposeAsync() => _sql.DisposeAsync();
 
@@ -141,7 +142,7 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
     {
         await SqlSession.OpenAsync(_sql, endpoint, $"millrace {config.Name} snapshot", 0, cancellation);
         await using var command = new NpgsqlCommand(
-            SessionSettings + config.String("database.initial.statements"), _sql);
+            SessionSettings + config[PostgresProperties.InitialStatements], _sql);
         await command.ExecuteNonQueryAsync(cancellation);
     }
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Npgsql;
 
@@ -12,21 +13,21 @@ namespace Millrace.Connect.Postgres.Tables.Io;
 /// </summary>
 internal sealed partial class ReplicaIdentities
 {
-    private const string Property = "replica.identity.autoset.values";
     private readonly List<(UserPattern Table, string Identity)> _rules = [];
 
     /// <exception cref="ConfigException">A rule is not of that form.</exception>
     public ReplicaIdentities(ConnectorConfig config)
     {
-        var text = config.String(Property);
+        var text = config[PostgresProperties.ReplicaIdentityAutosetValues];
         foreach (var rule in ConnectorConfig.Split(text))
         {
             var colon = rule.LastIndexOf(':');
             var identity = colon < 1 ? "" : rule[(colon + 1)..].Trim();
             if (!Identity().IsMatch(identity))
-                throw new ConfigException(Property, text,
+                throw new ConfigException(PostgresProperties.ReplicaIdentityAutosetValues, text,
                     "must look like schema.table:FULL; valid identities are DEFAULT, FULL, NOTHING and INDEX name");
-            _rules.Add((ConnectorConfig.Regexes(Property, rule[..colon])[0], identity));
+            _rules.Add(
+                (ConnectorConfig.Regexes(PostgresProperties.ReplicaIdentityAutosetValues, rule[..colon])[0], identity));
         }
     }
 

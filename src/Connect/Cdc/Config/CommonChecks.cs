@@ -20,13 +20,15 @@ internal static class CommonChecks
                 report.Add(exclude, excluded, $"cannot be set together with {key}; keep one of them");
         }
 
-        var channels = values["notification.enabled.channels"].Split(',', StringSplitOptions.TrimEntries);
-        if (channels.Contains("sink") && values["notification.sink.topic.name"].Length == 0)
-            report.Add("notification.sink.topic.name", null,
+        var channels = values[SnapshotProperties.NotificationEnabledChannels]
+            .Split(',', StringSplitOptions.TrimEntries);
+        if (channels.Contains("sink") && values[SnapshotProperties.NotificationSinkTopicName].Length == 0)
+            report.Add(SnapshotProperties.NotificationSinkTopicName, null,
                 "is required by notification.enabled.channels=sink");
-        if (channels.Contains("http") && !(Uri.TryCreate(values["notification.http.url"], UriKind.Absolute, out var url)
+        if (channels.Contains("http")
+            && !(Uri.TryCreate(values[SnapshotProperties.NotificationHttpUrl], UriKind.Absolute, out var url)
             && url.Scheme is "http" or "https"))
-            report.Add("notification.http.url", values["notification.http.url"],
+            report.Add(SnapshotProperties.NotificationHttpUrl, values[SnapshotProperties.NotificationHttpUrl],
                 "must be an address such as https://example.org/hook");
         foreach (var (list, known) in new[]
         {
@@ -38,25 +40,26 @@ internal static class CommonChecks
             if (others.Count > 0)
                 report.Warn(list, $"unknown channel {string.Join(", ", others)}; supported: {known}");
         }
-        report.Check(() => values["snapshot.mode"] = SnapshotProperties.ModeOf(values));
-        foreach (var operation in values["skipped.operations"].Split(',', StringSplitOptions.TrimEntries))
+        report.Check(() => values[SnapshotProperties.Mode] = SnapshotProperties.ModeOf(values));
+        foreach (var operation in values[CaptureProperties.SkippedOperations]
+            .Split(',', StringSplitOptions.TrimEntries))
         {
             if (operation is not ("" or "none" or "c" or "u" or "d" or "t"))
-                report.Add("skipped.operations", operation, "must be a list of c, u, d, t, or none");
+                report.Add(CaptureProperties.SkippedOperations, operation, "must be a list of c, u, d, t, or none");
         }
     }
 
     /// <summary>Checks the values that every source has, whatever the form of its records.</summary>
     public static void CheckRuntime(Dictionary<string, string> values, ConfigReport report)
     {
-        if (long.Parse(values["max.queue.size.in.bytes"], CultureInfo.InvariantCulture) < MinQueueBytes)
-            values["max.queue.size.in.bytes"] = DefaultQueueBytes;
-        report.Check(() => PropertyChecks.CheckAddresses(values["bootstrap.servers"]));
-        if (values["bootstrap.servers"].Length == 0 && values["security.protocol"] != "PLAINTEXT")
+        if (long.Parse(values[CaptureProperties.MaxQueueSizeInBytes], CultureInfo.InvariantCulture) < MinQueueBytes)
+            values[CaptureProperties.MaxQueueSizeInBytes] = DefaultQueueBytes;
+        report.Check(() => PropertyChecks.CheckAddresses(values[KafkaProperties.BootstrapServers]));
+        if (values[KafkaProperties.BootstrapServers].Length == 0 && values["security.protocol"] != "PLAINTEXT")
             report.Add("security.protocol", values["security.protocol"],
                 "applies only to an external cluster; set bootstrap.servers, or remove this property");
-        var prefix = values["topic.prefix"];
+        var prefix = values[CaptureProperties.TopicPrefix];
         if (prefix.Any(c => !(char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')))
-            report.Add("topic.prefix", prefix, "may contain letters, digits, '.', '_' and '-' only");
+            report.Add(CaptureProperties.TopicPrefix, prefix, "may contain letters, digits, '.', '_' and '-' only");
     }
 }

@@ -99,7 +99,7 @@ internal sealed class SourceProperties(string defaultName, string connectorClass
         var table = new Dictionary<string, ConfigDefinition>(StringComparer.Ordinal);
         foreach (var property in Shared(CaptureProperties.Identity(defaultName, connectorClass)).Concat(own))
             table[property.Name] = property;
-        var relational = Relational ? CaptureProperties.Relational() : [];
+        IEnumerable<ConfigDefinition> relational = Relational ? CaptureProperties.Relational : [];
         foreach (var property in Shared(relational.Concat(CaptureProperties.Common)))
             table.TryAdd(property.Name, property);
         return table;

@@ -30,7 +30,7 @@ internal abstract class SourceBlock : ISourceBlock
         output.Raw(",\"connector\":"u8);
         output.String(connector);
         output.Raw(",\"name\":"u8);
-        output.String(config.String("topic.prefix"));
+        output.String(config[CaptureProperties.TopicPrefix]);
         output.Raw(",\"ts_ms\":"u8);
         _start = output.ToArray();
     }

@@ -23,10 +23,11 @@ internal abstract class SourceKind
     public virtual string Describe(ConnectorConfig config) => Product;
 
     /// <summary>Debezium's source partition, under which the position is stored.</summary>
-    public virtual JsonObject Partition(ConnectorConfig config) => new() { ["server"] = config.String("topic.prefix") };
+    public virtual JsonObject Partition(ConnectorConfig config) =>
+        new() { ["server"] = config[CaptureProperties.TopicPrefix] };
 
     /// <summary>The hosts, without ports, that the connector reaches.</summary>
-    public virtual IEnumerable<string> Hosts(ConnectorConfig config) => [config.String("database.hostname")];
+    public virtual IEnumerable<string> Hosts(ConnectorConfig config) => [config.All["database.hostname"]];
 
     /// <summary>Reads a stored position, ours or Debezium's.</summary>
     /// <exception cref="FormatException">It is none; the message says what a position needs.</exception>

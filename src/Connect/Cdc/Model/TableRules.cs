@@ -31,9 +31,9 @@ internal sealed class TableRules
             .SelectMany(kind => new[] { $"{kind}.include.list", $"{kind}.exclude.list" })];
         _lists = [.. ListProperties.Select(config.RegexesIfAny)];
         (Topics, Columns, Keys) = (new TopicNaming(config), new ColumnRules(config), new RecordKeys(config));
-        _schemaNames = new(config.String("schema.name.adjustment.mode"));
-        _fieldNames = new(config.String("field.name.adjustment.mode"));
-        if (config.String("signal.data.collection") is { Length: > 0 } signals)
+        _schemaNames = new(config[CaptureProperties.SchemaNameAdjustmentMode]);
+        _fieldNames = new(config[CaptureProperties.FieldNameAdjustmentMode]);
+        if (config[SnapshotProperties.SignalDataCollection] is { Length: > 0 } signals)
             Add(signals);
     }
 

@@ -107,7 +107,7 @@ internal sealed class CapturePlugin(SourceKind kind) : ICapturePlugin
         var isReady = found.TrueForAll(finding => finding.Severity == Severity.Hint);
         if (offsets is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
             found.AddRange(await kafka.TopicsAsync(captured, cancellation));
-        if (stored is not null && isReady && config.String("snapshot.mode") != "initial_only")
+        if (stored is not null && isReady && config[SnapshotProperties.Mode] != "initial_only")
             found.AddRange((await database.GapsAsync(stored.Start, captured, cancellation))
                 .Select(gap => SourceStart.FindingOf(config, gap)));
     }

@@ -24,7 +24,7 @@ internal sealed class RecordConnector(
         new(PartitionOffsets.KeyOf(config.Name, []), PartitionOffsets.KeyOf(config.Name, []));
 
     Task<SignalRefusal?> IConnector.AskAsync(Signal signal) => Task.FromResult<SignalRefusal?>(
-        new($"{Config.String("connector.class")} takes no signals; to read again, reset its offsets", false));
+        new($"{Config[CaptureProperties.ConnectorClass]} takes no signals; to read again, reset its offsets", false));
 
     public override async Task ForgetAsync(CancellationToken cancellation)
     {

@@ -51,7 +51,7 @@ internal sealed class RecordPlugin(RecordSource source) : IConnectorPlugin
             var (findings, topics) = await source.CheckAsync(config, cancellation);
             found.AddRange(findings);
             var keys = RecordConnector.KeysOf(config);
-            var isRouted = config.List("transforms").Count > 0;
+            var isRouted = config[CaptureProperties.Transforms].Count > 0;
             if (await new KafkaPreflight(router, config).StoredAsync(keys, found, cancellation) is not null)
                 found.AddRange(await new KafkaChecks(router, config, cancellation).RunAsync(isRouted ? [] : topics));
         }

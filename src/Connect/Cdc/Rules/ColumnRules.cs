@@ -19,7 +19,7 @@ internal sealed partial class ColumnRules
     /// <exception cref="ConfigException">A number, an algorithm or an expression is wrong.</exception>
     public ColumnRules(ConnectorConfig config)
     {
-        _sourceTypes = config.RegexesIfAny("datatype.propagate.source.type");
+        _sourceTypes = config.RegexesIfAny(CaptureProperties.DatatypePropagateSourceType);
         Rules = [.. config.Family("column.").Select(property => RuleOf(property.Key, property.Value))
             .OfType<ColumnRule>().Where(rule => rule.Patterns.Count > 0)];
     }

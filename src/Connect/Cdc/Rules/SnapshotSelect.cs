@@ -17,18 +17,19 @@ internal static class SnapshotSelect
     /// <summary>Returns a test of whether snapshot.include.collection.list lets a table's rows be read.</summary>
     public static Func<IRuleTable, bool> Included(ConnectorConfig config)
     {
-        var chosen = config.Regexes("snapshot.include.collection.list");
+        var chosen = config.Regexes(SnapshotProperties.IncludeCollectionList);
         return table => chosen.Count == 0 || chosen.Any(c => table.RuleNames.Append(table.FullName).Any(c.IsMatch));
     }
 
     /// <summary>Each table in the list needs its statement, and each statement its table in the list.</summary>
     public static void Check(ConnectorConfig config)
     {
-        const string list = "snapshot.select.statement.overrides";
-        foreach (var table in config.List(list).Where(t => !config.All.ContainsKey(Prefix + t)))
-            throw new ConfigException(Prefix + table, null, $"is missing: {list} names the table");
-        var named = config.List(list).Select(table => Prefix + table).ToHashSet();
+        foreach (var table in config[CaptureProperties.SelectOverrides].Where(t => !config.All.ContainsKey(Prefix + t)))
+            throw new ConfigException(Prefix + table, null,
+                "is missing: snapshot.select.statement.overrides names the table");
+        var named = config[CaptureProperties.SelectOverrides].Select(table => Prefix + table).ToHashSet();
         foreach (var (key, value) in config.Family(Prefix).Where(p => !named.Contains(p.Key)))
-            throw new ConfigException(key, value, $"has no effect: add the table to {list}");
+            throw new ConfigException(key, value,
+                "has no effect: add the table to snapshot.select.statement.overrides");
     }
 }

@@ -28,15 +28,16 @@ internal sealed class TopicOwners
         _hasRouter = config.Family("transforms.").Any(p => p.Key.EndsWith(".route.by.field", StringComparison.Ordinal)
             || (p.Key.EndsWith(".type", StringComparison.Ordinal)
                 && p.Value.Contains("Router", StringComparison.Ordinal)));
-        if (config.Int("heartbeat.interval.ms") > 0)
+        if (config[CaptureProperties.HeartbeatIntervalMs] > 0)
             AddOwn(_naming.Heartbeat, "heartbeats", "set topic.heartbeat.name");
-        if (config.Bool("provide.transaction.metadata"))
+        if (config[CaptureProperties.ProvideTransactionMetadata])
             AddOwn(_naming.Transaction, "transaction metadata", "set topic.transaction");
         if (config.All.GetValueOrDefault("message.prefix.exclude.list", ".*") != ".*")
             AddOwn(_naming.Message, "logical messages", "set message.prefix.exclude.list=.*");
-        foreach (var property in new[] { "offset.storage.topic", "notification.sink.topic.name", "signal.kafka.topic" })
+        foreach (var property in new[] { KafkaProperties.OffsetStorageTopic,
+            SnapshotProperties.NotificationSinkTopicName, SnapshotProperties.SignalKafkaTopic })
         {
-            if (config.String(property) is { Length: > 0 } topic)
+            if (config[property] is { Length: > 0 } topic)
                 _byTopic[Folded(topic)] = new Owner(property, topic, topic) { OwnRemedy = $"change {property}" };
         }
     }
@@ -45,7 +46,7 @@ internal sealed class TopicOwners
     public HashSet<string> Written { get; } = new(StringComparer.Ordinal);
 
     private string ExcludeList =>
-        _config.All.ContainsKey("table.exclude.list") ? "table.exclude.list" : "collection.exclude.list";
+        _config.All.ContainsKey(CaptureProperties.TableExcludeList) ? "table.exclude.list" : "collection.exclude.list";
 
     /// <summary>Notes the topics that the cluster has already.</summary>
     public void AddExisting(IEnumerable<string> topics)
@@ -107,7 +108,7 @@ internal sealed class TopicOwners
     {
         if (second.Topic == second.Name)
             return false;
-        var unicode = new TopicNaming(_config, _config.String(TopicNaming.Property)
+        var unicode = new TopicNaming(_config, _config[CaptureProperties.TopicNamingStrategy]
             .Replace("Regex", "", StringComparison.Ordinal).Replace("Unicode", "", StringComparison.Ordinal)
             .Replace("TopicNaming", "UnicodeTopicNaming", StringComparison.Ordinal));
         var (a, b) = (first.NameUnder(unicode), second.NameUnder(unicode));
@@ -122,10 +123,11 @@ internal sealed class TopicOwners
             return $"delete topic {first.Topic} if it is no longer needed, or change topic.prefix or topic.delimiter";
         if (first.OwnRemedy is not null)
             return $"{first.OwnRemedy}, or leave {second.What} out with {ExcludeList}";
-        var (current, delimiter) = (_config.String(TopicNaming.Property), _config.String("topic.delimiter"));
+        var (current, delimiter) =
+            (_config[CaptureProperties.TopicNamingStrategy], _config[CaptureProperties.TopicDelimiter]);
         foreach (var candidate in new[] { delimiter, "-", "--" })
         {
-            foreach (var strategy in TopicNaming.Strategies[..2].Prepend(current))
+            foreach (var strategy in CaptureProperties.NamingStrategies[..2].Prepend(current))
             {
                 var naming = new TopicNaming(_config, strategy, candidate);
                 if (Folded(Route(naming.Routed(first.NameUnder(naming)), out _))

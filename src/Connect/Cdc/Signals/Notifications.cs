@@ -26,8 +26,8 @@ internal sealed class Notifications(ConnectorConfig config, TransactionWriter wr
 
     private readonly ConverterSettings _converters = config.ConverterSettings();
     private readonly RecordPipeline _pipeline = new(config, _ => { });
-    private readonly IReadOnlyList<string> _channels = config.List("notification.enabled.channels");
-    private readonly NotificationHook? _hook = config.List("notification.enabled.channels").Contains("http")
+    private readonly IReadOnlyList<string> _channels = config[SnapshotProperties.NotificationEnabledChannels];
+    private readonly NotificationHook? _hook = config[SnapshotProperties.NotificationEnabledChannels].Contains("http")
         ? new NotificationHook(config, log) : null;
 
     /// <summary>Sends a notification. Its record becomes part of the open transaction.</summary>
@@ -50,7 +50,7 @@ internal sealed class Notifications(ConnectorConfig config, TransactionWriter wr
             Member(output, ",\"id\":", id);
         }));
         return !_channels.Contains("sink") ? ValueTask.CompletedTask : writer.WriteAsync(
-            _pipeline.Notification(config.String("notification.sink.topic.name"),
+            _pipeline.Notification(config[SnapshotProperties.NotificationSinkTopicName],
                 new Payload(KeySchema,
                     Record(_converters.KeySchemas ? KeySchema : null, output => Member(output, "{\"id\":", id))),
                 new Payload(ValueSchema, Record(_converters.ValueSchemas ? ValueSchema : null,
@@ -68,7 +68,7 @@ internal sealed class Notifications(ConnectorConfig config, TransactionWriter wr
 
     private void WriteData(JsonOutput output, string start, IReadOnlyList<(string Name, string Value)> data)
     {
-        Member(output, start, config.String("topic.prefix"));
+        Member(output, start, config[CaptureProperties.TopicPrefix]);
         foreach (var (name, value) in data)
         {
             output.Raw((byte)',');

@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
+using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Schemas.Json;
 
@@ -18,7 +19,7 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head) :
 
     private const int MaxRereads = 5;
 
-    private readonly int _size = context.Config.Int("incremental.snapshot.chunk.size");
+    private readonly int _size = context.Config[SnapshotProperties.ChunkSize];
     private readonly JsonOutput _key = new();
     private ISourceDatabase? _database;
     private List<SourceTable> _tables = [];
@@ -120,7 +121,8 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head) :
             Last = chunk.Last ?? progress.Last,
             Rows = progress.Rows + chunk.Rows.Count,
             Chunks = progress.Chunks + 1,
-            IsRead = chunk.IsLast && progress.IsResync && !context.Config.List("skipped.operations").Contains("d"),
+            IsRead = chunk.IsLast && progress.IsResync
+                && !context.Config[CaptureProperties.SkippedOperations].Contains("d"),
         });
         if (chunk.Rows.Count > 0)
             await context.Notices.InProgressAsync(head.Queue, cancellation);
@@ -168,7 +170,7 @@ internal sealed class ChunkedSnapshot(CaptureContext context, StreamHead head) :
         }
 
         await using var view = await Database.OpenViewAsync(
-            context.Config.Int("snapshot.max.threads"), head.Offset.Log, cancellation);
+            context.Config[SnapshotProperties.MaxThreads], head.Offset.Log, cancellation);
         await new ViewSnapshot(context, view, head.Offset)
             .RunAsync([(table, new TableSnapshot(read.Table, read.Signal))], cancellation);
         if (read.IsResync)

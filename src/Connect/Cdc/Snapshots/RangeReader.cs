@@ -94,7 +94,7 @@ internal sealed class RangeReader : IRecordWriter, IDisposable
     private TransactionPart TakePart(bool isLarge)
     {
         var taken = _part;
-        _part = !isLarge ? new TransactionPart() : _context.Config.List("transforms").Count > 0
+        _part = !isLarge ? new TransactionPart() : _context.Config[CaptureProperties.Transforms].Count > 0
             ? new TransactionPart(1 << 20)
             : new TransactionPart { Batch = new TopicBatch(_context.Config.Compression()) };
         return taken;

@@ -14,8 +14,8 @@ namespace Millrace.Connect.Cdc.Snapshots;
 internal abstract class SignalHandler(
     ConnectorConfig config, SignalQueue arrived, SnapshotNotices notices, Action<Notice> log)
 {
-    private readonly string _table = config.List("signal.enabled.channels").Contains("source")
-        ? config.String("signal.data.collection") : "";
+    private readonly string _table = config[SnapshotProperties.SignalEnabledChannels].Contains("source")
+        ? config[SnapshotProperties.SignalDataCollection] : "";
 
     public bool IsWaiting => !arrived.IsEmpty;
 

@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Cdc.Snapshots;
 
@@ -21,7 +22,7 @@ internal sealed class ViewSnapshot(CaptureContext context, ISnapshotView view, C
     public const string InitialSignal = "initial";
     private const int MinRangeRows = 20_000;
 
-    private readonly int _readers = context.Config.Int("snapshot.max.threads");
+    private readonly int _readers = context.Config[SnapshotProperties.MaxThreads];
     private readonly SnapshotReport _report = new(context.Notifications, context.Progress, context.Source.Log);
     private readonly Dictionary<SourceTable, TableCount> _tables = new(ReferenceEqualityComparer.Instance);
     private readonly SourcePosition _position = new() { CommitMicros = CaptureContext.NowMicros, Snapshot = "true" };

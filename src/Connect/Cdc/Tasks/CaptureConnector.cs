@@ -168,7 +168,7 @@ public abstract class CaptureConnector : IConnector
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stop.Token);
         var backoff = new ExponentialBackoff(
-            Config.Int("errors.retry.delay.initial.ms"), Config.Int("errors.retry.delay.max.ms"));
+            Config[CaptureProperties.ErrorsRetryDelayInitialMs], Config[CaptureProperties.ErrorsRetryDelayMaxMs]);
         var failures = 0;
         foreach (var ignored in Config.Ignored)
             Log(ignored);
@@ -249,5 +249,5 @@ public abstract class CaptureConnector : IConnector
     }
 
     private bool IsExhausted(int retries) =>
-        Config.Int("errors.max.retries") is var max and >= 0 && retries >= max;
+        Config[CaptureProperties.ErrorsMaxRetries] is var max and >= 0 && retries >= max;
 }

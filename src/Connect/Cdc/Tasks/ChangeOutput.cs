@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
+using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sources;
 using Millrace.Protocol;
@@ -32,7 +33,7 @@ internal sealed class ChangeOutput : IChangeOutput
         (_context, _head, _signals) = (context, head, signals);
         Source = context.Kind.NewSourceBlock(context.Config, head.Offset.Log);
         _publisher = context.NewPublisher(Source, context.Writer);
-        _withMetadata = context.Config.Bool("provide.transaction.metadata");
+        _withMetadata = context.Config[CaptureProperties.ProvideTransactionMetadata];
     }
 
     public SourceBlock Source { get; }

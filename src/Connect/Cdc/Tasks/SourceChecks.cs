@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
+using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Cdc.Tasks;
 
@@ -71,7 +72,7 @@ internal sealed class SourceChecks(SourceContext context)
             .Except(captured.SelectMany(table => table.RuleNames.Append(table.FullName)), _rules.Names))
             yield return Hint("pattern_without_table", $"snapshot.select.statement.overrides names {name}, which is no "
                 + "captured table, so its query is not used", $"spell the name as the database does{example}");
-        if (context.Config.String("signal.data.collection") is { Length: > 0 } signals
+        if (context.Config[SnapshotProperties.SignalDataCollection] is { Length: > 0 } signals
             && !all.Any(table => _rules.Names.Equals(table.FullName, signals)))
             yield return Hint("signal_table", $"signal.data.collection names {signals}, which does not exist",
                 "create it with id, type and data, or correct the name");
@@ -82,12 +83,12 @@ internal sealed class SourceChecks(SourceContext context)
         if (captured.Count == 0)
             yield return Hint("no_tables", "no table is captured yet",
                 $"check {_rules.ListProperties[2]} and the user's privileges, unless the tables are created later");
-        if (context.Config.Int("guardrail.collections.max") is > 0 and var max && captured.Count > max)
+        if (context.Config[CaptureProperties.GuardrailCollectionsMax] is > 0 and var max && captured.Count > max)
             yield return new Finding("too_many_tables",
                 $"{captured.Count} tables are captured, and guardrail.collections.max is {max}",
                 $"narrow {_rules.ListProperties[2]}, or raise the limit")
             {
-                Severity = context.Config.String("guardrail.collections.limit.action") == "fail"
+                Severity = context.Config[CaptureProperties.GuardrailCollectionsLimitAction] == "fail"
                     ? Severity.Error : Severity.Hint,
             };
     }

@@ -101,7 +101,7 @@ internal sealed class SourceConnector(
         var start = await new SourceStart(context, database, captured) { KnownGap = _gap, IsRetry = _hasStarted }
             .RunAsync(stored, cancellation);
         (_gap, _hasStarted) = (null, true);
-        if (Config.String("snapshot.mode") == "initial_only")
+        if (Config[SnapshotProperties.Mode] == "initial_only")
             return;
         using var stream = new SourceStream(context, start, Signals);
         try

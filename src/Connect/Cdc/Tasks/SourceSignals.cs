@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
+using Millrace.Connect.Config;
 
 namespace Millrace.Connect.Cdc.Tasks;
 
@@ -72,7 +73,7 @@ internal sealed class SourceSignals(CaptureContext context, StreamHead head, Sig
                 Filter = isSelect ? null : signal.FilterOf(table.FullName),
             }));
         await using var view = await database.OpenViewAsync(
-            context.Config.Int("snapshot.max.threads"), head.Offset.Log, cancellation);
+            context.Config[SnapshotProperties.MaxThreads], head.Offset.Log, cancellation);
         var snapshot = new ViewSnapshot(context, view, head.Offset with { Queue = queue }) { IsBlocking = true };
         return (await snapshot.RunAsync(reads, cancellation)).Queue;
     }

@@ -6,6 +6,7 @@ using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Cdc.Tasks;
 
@@ -18,8 +19,8 @@ internal sealed class SourceStart(CaptureContext context, ISourceDatabase databa
     private const string GapFix = "start with gap.policy=resync to read the affected tables again";
 
     private readonly ConnectorConfig _config = context.Config;
-    private readonly string _mode = context.Config.String("snapshot.mode");
-    private readonly int _readers = context.Config.Int("snapshot.max.threads");
+    private readonly string _mode = context.Config[SnapshotProperties.Mode];
+    private readonly int _readers = context.Config[SnapshotProperties.MaxThreads];
 
     /// <summary>The gap at which the previous attempt's stream ended.</summary>
     public LogGap? KnownGap { get; init; }
@@ -28,13 +29,14 @@ internal sealed class SourceStart(CaptureContext context, ISourceDatabase databa
     public bool IsRetry { get; init; }
 
     private Dictionary<string, string> Lists => context.Source.Tables.ListProperties.Append("signal.data.collection")
-        .Append("database.names").Where(_config.All.ContainsKey).ToDictionary(name => name, _config.String);
+        .Append("database.names").Where(_config.All.ContainsKey).ToDictionary(name => name, name => _config.All[name]);
 
     /// <summary>Describes how a gap affects the start: an error, or a hint if the properties handle it.</summary>
     public static Finding FindingOf(ConnectorConfig config, LogGap gap)
     {
         var action = IsWarning(config, gap) ? "the stream continues"
-            : config.String("gap.policy") == "resync" || config.String("snapshot.mode") is "when_needed" or "always"
+            : config[SnapshotProperties.GapPolicy] == "resync"
+            || config[SnapshotProperties.Mode] is "when_needed" or "always"
                 ? "the affected tables are re-read at startup" : null;
         return action is not null
             ? new Finding(gap.Name, gap.Missing, $"none needed: {action}") { Severity = Severity.Hint }
@@ -62,7 +64,7 @@ internal sealed class SourceStart(CaptureContext context, ISourceDatabase databa
     }
 
     private static bool IsWarning(ConnectorConfig config, LogGap gap) =>
-        !gap.IsCertain && config.String("gap.policy") == "warn";
+        !gap.IsCertain && config[SnapshotProperties.GapPolicy] == "warn";
 
     private async Task<CaptureOffset> FirstAsync(CancellationToken cancellation)
     {
@@ -71,7 +73,7 @@ internal sealed class SourceStart(CaptureContext context, ISourceDatabase databa
                 "set snapshot.mode=initial, or no_data to stream from now on");
         var readsRows = _mode != "no_data";
         context.Progress.Enter(ConnectorState.Snapshot);
-        await Task.Delay(readsRows ? _config.Int("snapshot.delay.ms") : 0, cancellation);
+        await Task.Delay(readsRows ? _config[SnapshotProperties.DelayMs] : 0, cancellation);
         if (!readsRows && await database.FindEarlierStartAsync(cancellation) is { } earlier)
         {
             await SkippedAsync(cancellation);
@@ -133,7 +135,8 @@ internal sealed class SourceStart(CaptureContext context, ISourceDatabase databa
         var config = _config.With(before.UnionBy(_config.All, property => property.Key).ToDictionary());
         var (rules, included) = (new TableRules(config, context.Kind.Lists), SnapshotSelect.Included(_config));
         var added = captured.Where(t => included(t) && !stored.Queue.AddedTables.Contains(t.FullName)
-            && (!rules.Includes(t) || (t.Database is { } name && !config.List("database.names").Contains(name))));
+            && (!rules.Includes(t)
+            || (t.Database is { } name && !ConfigText.Items(config.All["database.names"]).Contains(name))));
         return stored with
         {
             Queue = stored.Queue.Add(

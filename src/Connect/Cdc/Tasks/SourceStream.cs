@@ -2,6 +2,7 @@ using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Signals.Io;
 using Millrace.Connect.Cdc.Snapshots;
+using Millrace.Connect.Config;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Tasks;
@@ -29,7 +30,7 @@ internal sealed class SourceStream : IDisposable
         _head = new StreamHead(context, start);
         _signals = new SourceSignals(context, _head, arrived);
         _output = new ChangeOutput(context, _head, _signals);
-        _heartbeatMs = context.Config.Int("heartbeat.interval.ms");
+        _heartbeatMs = context.Config[CaptureProperties.HeartbeatIntervalMs];
     }
 
     /// <param name="database">The source.</param>
@@ -40,7 +41,7 @@ internal sealed class SourceStream : IDisposable
         ISourceDatabase database, StreamStart start, IReadOnlyList<Finding> found, CancellationToken cancellation)
     {
         var (config, log) = (_context.Config, _context.Source.Log);
-        var channels = config.List("signal.enabled.channels");
+        var channels = config[SnapshotProperties.SignalEnabledChannels];
         _context.Notices.Show(_head.Queue);
         using var topic = !channels.Contains("kafka") ? null
             : new SignalTopic(_context.Topics.BootstrapServers, config, _head.Queue.SignalOffset, _arrived, log);
@@ -105,7 +106,7 @@ internal sealed class SourceStream : IDisposable
     /// <summary>A failure is only logged: the statement is there to keep the log moving, not to stop it.</summary>
     private async Task HeartbeatActionAsync(CancellationToken cancellation)
     {
-        var statement = _context.Config.String("heartbeat.action.query");
+        var statement = _context.Config[CaptureProperties.HeartbeatActionQuery];
         while (_heartbeatMs > 0 && statement.Length > 0)
         {
             try

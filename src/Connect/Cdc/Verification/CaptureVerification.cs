@@ -32,7 +32,7 @@ public abstract class CaptureVerification(ConnectorConfig config)
         IReadOnlyList<string> only, int chunkSize, CancellationToken cancellation)
     {
         if (Config.ValueConverter() is StringConverter)
-            throw new ConfigException("value.converter", Config.String("value.converter"),
+            throw new ConfigException(CaptureProperties.ValueConverter, Config[CaptureProperties.ValueConverter],
                 "does not write JSON, so the records cannot be compared with the tables");
         return CompareAsync(only, chunkSize, cancellation);
     }

@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 using Millrace.Connect.Transforms;
 
@@ -58,7 +59,7 @@ internal sealed class KeySweep(TopicAccess access)
             found.Obstacle = $"transforms.{transform} may drop a delete, or needs more than its key to place it";
             return null;
         }
-        return new RecordOrigin(access.Config.String("topic.prefix"), names, topic, tables.Exists(
+        return new RecordOrigin(access.Config[CaptureProperties.TopicPrefix], names, topic, tables.Exists(
             other => other != names
             && (_pipeline.Locate(other.Topic, default, out var unsure).Topic == topic || unsure is not null)));
     }

@@ -27,7 +27,7 @@ internal sealed record RecordLayout(string Topic, IReadOnlyList<string> Fields)
     /// <exception cref="UnreadableTableException">The records cannot be matched with rows.</exception>
     public static RecordLayout Of(TableSchema table, ConnectorConfig config, RecordRenderer renderer)
     {
-        if (!config.ChangesRecords() || (table.HasOwnEnvelope && config.List("transforms").Count == 0))
+        if (!config.ChangesRecords() || (table.HasOwnEnvelope && config[CaptureProperties.Transforms].Count == 0))
             return table.Keys.Count == 0 ? throw NoKey(table)
                 : new RecordLayout(table.Topic, [.. table.Columns.Select(c => c.FieldName)]);
         if (table.HasOwnEnvelope)
@@ -59,7 +59,7 @@ internal sealed record RecordLayout(string Topic, IReadOnlyList<string> Fields)
             IsFlat = true,
             DeleteMarker = marker is null ? null : (marker, rewritten![marker]?.ToJsonString() ?? "null"),
             DropsDeletes = (delete is null || (rewritten is not null && marker is null))
-                && (!config.Bool("tombstones.on.delete") || renderer.OfProbeTombstone(table) is null),
+                && (!config[CaptureProperties.TombstonesOnDelete] || renderer.OfProbeTombstone(table) is null),
         };
     }
 
@@ -90,7 +90,7 @@ internal sealed record RecordLayout(string Topic, IReadOnlyList<string> Fields)
     private static RecordLayout OfDocuments(TableSchema table, ConnectorConfig config)
     {
         var topic = new RecordPipeline(config, _ => { }).Locate(table.Topic, default, out _).Topic;
-        var flattening = config.List("transforms").Select(name => $"transforms.{name}.").FirstOrDefault(
+        var flattening = config[CaptureProperties.Transforms].Select(name => $"transforms.{name}.").FirstOrDefault(
             prefix => config.All[prefix + "type"].Contains("ExtractNewDocumentState", StringComparison.Ordinal));
         return flattening is null ? new RecordLayout(topic, []) : new RecordLayout(topic, [])
         {

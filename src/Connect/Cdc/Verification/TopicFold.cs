@@ -32,7 +32,7 @@ internal sealed class TopicFold : IDisposable
         (var bootstrapServers, var config, _connector, _parse) = access;
         _topic = topic;
         _records = new ComparableRecords(config);
-        _positions = config.String("offset.storage.topic");
+        _positions = config[KafkaProperties.OffsetStorageTopic];
         _router = new RequestRouter(config.ClientSettings(bootstrapServers));
         _fetches = new PartitionFetches(_router, IsolationLevel.ReadCommitted);
     }

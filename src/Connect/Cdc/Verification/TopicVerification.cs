@@ -66,7 +66,7 @@ internal abstract class TopicVerification(IReadOnlyList<ComparedTable> tables, T
     {
         var (start, end) = await PositionAsync(cancellation);
         using var topic = new TopicFold(access, tables[0].Layout.Topic) { Stalled = Stalled };
-        var rows = new TopicRows(access.Config.String("topic.prefix"), tables, start);
+        var rows = new TopicRows(access.Config[CaptureProperties.TopicPrefix], tables, start);
         await topic.ReadToAsync(end, Timeout, rows.Apply, cancellation);
         rows.IsScanning = true;
         foreach (var table in tables.Where(t => t.Problem is null))

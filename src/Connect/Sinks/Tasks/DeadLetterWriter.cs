@@ -101,7 +101,7 @@ internal sealed class DeadLetterWriter(RequestRouter router, ConnectorConfig con
     {
         var creation = KafkaProperties.All.ToDictionary(property => property.Name, property => property.Default ?? "");
         creation["topic.creation.default.replication.factor"] =
-            config.String("errors.deadletterqueue.topic.replication.factor");
+            config.TextOf(SinkProperties.DeadLetterReplicationFactor);
         creation["topic.creation.default.retention.ms"] = "-1";
         await new Topics(router, new ConnectorConfig(creation, creation), log).EnsureAsync([topic], cancellation);
         var options = new ProducerOptions($"millrace-connect-{config.Name}-dead-letters-{task}", TransactionTimeout);

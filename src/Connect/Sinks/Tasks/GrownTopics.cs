@@ -29,7 +29,7 @@ internal sealed class GrownTopics(SinkContext context, RequestRouter router, boo
     private const int SmallBacklog = 1000;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private readonly TopicHistory _history = new(router, context.Config, _ => { });
-    private readonly int _epoch = context.Config.Int("version.epoch");
+    private readonly int _epoch = context.Config[SinkProperties.VersionEpoch];
     private readonly Dictionary<SubscribedTopic, bool> _hasGrown = [];
 
     /// <summary>

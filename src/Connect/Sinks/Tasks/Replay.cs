@@ -57,14 +57,14 @@ internal sealed class Replay(ISink sink, SinkContext context, RequestRouter rout
         var topics = await new Subscription(router, context.Config).ReadAsync(cancellation);
         await using (var task = await sink.OpenAsync(context, cancellation))
         {
-            var delivery = new Delivery(task, context.Config.String("connector.class"), null,
+            var delivery = new Delivery(task, context.Config[SinkProperties.ConnectorClass], null,
                 failures => letters.RejectAsync(failures, cancellation))
             {
                 Check = batch => _guards.CheckAsync(task, topics, batch, cancellation),
                 Conflicts = new VersionConflicts(router),
                 Tolerates = true,
             };
-            foreach (var batch in items.Chunk(context.Config.Int("batch.size")))
+            foreach (var batch in items.Chunk(context.Config[SinkProperties.BatchSize]))
                 await delivery.WriteAsync(batch, cancellation);
             await task.FlushAsync(isFinal: true, cancellation);
         }

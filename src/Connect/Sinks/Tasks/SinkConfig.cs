@@ -11,15 +11,15 @@ internal static class SinkConfig
     extension(ConnectorConfig config)
     {
         public string GroupId =>
-            config.String(SinkProperties.Consumer + "group.id") is { Length: > 0 } own ? own : $"connect-{config.Name}";
+            config[SinkProperties.GroupId] is { Length: > 0 } own ? own : $"connect-{config.Name}";
 
-        public bool ToleratesErrors => config.String("errors.tolerance") == "all";
+        public bool ToleratesErrors => config[SinkProperties.Tolerance] == "all";
 
         public string? DeadLetterTopic =>
-            config.String(SinkProperties.DeadLetters) is { Length: > 0 } name ? name : null;
+            config[SinkProperties.DeadLetters] is { Length: > 0 } name ? name : null;
 
         public string? TransactionTopic =>
-            config.String(SinkProperties.Transactions) is { Length: > 0 } name ? name : null;
+            config[SinkProperties.Transactions] is { Length: > 0 } name ? name : null;
 
         /// <summary>
         /// The settings for the cluster that is read. A sink may use a client property's name itself.
@@ -109,46 +109,52 @@ internal static class SinkConfig
 
     private static void CheckWholeTransactions(ISink sink, ConnectorConfig config, string topic, ConfigReport report)
     {
-        const string Key = SinkProperties.Transactions;
         if (!sink.HoldsTransactions(config))
-            report.Add(Key, topic, "needs the relational sink with PostgreSQL, MySQL or MariaDB, and an offsets.table");
+            report.Add(SinkProperties.Transactions, topic,
+                "needs the relational sink with PostgreSQL, MySQL or MariaDB, and an offsets.table");
         if (!topic.Contains('.', StringComparison.Ordinal))
-            report.Add(Key, topic, "must be the source's topic.prefix, a dot and its topic.transaction");
-        if (config.Int("tasks.max") != 1)
-            report.Add("tasks.max", config.String("tasks.max"), $"must be 1 with {Key}: one task keeps the order");
+            report.Add(SinkProperties.Transactions, topic,
+                "must be the source's topic.prefix, a dot and its topic.transaction");
+        if (config[SinkProperties.TasksMax] != 1)
+            report.Add(SinkProperties.TasksMax, config.TextOf(SinkProperties.TasksMax),
+                "must be 1 with transactions.topic: one task keeps the order");
         if (config.ToleratesErrors)
-            report.Add("errors.tolerance", "all", $"must be none with {Key}: it would skip a part of a transaction");
-        if (config.String(SinkProperties.Reset) == "latest")
-            report.Add(SinkProperties.Reset, "latest", $"must be earliest with {Key}: it could start in a transaction");
-        if (config.String(SinkProperties.Consumer + "isolation.level") != "read_committed")
-            report.Add(SinkProperties.Consumer + "isolation.level", null, $"must be read_committed with {Key}");
+            report.Add(SinkProperties.Tolerance, "all",
+                "must be none with transactions.topic: it would skip a part of a transaction");
+        if (config[SinkProperties.Reset] == "latest")
+            report.Add(SinkProperties.Reset, "latest",
+                "must be earliest with transactions.topic: it could start in a transaction");
+        if (config[SinkProperties.IsolationLevel] != "read_committed")
+            report.Add(SinkProperties.IsolationLevel, null, "must be read_committed with transactions.topic");
     }
 
     private static void CheckShared(ConnectorConfig config, ConfigReport report)
     {
-        var (topics, pattern) = (config.List("topics"), config.String("topics.regex"));
+        var (topics, pattern) = (config[SinkProperties.Topics], config[SinkProperties.TopicsRegex]);
         if (topics.Count > 0 == pattern.Length > 0)
-            report.Add("topics", null, topics.Count > 0 ? "excludes topics.regex; give only one of them"
+            report.Add(SinkProperties.Topics, null, topics.Count > 0 ? "excludes topics.regex; give only one of them"
                 : "is required, unless topics.regex is given");
-        report.Check(() => _ = new UserPattern("topics.regex", pattern));
-        foreach (var key in new[] { "topics", SinkProperties.DeadLetters, SinkProperties.Transactions })
+        report.Check(() => _ = new UserPattern(SinkProperties.TopicsRegex, pattern));
+        ConfigDefinition[] namingTopics =
+            [SinkProperties.Topics, SinkProperties.DeadLetters, SinkProperties.Transactions];
+        foreach (var key in namingTopics)
         {
-            if (config.List(key).FirstOrDefault(name => !IsTopicName(name)) is { } wrong)
+            if (ConfigText.Items(config.TextOf(key)).FirstOrDefault(name => !IsTopicName(name)) is { } wrong)
                 report.Add(key, wrong, "is not a topic's name: use up to 249 letters, digits, '.', '_' and '-'");
         }
         if (topics.Contains(config.DeadLetterTopic))
             report.Add(SinkProperties.DeadLetters, config.DeadLetterTopic, "must not be one of the sink's topics");
         if (config.DeadLetterTopic is not null && !config.ToleratesErrors)
             report.Warn(SinkProperties.DeadLetters, "it gets records only with errors.tolerance=all");
-        if (!config.Bool("errors.deadletterqueue.context.headers.enable"))
-            report.Warn("errors.deadletterqueue.context.headers.enable", "a replay needs the headers");
-        var placeholder = config.String("unavailable.value.placeholder");
+        if (!config[SinkProperties.DeadLetterHeaders])
+            report.Warn(SinkProperties.DeadLetterHeaders, "a replay needs the headers");
+        var placeholder = config[SinkProperties.Placeholder];
         if (placeholder.StartsWith("hex:", StringComparison.Ordinal)
             && (placeholder.Length % 2 == 1 || !placeholder[4..].All(char.IsAsciiHexDigit)))
-            report.Add("unavailable.value.placeholder", placeholder, "needs pairs of hexadecimal digits after hex:");
+            report.Add(SinkProperties.Placeholder, placeholder, "needs pairs of hexadecimal digits after hex:");
         ConverterConfig.Check(config, report);
         report.Check(() => TransformChain.Of(config.All, _ => { }, report));
-        report.Check(() => PropertyChecks.CheckAddresses(config.String(SinkProperties.Consumer + "bootstrap.servers")));
+        report.Check(() => PropertyChecks.CheckAddresses(config[SinkProperties.ReadServers]));
         report.Check(() => config.Cluster("", ""));
 
         static bool IsTopicName(string name) => name is { Length: <= 249 } and not ("." or "..")

@@ -105,7 +105,7 @@ internal sealed class SinkConnector(
     private async Task MeasureAsync(RequestRouter router, Subscription subscription, CancellationToken cancellation)
     {
         var partitions = await subscription.PartitionsAsync(cancellation);
-        if (partitions.Count > 0 && !config.List("topics").Except(partitions.Select(id => id.Topic)).Any())
+        if (partitions.Count > 0 && !config[SinkProperties.Topics].Except(partitions.Select(id => id.Topic)).Any())
             Findings.Replace(finding => finding.Name == "topic_missing", [], log); // long before the next preflight
         var firsts = await router.AllOffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await router.AllOffsetsAsync(partitions, OffsetSpec.LastStable, cancellation);

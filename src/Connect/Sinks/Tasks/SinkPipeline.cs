@@ -74,13 +74,13 @@ internal sealed class SinkPipeline(
     private readonly IRecordConverter _values = config.ValueConverter();
     private readonly IRecordConverter _headers = config.HeaderConverter();
     private readonly TransformChain? _transforms = TransformChain.Of(config.All, log, found);
-    private readonly ChangeReader _reader = new(config.String("unavailable.value.placeholder"));
+    private readonly ChangeReader _reader = new(config[SinkProperties.Placeholder]);
     private readonly bool _refusesVerbatim = sink?.TakesVerbatim == false;
     private readonly bool _keepsRows = sink?.IsKeyed(config) != false;
-    private readonly bool _keepsFlaggedRows = config.String("flattened.deletes") is var mode
+    private readonly bool _keepsFlaggedRows = config[SinkProperties.FlattenedDeletes] is var mode
         && (mode == "default" ? sink?.DeletesFlaggedRows(config) == false : mode == "keep");
     private readonly string[] _keyFields = sink?.IsKeyed(config) == true ? FillerKeys.FieldsOf(config.All) : [];
-    private readonly long _epoch = config.Long("version.epoch") << SinkRecord.OffsetBits;
+    private readonly long _epoch = (long)config[SinkProperties.VersionEpoch] << SinkRecord.OffsetBits;
     private (IReadOnlyList<KeyValuePair<string, byte[]?>> Raw, RecordHeader[] Read) _last = ([], []);
 
     /// <exception cref="IOException">A converter's registry is unreachable.</exception>
@@ -161,8 +161,8 @@ internal sealed class SinkPipeline(
         }
         catch (Exception e) when (RecordFailure.IsOfRecord(e) || stage == "TRANSFORMATION")
         {
-            var culprit = stage == "TRANSFORMATION" ? "transforms" : config.String(
-                stage == RecordFailure.Put ? "connector.class" : stage.Replace('_', '.').ToLowerInvariant());
+            var culprit = stage == "TRANSFORMATION" ? "transforms" : config.All[
+                stage == RecordFailure.Put ? "connector.class" : stage.Replace('_', '.').ToLowerInvariant()];
             return new(partition, raw.Offset + 1, Failure: new RecordFailure(partition, raw, stage, culprit, e));
         }
     }

@@ -31,7 +31,7 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         ConnectorConfig config, string bootstrapServers, IConnectorLease? lease, Action<Notice> log) =>
         new SinkConnector(this, config, bootstrapServers, notice => log(notice.From("connector", config.Name)));
 
-    public int TaskCount(ConnectorConfig config) => config.Int("tasks.max");
+    public int TaskCount(ConnectorConfig config) => config[SinkProperties.TasksMax];
 
     public IConnectorTask CreateTask(ConnectorConfig config, int id, string bootstrapServers, Action<Notice> log)
     {
@@ -148,12 +148,12 @@ public sealed class SinkPlugin(ISink sink) : IConnectorPlugin
         var cluster = ContextOf(config, bootstrapServers).Cluster;
         using var router = new RequestRouter(cluster);
         var topics = (await new Subscription(router, config).ReadAsync(cancellation)).ConvertAll(topic => topic.Name);
-        var missing = config.List("topics").Except(topics).ToList();
+        var missing = config[SinkProperties.Topics].Except(topics).ToList();
         var sources = cluster.BootstrapServers == bootstrapServers ? await config.Sources(cancellation) : [];
         var isAnyUnwritten = missing.Exists(topic => !sources.Any(source => source.Writes(topic)));
         var found = sources
             .Where(source => topics.Concat(missing).Any(source.Writes) || (isAnyUnwritten && source.RoutesTopics))
-            .SelectMany(source => Inexact(source, config.String("unavailable.value.placeholder"))).ToList();
+            .SelectMany(source => Inexact(source, config[SinkProperties.Placeholder])).ToList();
         if (topics.Count == 0 || missing.Count > 0)
             found.Add(new Finding("topic_missing",
                 missing.Count > 0 ? $"there is no topic {string.Join(", ", missing)} yet"

@@ -65,11 +65,11 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
             foreach (var (id, start) in starts)
                 _written[id] = _durable[id] = start.Offset;
             await CommitAsync(ended);
-            var isolation = context.Config.String(SinkProperties.Consumer + "isolation.level") == "read_committed"
+            var isolation = context.Config[SinkProperties.IsolationLevel] == "read_committed"
                 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
             var pipeline = new SinkPipeline(
                 context.Config, context.Log, sink, sink.IsKeyed(context.Config) ? context.Found : null);
-            var feed = new SinkFeed(router, isolation, pipeline, context.Config.Int("batch.size"));
+            var feed = new SinkFeed(router, isolation, pipeline, context.Config[SinkProperties.BatchSize]);
             var token = reading.Token;
             var positions = starts.ToDictionary(start => start.Key, start => start.Value.Start);
             var stages = _grown is [] ? null : Guards.Grown!.StagesAsync(_grown, token);
@@ -97,7 +97,7 @@ internal sealed class SinkSession(ISink sink, SinkContext context, RequestRouter
     {
         using var letters =
             new DeadLetterWriter(router, context.Config, context.Task, context.Log) { Counted = Rejected };
-        var delivery = new Delivery(task, context.Config.String("connector.class"), _written, async failures =>
+        var delivery = new Delivery(task, context.Config[SinkProperties.ConnectorClass], _written, async failures =>
         {
             await ConfirmAsync(abort);
             await letters.RejectAsync(failures, abort);

@@ -8,6 +8,7 @@ using Millrace.Client.Routing;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Sinks.Tasks;
 
@@ -40,7 +41,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
     {
         using var router = new RequestRouter(context.Cluster);
         var member = new GroupConsumer(
-            router, _config.GroupId, Time("session.timeout.ms"), Time("max.poll.interval.ms"));
+            router, _config.GroupId, Time(SinkProperties.SessionTimeoutMs), Time(SinkProperties.MaxPollIntervalMs));
         try
         {
             var starts = new StartOffsets(router, _config, sink.UsesVersions(_config), context.Log)
@@ -85,7 +86,7 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         using var done = new CancellationTokenSource();
         var beat = TimeSpan.FromTicks(
-            Math.Min(Time("heartbeat.interval.ms").Ticks, Time("session.timeout.ms").Ticks / 3));
+            Math.Min(Time(SinkProperties.HeartbeatIntervalMs).Ticks, Time(SinkProperties.SessionTimeoutMs).Ticks / 3));
         var watching = Task.WhenAll(
             WatchAsync(beat, async () => await member.HeartbeatAsync(done.Token) == ErrorCode.None),
             WatchAsync(subscription.Interval,
@@ -161,14 +162,14 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
     {
         if (_failures++ == 0)
             _failingSince = Stopwatch.GetTimestamp();
-        var (limit, timeout) = (_config.Int("errors.max.retries"), _config.Long("errors.retry.timeout"));
+        var (limit, timeout) = (_config[SinkProperties.MaxRetries], _config[SinkProperties.RetryTimeout]);
         if ((limit >= 0 && _failures > limit)
             || (timeout > 0 && Stopwatch.GetElapsedTime(_failingSince).TotalMilliseconds > timeout))
             throw new ConnectorException($"{error.Message} (after {_failures - 1} retries)",
                 "restart the task when the target is back, or raise errors.retry.timeout and errors.max.retries",
                     error);
-        var full = new ExponentialBackoff(_config.Long("errors.retry.delay.initial.ms"),
-            _config.Int("errors.retry.delay.max.ms")).DelayMs(_failures - 1);
+        var full = new ExponentialBackoff(_config[SinkProperties.RetryDelayInitialMs],
+            _config[SinkProperties.RetryDelayMaxMs]).DelayMs(_failures - 1);
         var asked = Math.Min((error as SinkUnavailableException)?.RetryAfter?.TotalMilliseconds ?? 0, 3_600_000);
         var pause = (long)Math.Max(asked, full - RandomNumberGenerator.GetInt32((int)(full / 2) + 1));
         Update(report => report with { State = "RESTARTING", Retries = report.Retries + 1 }, error.Message, error);
@@ -201,5 +202,5 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
             _report = change(_report);
     }
 
-    private TimeSpan Time(string name) => TimeSpan.FromMilliseconds(_config.Int(SinkProperties.Consumer + name));
+    private TimeSpan Time(IntSetting setting) => TimeSpan.FromMilliseconds(_config[setting]);
 }

@@ -22,7 +22,7 @@ internal sealed class SinkVerification(
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
     private readonly SinkPipeline _pipeline = new(config, _ => { }, sink);
     private readonly RowComparison _rows =
-        new(reader, new ChangeReader(config.String("unavailable.value.placeholder")));
+        new(reader, new ChangeReader(config[SinkProperties.Placeholder]));
 
     private long _unreadable;
 

@@ -105,7 +105,7 @@ internal sealed class SourceComparison : IAsyncDisposable
             try
             {
                 var schema = await _published.DescribeAsync(table, cancellation) ?? throw Changed(table);
-                if (_source.Config.List("transforms") is [] && !isSubscribed(schema.Topic))
+                if (_source.Config[SinkProperties.Transforms] is [] && !isSubscribed(schema.Topic))
                     continue;
                 comparison = new TableComparison(reader, rows, isSubscribed, Published(schema));
                 if (!comparison.Probe(schema) && !Transforms("ContentBasedRouter", "EventRouter").Any())
@@ -173,7 +173,7 @@ internal sealed class SourceComparison : IAsyncDisposable
     /// <summary>The names of both connectors' transforms of these classes.</summary>
     private IEnumerable<string> Transforms(params string[] classes) =>
         from config in (ConnectorConfig[])[_source.Config, _config]
-        from name in config.List("transforms")
-        where classes.Contains(config.String($"transforms.{name}.type").Trim().Split('.')[^1].Split('$')[0])
+        from name in config[SinkProperties.Transforms]
+        where classes.Contains(config.All[$"transforms.{name}.type"].Trim().Split('.')[^1].Split('$')[0])
         select name;
 }

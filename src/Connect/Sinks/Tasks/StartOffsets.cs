@@ -21,7 +21,7 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
 {
     private readonly Dictionary<string, TopicIdentity> _known = [];
     private readonly TopicHistory _history = new(router, config, log);
-    private readonly int _epoch = config.Int("version.epoch");
+    private readonly int _epoch = config[SinkProperties.VersionEpoch];
 
     /// <inheritdoc cref="ISink.KeysByOffset"/>
     public bool KeysByOffset { get; init; }
@@ -38,7 +38,7 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
 
     public static OriginCheck OriginsOf(ConnectorConfig config, IReadOnlyList<SubscribedTopic> topics) => new(
         config.Name, topics.ToDictionary(
-            it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, config.Int("version.epoch"))));
+            it => it.Name, it => new TopicOrigin(it.Cluster, it.Id, it.Count, config[SinkProperties.VersionEpoch])));
 
     /// <summary>Takes the partitions over in the target, and returns where each continues.</summary>
     public async Task<Dictionary<TopicPartition, StartOffset>> FindAsync(ISinkTask task,
@@ -64,7 +64,7 @@ internal sealed class StartOffsets(RequestRouter router, ConnectorConfig config,
         {
             var offset = stored.TryGetValue(id, out var inTarget) ? inTarget
                 : committed.TryGetValue(id, out var inGroup) ? inGroup.Offset
-                : config.String(SinkProperties.Reset) == "latest" ? ends[id] : firsts[id];
+                : config[SinkProperties.Reset] == "latest" ? ends[id] : firsts[id];
             if (offset > ends[id])
                 throw new ConnectorException(
                     $"the sink has written {id} up to offset {offset}, but the partition ends at "

@@ -17,20 +17,22 @@ internal readonly record struct SubscribedTopic(string Name, string Id, int Coun
 internal sealed class Subscription(RequestRouter router, ConnectorConfig config)
 {
     private readonly UserPattern? _pattern =
-        config.String("topics.regex") is { Length: > 0 } text ? new UserPattern("topics.regex", text) : null;
+        config[SinkProperties.TopicsRegex] is { Length: > 0 } text ? new UserPattern(SinkProperties.TopicsRegex, text)
+            : null;
 
     /// <summary>How often to look for changes. A pattern needs the metadata of all topics.</summary>
     public TimeSpan Interval => TimeSpan.FromSeconds(_pattern is null ? 1 : 2);
 
     /// <summary>Returns a test of whether a sink's properties select a topic's name.</summary>
     public static Func<string, bool> Selector(ConnectorConfig config) =>
-        config.String("topics.regex") is { Length: > 0 } text ? new UserPattern("topics.regex", text).IsMatch
-            : config.List("topics").ToHashSet().Contains;
+        config[SinkProperties.TopicsRegex] is { Length: > 0 } text
+            ? new UserPattern(SinkProperties.TopicsRegex, text).IsMatch
+            : config[SinkProperties.Topics].ToHashSet().Contains;
 
     /// <summary>Returns the selected topics that exist, by name.</summary>
     public async Task<List<SubscribedTopic>> ReadAsync(CancellationToken cancellation)
     {
-        var listed = config.List("topics").Append(config.TransactionTopic).OfType<string>().Distinct();
+        var listed = config[SinkProperties.Topics].Append(config.TransactionTopic).OfType<string>().Distinct();
         var metadata = await router.MetadataAsync(_pattern is null ? listed : null, cancellation);
         var topics = metadata.Topics.FindAll(topic => topic.ErrorCode != ErrorCode.UnknownTopicOrPartition
             && (_pattern is null || topic.Name == config.TransactionTopic

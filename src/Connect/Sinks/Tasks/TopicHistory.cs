@@ -40,7 +40,7 @@ internal sealed class TopicHistory(
     /// other than the worker's, which may be one that the user only means to read.
     /// </summary>
     public bool IsKept =>
-        !_isRefused && (_exists || config.String(SinkProperties.Consumer + "bootstrap.servers").Length == 0);
+        !_isRefused && (_exists || config[SinkProperties.ReadServers].Length == 0);
 
     /// <summary>Returns the identities by topic; none if the cluster refuses access.</summary>
     public async Task<Dictionary<string, TopicIdentity?>> ReadAsync(CancellationToken cancellation)

@@ -18,7 +18,7 @@ internal sealed class KafkaChecks(RequestRouter router, ConnectorConfig config, 
     /// <summary>A broker checks a request's rights and settings before it rejects this unknown producer.</summary>
     private const long NoSuchProducer = long.MaxValue;
 
-    private readonly string _offsets = config.String("offset.storage.topic");
+    private readonly string _offsets = config[KafkaProperties.OffsetStorageTopic];
 
     /// <summary>Returns the finding for an error that the user must fix; null for any other error.</summary>
     public static Finding? FindingOf(ClusterException error, ConnectorConfig config) =>
@@ -70,7 +70,7 @@ internal sealed class KafkaChecks(RequestRouter router, ConnectorConfig config, 
             if (error is ErrorCode.TopicAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed)
                 found.Add(FindingOf(ClusterException.Of(error, topic.Name), config)!);
             else if (error == ErrorCode.UnknownTopicOrPartition && topic.Name != _offsets
-                && !config.Bool("topic.creation.enable"))
+                && !config[KafkaProperties.TopicCreationEnable])
                 found.Add(new Finding("topic_missing", $"topic {topic.Name} does not exist, so the connector waits for "
                     + "it unless the brokers have auto.create.topics.enable=true",
                     "create the topic, or set topic.creation.enable=true")
@@ -96,7 +96,7 @@ internal sealed class KafkaChecks(RequestRouter router, ConnectorConfig config, 
 
     private async Task TimeoutAsync()
     {
-        var timeoutMs = config.Int("transaction.timeout.ms");
+        var timeoutMs = config[KafkaProperties.TransactionTimeoutMs];
         if (await MaxTimeoutMsAsync() is { } max ? timeoutMs > max : await IsRefusedAsync(timeoutMs))
             throw ClusterException.Of(ErrorCode.InvalidTransactionTimeout, config.TransactionalId());
     }

@@ -13,7 +13,7 @@ internal static class KafkaErrors
         ClusterException e when RefusalOf(e, config) is var (problem, remedy) =>
             new ConnectorException(problem, remedy, e),
         ClusterException { Code: ErrorCode.UnknownTopicOrPartition, Subject: { } topic } e
-            when !config.Bool("topic.creation.enable") => new ClusterException(e.Code,
+            when !config[KafkaProperties.TopicCreationEnable] => new ClusterException(e.Code,
                 $"topic {topic} does not exist; create it, or set topic.creation.enable=true", e),
         _ => error,
     };
@@ -40,7 +40,7 @@ internal static class KafkaErrors
                 $"the connector is not authorized to use transactional ID {config.TransactionalId()}",
                 "allow its principal WRITE and DESCRIBE on that transactional ID"),
             ErrorCode.InvalidTransactionTimeout => (
-                $"transaction.timeout.ms={config.Int("transaction.timeout.ms")} is above the broker's "
+                $"transaction.timeout.ms={config[KafkaProperties.TransactionTimeoutMs]} is above the broker's "
                 + "transaction.max.timeout.ms",
                 "lower transaction.timeout.ms of the connector, or raise transaction.max.timeout.ms of the brokers"),
             ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch => (

@@ -20,7 +20,7 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
     private const int PositionsPerState = 300;
 
     private static readonly TimeSpan DeletionTimeout = TimeSpan.FromMinutes(1);
-    private readonly string _topic = config.String("offset.storage.topic");
+    private readonly string _topic = config[KafkaProperties.OffsetStorageTopic];
     private ISourceOffset? _state;
     private ISourceOffset? _written;
     private int _untilState;
@@ -131,7 +131,7 @@ internal sealed class OffsetStore(RequestRouter router, ConnectorConfig config, 
         if (records.Length == 0)
             return;
         var timeout = TimeSpan.FromMilliseconds(
-            Math.Min(config.Int("transaction.timeout.ms"), DeletionTimeout.TotalMilliseconds));
+            Math.Min(config[KafkaProperties.TransactionTimeoutMs], DeletionTimeout.TotalMilliseconds));
         await using var writer =
             new TableWriter(router, _topic, new(config.TransactionalId(), timeout), TimeProvider.System, log);
         await writer.OpenAsync(cancellation);

@@ -31,15 +31,16 @@ internal sealed class SourceWriter : IDisposable
     {
         _router = new RequestRouter(config.ClientSettings(bootstrapServers));
         _log = log;
-        var timeout = TimeSpan.FromMilliseconds(config.Int("transaction.timeout.ms"));
+        var timeout = TimeSpan.FromMilliseconds(config[KafkaProperties.TransactionTimeoutMs]);
         _producer = new TransactionalProducer(_router, new ProducerOptions(config.TransactionalId(), timeout)
         {
             Compression = config.Compression(),
-            AllowsAutoCreation = !config.Bool("topic.creation.enable"), // As in Kafka Connect, the broker decides.
+            AllowsAutoCreation = !config[KafkaProperties.TopicCreationEnable],
+                // As in Kafka Connect, the broker decides.
         }, log);
         _topics = new Topics(_router, config, log);
         _offsets = new OffsetStore(_router, config, keys, log);
-        Writer = new TransactionWriter(_topics, config.Long("max.queue.size.in.bytes"));
+        Writer = new TransactionWriter(_topics, config[CaptureProperties.MaxQueueSizeInBytes]);
         _loop = new TransactionLoop(_producer, Writer, _offsets, config, committed);
     }
 

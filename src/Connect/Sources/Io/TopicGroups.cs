@@ -19,7 +19,7 @@ internal sealed class TopicGroups
     public TopicGroups(ConnectorConfig config)
     {
         _config = config;
-        _groups = [.. config.List("topic.creation.groups").Where(name => name != Default).Select(name =>
+        _groups = [.. config[KafkaProperties.TopicCreationGroups].Where(name => name != Default).Select(name =>
             (name, Expression($"{Prefix}{name}.include"), Expression($"{Prefix}{name}.exclude")))];
         foreach (var (name, include, _) in _groups)
         {
@@ -42,7 +42,7 @@ internal sealed class TopicGroups
 
         int Number(string name)
         {
-            var value = _config.All.GetValueOrDefault(prefix + name) ?? _config.String($"{Prefix}{Default}.{name}");
+            var value = _config.All.GetValueOrDefault(prefix + name) ?? _config.All[$"{Prefix}{Default}.{name}"];
             return short.TryParse(value, CultureInfo.InvariantCulture, out var number) && number is > 0 or -1
                 ? number : throw new ConfigException(prefix + name, value, "must be a number above 0, or -1");
         }

@@ -19,7 +19,7 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
     private readonly TopicGroups _groups = new(config);
     private readonly TableCompaction? _compaction = TableCompaction.Of(config);
-    private readonly bool _create = config.Bool("topic.creation.enable");
+    private readonly bool _create = config[KafkaProperties.TopicCreationEnable];
     private bool _hasLoggedLimit;
 
     /// <summary>Makes the cluster check each creation without performing it.</summary>
@@ -81,7 +81,7 @@ internal sealed class Topics(RequestRouter router, ConnectorConfig config, Actio
     private (int, short, Dictionary<string, string>) Compacted()
     {
         var settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact" };
-        return (1, (short)config.Int("topic.creation.default.replication.factor"), settings);
+        return (1, (short)config[KafkaProperties.DefaultReplicationFactor], settings);
     }
 
     /// <summary>Returns whether any of the topics was missing.</summary>

@@ -41,7 +41,7 @@ internal sealed class TransactionLoop : IDisposable
         _writer = writer;
         _offsets = offsets;
         _committed = committed;
-        _intervalMs = config.Int("transaction.boundary.interval.ms");
+        _intervalMs = config[KafkaProperties.TransactionBoundaryIntervalMs];
     }
 
     /// <param name="failed">Called with the exception that ends the loop, except after <see cref="Dispose"/>. It runs

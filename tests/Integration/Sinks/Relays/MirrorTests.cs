@@ -101,7 +101,7 @@ public sealed class MirrorTests(Servers servers)
     [InlineData("payments", false)]
     public void TopicsFromTheTargetAndInternalOnesStayBehind(string topic, bool isCopied) => Assert.Equal(isCopied,
         new UserPattern("", Config(Sink, [.. East, "target.cluster.alias=west", "topics=.*orders, __.*,mm2.*"])
-            .String("topics.regex")).IsMatch(topic));
+            .All["topics.regex"]).IsMatch(topic));
 
     [Fact]
     public void EmptyAliasesAndSeparatorKeepTheNames()
@@ -110,7 +110,7 @@ public sealed class MirrorTests(Servers servers)
             "replication.policy.separator=", "a.bootstrap.servers=a:1", "topic.creation.default.partitions=-1",
             "topics=.*"]);
 
-        Assert.True(new UserPattern("", config.String("topics.regex")).IsMatch("orders"));
+        Assert.True(new UserPattern("", config.All["topics.regex"]).IsMatch("orders"));
         Assert.Equal("orders", MirrorSink.CopyOf(config, "orders"));
         Assert.Contains("a.bootstrap.servers, clusters", Assert.Single(config.Ignored), StringComparison.Ordinal);
     }
@@ -125,7 +125,7 @@ public sealed class MirrorTests(Servers servers)
         var target = MirrorClusters.Settings(config, MirrorClusters.Target, "127.0.0.1:2");
         Assert.Equal(("SASL_PLAINTEXT://127.0.0.1:2", "writer"), ($"{target}", target.User));
         Assert.Equal(("127.0.0.1:1", "reader"),
-            (config.String("consumer.override.bootstrap.servers"), config.String("consumer.override.sasl.username")));
+            (config.All["consumer.override.bootstrap.servers"], config.All["consumer.override.sasl.username"]));
         Assert.Contains("ACLs are not copied", Assert.Single(config.Ignored), StringComparison.Ordinal);
     }
 

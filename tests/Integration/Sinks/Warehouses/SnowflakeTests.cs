@@ -22,7 +22,7 @@ public sealed class SnowflakeTests : IAsyncLifetime
     public async Task WritesMetadataAndContent()
     {
         _scene.Properties["value.converter.schemas.enable"] = "true";
-        _scene.Properties[SnowflakeSettings.PushTime] = "false";
+        _scene.Properties[SnowflakeProperties.PushTime] = "false";
         await _scene.WriteAsync(await _scene.OpenAsync(), 5, TaskScene.Typed, null);
 
         Assert.Equal(
@@ -43,7 +43,7 @@ public sealed class SnowflakeTests : IAsyncLifetime
         await using var scene = new TaskScene(new SnowflakeSink(isClassic), _fake);
         scene.Properties["value.converter.schemas.enable"] = "true";
         scene.Properties["snowflake.enable.schematization"] = "false";
-        scene.Properties[SnowflakeSettings.TimeFormat] = format;
+        scene.Properties[SnowflakeProperties.TimeFormat] = format;
         await scene.WriteAsync(await scene.OpenAsync(), 0, """
             {"schema":{"type":"struct","fields":[
             {"field":"d","type":"int32","name":"org.apache.kafka.connect.data.Date"},
@@ -79,7 +79,7 @@ public sealed class SnowflakeTests : IAsyncLifetime
         await Assert.ThrowsAsync<ConnectorException>(() => _scene.WriteAsync(task, 0, record));
         foreach (var (offset, format) in ((string[])["hex", "base64"]).Index())
         {
-            _scene.Properties[SnowflakeSettings.BinaryFormat] = format;
+            _scene.Properties[SnowflakeProperties.BinaryFormat] = format;
             await _scene.WriteAsync(await _scene.OpenAsync(), offset, record);
         }
 

@@ -46,7 +46,7 @@ public sealed class WorkerConfigTests
     [InlineData(Sink, "consumer.override.session.timeout.ms", "7000")]
     [InlineData(Sink + ";value.converter=json", "value.converter.schemas.enable", "true")]
     public void ConnectorsInheritFromTheirWorker(string connector, string key, string value) =>
-        Assert.Equal(value, InWorker(connector).String(key));
+        Assert.Equal(value, InWorker(connector).All[key]);
 
     [Theory]
     [InlineData(Source, "worker")]

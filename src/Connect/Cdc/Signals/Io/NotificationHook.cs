@@ -15,9 +15,10 @@ internal sealed class NotificationHook(ConnectorConfig config, Action<Notice> lo
     private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(1);
     private static readonly HttpOptions Options = new() { FollowsRedirects = true };
     private readonly HttpClient _http = config.Context.Http.CreateShared(Options);
-    private readonly Uri _url = new(config.String("notification.http.url"));
-    private readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(config.Int("notification.http.timeout.ms"));
-    private readonly int _retries = config.Int("notification.http.retries");
+    private readonly Uri _url = new(config[SnapshotProperties.NotificationHttpUrl]);
+    private readonly TimeSpan _timeout =
+        TimeSpan.FromMilliseconds(config[SnapshotProperties.NotificationHttpTimeoutMs]);
+    private readonly int _retries = config[SnapshotProperties.NotificationHttpRetries];
     private Task _last = Task.CompletedTask;
     private int _waiting;
 

@@ -18,7 +18,7 @@ internal sealed class SignalFile : IDisposable
     /// <param name="log">Receives warnings about invalid signals and file errors.</param>
     public SignalFile(ConnectorConfig config, SignalQueue signals, Action<Notice> log)
     {
-        var (file, interval) = (config.String("signal.file"), config.Int("signal.poll.interval.ms"));
+        var (file, interval) = (config[SnapshotProperties.SignalFile], config[SnapshotProperties.SignalPollIntervalMs]);
         _thread = new Thread(() =>
         {
             do

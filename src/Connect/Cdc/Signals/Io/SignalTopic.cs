@@ -31,8 +31,9 @@ internal sealed class SignalTopic : IDisposable
     public SignalTopic(
         string bootstrapServers, ConnectorConfig config, long? next, SignalQueue signals, Action<Notice> log)
     {
-        (_prefix, _next, _signals, _log) = (config.String("topic.prefix"), next, signals, log);
-        _partition = new(config.String("signal.kafka.topic") is { Length: > 0 } own ? own : _prefix + "-signal", 0);
+        (_prefix, _next, _signals, _log) = (config[CaptureProperties.TopicPrefix], next, signals, log);
+        _partition =
+            new(config[SnapshotProperties.SignalKafkaTopic] is { Length: > 0 } own ? own : _prefix + "-signal", 0);
         _router = new RequestRouter(config.ClientSettings(bootstrapServers));
         _running = Task.Run(() => RunAsync(_stop.Token));
     }
