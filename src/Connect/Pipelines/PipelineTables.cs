@@ -26,7 +26,7 @@ internal static class PipelineTables
 {
     /// <summary>The sink's property with each table's estimated rows; removed when the initial copy is finished.
     /// </summary>
-    public const string Property = "pipeline.table.rows";
+    public const string Property = "pipeline.estimates";
 
     /// <summary>A dollar sign is escaped, so that no name is taken for a reference to a secret.</summary>
     public static string Encode(IReadOnlyDictionary<string, long> rows) =>
