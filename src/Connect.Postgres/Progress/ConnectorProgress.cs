@@ -55,6 +55,7 @@ internal sealed class ConnectorProgress : CaptureProgress
         return status with
         {
             Position = confirmed.ToString(),
+            Reached = new LsnPosition(position).ToJson().ToJsonString(),
             Slot = _seen?.Name,
             RetainedWalBytes = slot?.RetainedBytes,
             SafeWalBytes = slot?.SafeWalSize,

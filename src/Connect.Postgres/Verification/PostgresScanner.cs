@@ -66,8 +66,16 @@ internal sealed class PostgresScanner : ITableScanner
         or not (OperationCanceledException or TimeoutException or IOException or Npgsql.NpgsqlException
         or ClusterException);
 
-    public async Task<LogPosition> EndAsync(CancellationToken cancellation) =>
-        new LsnPosition((await Session.PositionAsync(cancellation)).High);
+    /// <summary>The stream reads only flushed WAL, and a transaction that takes an ID makes the server flush it.
+    /// </summary>
+    public async Task<LogPosition> EndAsync(CancellationToken cancellation)
+    {
+        var end = new LsnPosition((await Session.PositionAsync(cancellation)).High);
+        await using var nudge = new Npgsql.NpgsqlCommand(
+            "SELECT pg_current_xact_id() WHERE pg_current_wal_flush_lsn() < pg_current_wal_insert_lsn()", Session.Sql);
+        await nudge.ExecuteNonQueryAsync(cancellation);
+        return end;
+    }
 
     public Task<TableSchema?> DescribeAsync(string table, CancellationToken cancellation) =>
         Session.ReadAsync(table, null, view => Task.FromResult(view.Read.Schema), cancellation);

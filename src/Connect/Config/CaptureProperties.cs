@@ -89,6 +89,8 @@ internal static class CaptureProperties
     public static readonly StringSetting EventProfile = new(General, ExactProfile.Property, "debezium",
         "exact: other defaults, under which a copy of the topics equals the tables",
         Among("debezium", ExactProfile.Name));
+    public static readonly BoolSetting UsedBySql = new(General, "used.by.sql", false,
+        "Set by CREATE SOURCE ... FROM, so that deleting a pipeline keeps the connector");
     public static readonly ListSetting SkippedOperations = new(General, "skipped.operations", "t",
         "Operations to leave out: c, u, d, t or none");
     public static readonly IntSetting GuardrailCollectionsMax = new(General, "guardrail.collections.max", 0,

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using static Millrace.Connect.Pipelines.PipelineProperties;
 
@@ -93,8 +94,8 @@ public sealed class PipelineControl(IConnectors connectors)
     }
 
     /// <summary>
-    /// Deletes the sink. With the last pipeline of a capture, it also deletes the source connector, its slot, its
-    /// publication and its topics. The target keeps its tables.
+    /// Deletes the sink. With the last pipeline of a capture that SQL does not use, it also deletes the source
+    /// connector, its slot, its publication and its topics. The target keeps its tables.
     /// </summary>
     /// <param name="name">The pipeline.</param>
     /// <param name="keepsCapture">Leaves the source connector and its topics, for other consumers.</param>
@@ -104,7 +105,8 @@ public sealed class PipelineControl(IConnectors connectors)
         var capture = Status(name).Capture;
         var isShared = connectors.States.Any(other => other.Name != name && other.Type == ConnectorType.Sink
             && connectors.Properties(other.Name)?.GetValueOrDefault(Capture) == capture);
-        var source = keepsCapture || isShared || connectors.Properties(capture) is null ? null
+        var isUnused = connectors.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql.Name) == false;
+        var source = keepsCapture || isShared || !isUnused ? null
             : await connectors.ConfigAsync(capture, cancellation);
         var sink = await connectors.ConfigAsync(name, cancellation);
 

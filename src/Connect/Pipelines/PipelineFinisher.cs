@@ -36,7 +36,7 @@ public sealed class PipelineFinisher : IAsyncDisposable
     }
 
     /// <summary>Whether a source's stored position leaves no rows for a snapshot to read.</summary>
-    private static bool HasReadAllRows(JsonObject offset) => offset["snapshot_completed"]?.GetValue<bool>() != false
+    internal static bool HasReadAllRows(JsonObject offset) => offset["snapshot_completed"]?.GetValue<bool>() != false
         && offset["resync"] is null
         && SnapshotQueue.FromJson(offset["incremental_snapshot"] as JsonObject).Tables.Count == 0;
 

@@ -80,6 +80,14 @@ internal static class PipelineProperties
         return properties.Where(property => property.Value.Length > 0).ToDictionary();
     }
 
+    /// <summary>Whether a connector is the source that a request would create, apart from its name.</summary>
+    public static bool IsSameCapture(
+        IReadOnlyDictionary<string, string> existing, DatabaseUrl url, PipelineRequest request) =>
+        existing.TryGetValue("topic.prefix", out var prefix)
+        && existing.ContainsKey(TableSelection.MaskProperty) == request.Mask.Count > 0
+        && OfSource(prefix, url, request).All(
+            wanted => wanted.Key == "database.password" || existing.GetValueOrDefault(wanted.Key) == wanted.Value);
+
     /// <summary>Reads back what <see cref="OfSource"/> has written.</summary>
     public static DatabaseUrl SourceUrl(IReadOnlyDictionary<string, string> source)
     {

@@ -12,7 +12,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
     private const int MaxStemLength = 36;
 
     /// <summary>Findings of the connectors that do not apply to a pipeline, or that its own checks repeat.</summary>
-    private static readonly string[] Irrelevant =
+    internal static readonly string[] Irrelevant =
     [
         "topic_missing", "toast", "no_key", "no_table", "no_tables", "pattern_without_table", "pattern_without_column",
         "not_capturable", "stats_privilege", "foreign_keys_and_triggers", "position_unknown",
@@ -30,7 +30,7 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
             return new PipelinePlan(existing.Name, Exists: true);
         }
 
-        var shared = connectors.Sources().FirstOrDefault(source => IsSameCapture(source.Properties));
+        var shared = connectors.Sources().FirstOrDefault(source => IsSameCapture(source.Properties, _source, request));
         var name = ChooseName(needsCapture: shared is null);
         var prefix = shared?.Properties["topic.prefix"] ?? name;
         var (source, sink) = (OfSource(prefix, _source, request), OfSink(name, prefix, _source, _target));
@@ -67,18 +67,11 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         if (all.Find(it => it.Source == $"{_source}" && it.Target == $"{_target}"
             && (request.Name is null || request.Name == it.Name)) is not { } found)
             return null;
-        return connectors.Properties(found.Capture) is { } capture && IsSameCapture(capture) ? found
+        return connectors.Properties(found.Capture) is { } capture && IsSameCapture(capture, _source, request) ? found
             : throw new PipelineException(RefusalKind.Conflict,
                 $"pipeline {found.Name} copies between these databases with other tables, masks, user or TLS settings",
                 "give the options that it was created with, or another --name for further tables");
     }
-
-    /// <summary>Whether a connector is the source that this request would create, apart from its name.</summary>
-    private bool IsSameCapture(IReadOnlyDictionary<string, string> existing) =>
-        existing.TryGetValue("topic.prefix", out var prefix)
-        && existing.ContainsKey(TableSelection.MaskProperty) == request.Mask.Count > 0
-        && OfSource(prefix, _source, request).All(
-            wanted => wanted.Key == "database.password" || existing.GetValueOrDefault(wanted.Key) == wanted.Value);
 
     private async Task UpdatePasswordsAsync(PipelineStatus pipeline, CancellationToken cancellation)
     {

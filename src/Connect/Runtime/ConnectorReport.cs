@@ -58,6 +58,12 @@ public sealed record ConnectorReport(string Name, string State, string? Trace)
     /// <summary>The snapshot's progress; null if no snapshot is running.</summary>
     public string? Snapshot { get; init; }
 
+    /// <summary>
+    /// A position, in the form of a stored one, before which the topics have every change of the database's log. While
+    /// the captured tables are idle, it is ahead of the stored position. Null if it is not known.
+    /// </summary>
+    public string? Reached { get; init; }
+
     /// <summary>The lag behind the source database; null until it is first measured.</summary>
     public SourceReport? Source { get; init; }
 

@@ -26,6 +26,9 @@ public sealed record ConnectorStatus(
     /// <summary>The topic of a sink's dead letters; null if it has none.</summary>
     public string? DeadLetterTopic { get; init; }
 
+    /// <inheritdoc cref="ConnectorReport.Reached"/>
+    public string? Reached { get; init; }
+
     /// <summary>The snapshot's progress as text; empty if no snapshot is running.</summary>
     public string Snapshot { get; init; } = "";
 

@@ -17,6 +17,8 @@ internal static class SqlConfigs
         "Whether the SQL port requires TLS if the server has a certificate.");
     public static readonly IntSetting MaxConnections = new(All, "sql.max.connections", 100,
         "The most sessions on the SQL port of a node.", AtLeast(1));
+    public static readonly LongSetting MemoryBytes = new(All, "sql.memory.bytes", 1_073_741_824,
+        "The state that all queries of a node together keep in memory; the rest is on disk.", AtLeast(65536));
     public static readonly LongSetting QueryMemoryBytes = new(All, "sql.query.memory.bytes", 67_108_864,
         "The state that a materialized view keeps in memory; the rest is on disk. A SELECT or SUBSCRIBE keeps a "
         + "quarter of it.", AtLeast(65536));

@@ -39,6 +39,7 @@ public sealed partial class Binder
             throw new SqlException(SqlState.TooComplex, $"the query reads more than {Limits.Relations} relations");
         var with = _with;
         var emit = _emit;
+        var generation = _generation;
         var named = _with;
         while (named is not null && named.Query.Name.Text != $"{name}")
             named = named.Earlier;
@@ -61,6 +62,7 @@ public sealed partial class Binder
         }
         _with = with;
         _emit = emit;
+        _generation = generation;
         return scope;
     }
 
@@ -74,6 +76,7 @@ public sealed partial class Binder
         {
             if (relation.Topic is not null)
                 SetEmit(view.Emit);
+            _generation = relation.Generation;
             return Renamed(Scope.Of(BindQuery(view.Query), table), view.Columns);
         }
         if (relation.Topic is null)
@@ -86,7 +89,11 @@ public sealed partial class Binder
             IsHidden = i >= relation.Columns.Count,
             KeyOffsets = key?.Select(index => index - i).ToArray(),
         });
-        return scope with { Columns = [.. columns] };
+        return scope with { Columns = [.. columns.Select(HiddenIfLater)] };
+
+        ScopeColumn HiddenIfLater(ScopeColumn column, int index) =>
+            relation.Columns.ElementAtOrDefault(index)?.AddedIn > _generation
+                ? column with { Name = "", IsHidden = true } : column;
     }
 
     private Scope BindUnnest(Scope left, FromUnnest unnest)

@@ -22,6 +22,9 @@ public sealed partial class Binder
     private Correlation? _correlation;
     private Definitions? _with;
     private Emission _emit;
+
+    /// <summary>That of the innermost view that is being bound.</summary>
+    private int _generation;
     private int _depth;
     private int _terms;
     private int _relations;
@@ -32,6 +35,7 @@ public sealed partial class Binder
         _context = context;
         _rewriter = context.OrdersJoins ? Rewriter.OrderingJoins : Rewriter.Default;
         _expandsViews = expandsViews;
+        _generation = context.Generation;
         Functions.BeginRow();
     }
 

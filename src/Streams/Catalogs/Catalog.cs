@@ -12,7 +12,9 @@ namespace Millrace.Streams.Catalogs;
 /// </summary>
 public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entries)
 {
-    private readonly ConcurrentDictionary<string, Relation> _relations = [];
+    private const int Latest = int.MaxValue;
+
+    private readonly ConcurrentDictionary<(string Id, int Alterations), Relation> _relations = [];
 
     public static Catalog Empty { get; } =
         new(ImmutableSortedDictionary.Create<string, CatalogEntry>(StringComparer.Ordinal));
@@ -20,7 +22,14 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     public ImmutableSortedDictionary<string, CatalogEntry> Entries => entries;
 
     /// <summary>Binds continuous queries to these objects.</summary>
-    public BindContext Context => ContextAt(0);
+    public BindContext Context => ContextAt(0, Latest);
+
+    /// <summary>
+    /// Rises with each ALTER TABLE. A view is planned from its text at each start, and sees the columns of the
+    /// generation that created it, so that its result and its state stay the same.
+    /// </summary>
+    internal int Generation => entries.Values
+        .Select(entry => Math.Max(entry.Generation, entry.Alterations?[^1].Generation ?? 0)).DefaultIfEmpty().Max();
 
     /// <inheritdoc cref="Relation.Registry"/>
     internal RegistrySource Registry { get; init; } = RegistrySource.None;
@@ -41,7 +50,7 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         ?? throw SqlException.Unknown(SqlState.UndefinedTable, "relation", $"{name}", entries.Keys, name.At);
 
     /// <summary>Returns the relation of an entry, which may also be one that is being replaced.</summary>
-    public Relation RelationOf(CatalogEntry entry) => RelationOf(entry, 0);
+    public Relation RelationOf(CatalogEntry entry) => RelationOf(entry, 0, Latest);
 
     /// <summary>The views and sinks that use an object, directly or through views that they expand.</summary>
     public IEnumerable<CatalogEntry> DependentsOf(string name) => entries.Values.Where(entry => entry.Input == name
@@ -64,14 +73,19 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
     internal TopicSource? ConnectorOf(Relation relation) => SourceOf(relation.Topic!) is { } source
         && (relation.HasChangeEvents || source.WritesRowsTo(relation.Topic!)) ? source : null;
 
-    private BindContext ContextAt(int depth) => new(
-        name => entries.TryGetValue($"{name}", out var entry) ? RelationOf(entry, depth + 1) : null,
+    private BindContext ContextAt(int depth, int generation) => new(
+        name => entries.TryGetValue($"{name}", out var entry) ? RelationOf(entry, depth + 1, generation) : null,
         () => entries.Keys);
 
-    private Relation RelationOf(CatalogEntry entry, int depth) => _relations.GetOrAdd(entry.Id, _ =>
-        depth > Limits.Depth ? throw Limits.TooDeep(default)
-        : entry.Kind is ObjectKind.Sink or ObjectKind.Source ? new Relation(entry.Name, entry.Kind, [])
-        : Load(entry, ContextAt(depth)));
+    private Relation RelationOf(CatalogEntry entry, int depth, int generation)
+    {
+        var seen = entry.Alterations?.Where(it => it.Generation <= generation).ToList();
+        var ofInputs = entry.IsContinuous ? entry.Generation : Latest;
+        return _relations.GetOrAdd((entry.Id, seen?.Count ?? 0), _ =>
+            depth > Limits.Depth ? throw Limits.TooDeep(default)
+            : entry.Kind is ObjectKind.Sink or ObjectKind.Source ? new Relation(entry.Name, entry.Kind, [])
+            : Load(entry with { Alterations = seen }, ContextAt(depth, ofInputs)));
+    }
 
     private Relation Load(CatalogEntry entry, BindContext context)
     {
@@ -79,6 +93,12 @@ public sealed class Catalog(ImmutableSortedDictionary<string, CatalogEntry> entr
         if (statement is InsertStatement insert)
             return Definitions.OfInsert(insert, entry, context);
         var relation = Definitions.Of((CreateStatement)statement, entry, context) with { Registry = Registry };
-        return statement is CreateRelation ? relation with { Connector = () => ConnectorOf(relation) } : relation;
+        return statement is not CreateRelation ? relation
+            : relation with { Connector = () => ConnectorOf(relation) ?? MissingConnectorOf(entry) };
     }
+
+    /// <summary>A source's table always has a connector, so its absence is a state of that.</summary>
+    private TopicSource? MissingConnectorOf(CatalogEntry table) =>
+        table.Input is { } source && entries.GetValueOrDefault(source)?.Capture is { } capture
+            ? TopicSource.Missing(capture.Connector) : null;
 }

@@ -46,8 +46,29 @@ public sealed record CatalogEntry(
     /// <summary>Whether the topics that its query creates are encrypted, because an input is.</summary>
     public bool IsEncrypted { get; init; }
 
-    /// <summary>The stream, table or view that a sink reads.</summary>
+    /// <summary>The stream, table or view that a sink reads, or the source that has declared a table.</summary>
     public string? Input { get; init; }
+
+    /// <summary>For a view or a continuous INSERT, the <see cref="Catalog.Generation"/> at its creation.</summary>
+    public int Generation { get; init; }
+
+    /// <summary>What ALTER TABLE has done to a stream's or table's columns, oldest first.</summary>
+    public IReadOnlyList<Alteration>? Alterations { get; init; }
+
+    /// <summary>The topic of a table that had lost records when a view over it was created without allow_partial.
+    /// </summary>
+    public string? IncompleteTopic { get; init; }
+
+    public IReadOnlyList<ViewIndex>? Indexes { get; init; }
+
+    /// <summary>Set for a source that was created from a database's URL.</summary>
+    public SourceCapture? Capture { get; init; }
+
+    /// <summary>For a table that a source has declared, its name in the database.</summary>
+    public string? CapturedTable { get; init; }
+
+    /// <summary>The connector of a source or a sink.</summary>
+    internal string Connector => Capture?.Connector ?? Name;
 
     /// <summary>Whether it has a query that keeps running.</summary>
     internal bool IsContinuous => Kind is ObjectKind.MaterializedView or ObjectKind.Query;
@@ -65,6 +86,22 @@ public sealed record CatalogEntry(
 }
 
 public sealed record StoredColumn(string Name, string Type, bool IsKey);
+
+/// <summary>Adds a column, drops one, or changes the type of one that exists.</summary>
+/// <param name="Generation">Queries of an earlier generation do not see it.</param>
+/// <param name="Type">Null drops the column.</param>
+/// <param name="IsFollowed">Whether it repeats a change in the source's database.</param>
+public sealed record Alteration(int Generation, string Column, string? Type, bool IsFollowed = false);
+
+public sealed record ViewIndex(string Name, IReadOnlyList<string> Columns);
+
+/// <param name="Connector">The connector, which pipelines and other sources may share.</param>
+/// <param name="Declared">The database's tables that were declared once. One that a user drops stays away.</param>
+public sealed record SourceCapture(string Connector, IReadOnlyList<string> Declared)
+{
+    /// <summary>The names that FOR TABLES has given, by the database's names.</summary>
+    public IReadOnlyDictionary<string, string>? Aliases { get; init; }
+}
 
 /// <param name="State">The SQLSTATE of its error.</param>
 public sealed record FailedReplacement(string Id, string State, string Message);

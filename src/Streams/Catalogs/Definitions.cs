@@ -33,7 +33,7 @@ internal static class Definitions
     {
         CreateView view => OfView(view, entry, entry.WithRules(context)),
         CreateRelation relation =>
-            WithColumns(WithRules(OfOptions(relation), entry), relation, entry.Columns, entry.WithRules(context)),
+            WithColumns(WithRules(OfOptions(relation), entry), relation, entry, entry.WithRules(context)),
         _ => new Relation(entry.Name, entry.Kind, []),
     };
 
@@ -90,7 +90,7 @@ internal static class Definitions
         return allowed;
     }
 
-    /// <summary>A declaration cannot be altered, so one of release 0.2.0 keeps the losses that it had.</summary>
+    /// <summary>Options cannot be altered, so a declaration of release 0.2.0 keeps the losses that it had.</summary>
     private static Relation WithRules(Relation relation, CatalogEntry entry) => entry.Rules >= CatalogEntry.ExactRules
         ? relation with { Modes = entry.Modes }
         : relation with { IsLenient = true, AllowedLosses = Losses.Values.Aggregate((all, loss) => all | loss) };
@@ -109,19 +109,22 @@ internal static class Definitions
     }
 
     private static Relation WithColumns(
-        Relation relation, CreateRelation statement, IReadOnlyList<StoredColumn>? inferred, BindContext context)
+        Relation relation, CreateRelation statement, CatalogEntry entry, BindContext context)
     {
         var at = statement.Name.At;
+        var inferred = entry.Columns;
         List<ColumnDefinition> declared =
         [
             .. (inferred ?? []).Select(it => new ColumnDefinition(new Name(it.Name, at), Parser.ParseType(it.Type))),
             .. statement.Columns,
         ];
+        var addedIn = Alter(declared, entry.Alterations ?? [], at);
         CheckNames([.. declared.Select(column => column.Name)], at);
         var columns = declared.ConvertAll(it =>
             new Column(it.Computed is null ? it.Name.Text : "", context.Resolve(it.Type ?? SqlType.Text))
             {
                 IsNotNull = it.IsNotNull,
+                AddedIn = addedIn.GetValueOrDefault(it.Name.Text),
             });
         var stored = (relation with { Columns = columns }).AllColumns;
         foreach (var (index, column) in declared.Index().Where(it => it.Item.Computed is not null))
@@ -151,6 +154,31 @@ internal static class Definitions
             : relation with { Watermark = WatermarkOf(statement.Watermark, relation, context) };
     }
 
+    /// <summary>Applies alterations, and returns the generation of each column that they have added.</summary>
+    private static Dictionary<string, int> Alter(
+        List<ColumnDefinition> columns, IReadOnlyList<Alteration> alterations, Position at)
+    {
+        var addedIn = new Dictionary<string, int>();
+        foreach (var (generation, name, type, _) in alterations)
+        {
+            var index = columns.FindIndex(column => column.Name.Text == name);
+            if (type is null)
+            {
+                columns.RemoveAll(column => column.Name.Text == name);
+            }
+            else if (index >= 0)
+            {
+                columns[index] = columns[index] with { Type = Parser.ParseType(type) };
+            }
+            else
+            {
+                columns.Add(new ColumnDefinition(new Name(name, at), Parser.ParseType(type)));
+                addedIn[name] = generation;
+            }
+        }
+        return addedIn;
+    }
+
     private static int KeyColumn(Name name, List<Column> columns, BindContext context) =>
         Binder.Bind(new Term(TermKind.Name, name.Text, name.At), columns, context).Index is var index
         && columns[index].Computed is null ? index
@@ -175,7 +203,7 @@ internal static class Definitions
         var options = new Options(view.Options, isMaterialized ? ["topic", "format", "allow_partial"] : []);
         if (!isMaterialized && view.Emit is not { OnClose: null, Grace: null })
             throw SqlException.Unsupported("EMIT or GRACE PERIOD in a view that is not materialized", view.Emit.At);
-        context = context with { IsBatch = !isMaterialized };
+        context = context with { IsBatch = !isMaterialized, Generation = entry.Generation };
         var plan = Binder.Plan(view.Query, view.Emit, context);
         if (view.Columns.Count > plan.Columns.Count)
             throw new SqlException(SqlState.SyntaxError, "there are more names than columns", view.Columns[^1].At);
@@ -183,7 +211,12 @@ internal static class Definitions
             (it, i) => view.Columns.ElementAtOrDefault(i) ?? new Name(it.Name, view.Query.At)).ToList();
         CheckNames(names, view.Name.At);
         var columns = plan.Columns.Zip(names, (column, name) => new Column(name.Text, column.Type)).ToList();
-        var relation = new Relation(entry.Name, view.Kind, columns) { View = view, Uses = plan.Uses };
+        var relation = new Relation(entry.Name, view.Kind, columns)
+        {
+            View = view,
+            Uses = plan.Uses,
+            Generation = entry.Generation,
+        };
         var format = options.Choice("format", [.. Encodings.Keys, "json-with-schema"]) ?? "json";
         if (format is "avro" or "protobuf" && names.Find(name => !IsFieldName(name.Text)) is { } odd)
             throw new SqlException(SqlState.InvalidName, $"\"{odd.Text}\" cannot be a field's name in {format}", odd.At)

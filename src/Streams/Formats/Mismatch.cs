@@ -8,6 +8,10 @@ namespace Millrace.Streams.Formats;
 /// <param name="Stops">Whether a query fails if the topic's newest record has it. Otherwise readers are warned.</param>
 internal sealed record Mismatch(string State, string Message, string Hint, bool Stops)
 {
+    /// <summary>Whether the record is from before its column was added, which matters only while it is the row's last.
+    /// </summary>
+    public bool IsExpected { get; init; }
+
     public bool IsOfKey => State == SqlState.InvalidDefinition;
 
     /// <summary>
@@ -18,8 +22,11 @@ internal sealed record Mismatch(string State, string Message, string Hint, bool 
     {
         // A key's columns can also come from the record's key.
         var keys = (relation.Key ?? []).Select(index => relation.Columns[index].Name);
-        if (relation.Plan is not null || value.Missing.FirstOrDefault(it => !keys.Contains(it.Name)) is not { } column)
+        var missing = value.Missing.Where(it => !keys.Contains(it.Name));
+        if (relation.Plan is not null || missing.MinBy(it => it.AddedIn) is not { } column)
             return null;
+        if (column.AddedIn > 0)
+            return relation.HasChangeEvents ? OfAddedColumn(relation, column) : null;
         var unused = value.Names.Except(relation.Columns.Select(it => it.Name)).ToList();
         var hint = $"{SqlException.Nearest(column.Name, unused)} Its fields are {string.Join(", ", value.Names)}. "
             + "Declare the columns that the source has now; for one that was just added, take a new snapshot.";
@@ -48,4 +55,12 @@ internal sealed record Mismatch(string State, string Message, string Hint, bool 
             + "changes; give the source's table a key, or set message.key.columns", "", Stops: false);
 
     public SqlException ToError() => new(State, Message) { Hint = Hint };
+
+    /// <summary>A database gives its rows an added column's default without an event.</summary>
+    private static Mismatch OfAddedColumn(Relation table, Column column) => new(SqlState.UndefinedColumn,
+        $"its last event has no field for the added column \"{column.Name}\" of \"{table.Name}\", which is NULL until "
+            + "a snapshot or a change sends the row again", "", Stops: false)
+    {
+        IsExpected = true,
+    };
 }

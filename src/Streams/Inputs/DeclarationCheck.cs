@@ -37,7 +37,7 @@ internal sealed class DeclarationCheck(Source source, Action<string> warn)
         var isFirst = mismatch.Message != _reported?.Message;
         if (mismatch.IsOfKey ? isFirst : held.Kind == ChangeKind.Put)
             source.MarkStale(mismatch.IsOfKey ? null : held.Row, mismatch.Message);
-        if (isFirst)
+        if (isFirst && !mismatch.IsExpected)
             warn(mismatch.IsOfKey ? mismatch.Message : $"{mismatch.Message}, which is NULL for it");
         _reported = mismatch;
     }

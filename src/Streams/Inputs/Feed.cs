@@ -144,7 +144,7 @@ internal sealed class Feed : IDisposable
             var all = input.Partitions.Values;
             var active = all.Where(it => relation.IdleTimeout == 0 || it.Position < it.End
                 || input.Clock - it.ActiveAt < relation.IdleTimeout).ToList();
-            if (active.Count == 0 && relation.IdleTimeout > 0)
+            if (active.Count == 0 && relation.IdleTimeout > 0 && !input.IsDelayed)
                 idle.Add(relation.Name);
             if (all.Count == 0)
                 continue;

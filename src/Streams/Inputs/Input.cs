@@ -99,6 +99,9 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
     /// <inheritdoc cref="Source.UnknownColumn"/>
     public string? UnknownColumn => source.UnknownColumn;
 
+    /// <summary>Whether the last fetch was empty while the server's connector for the topic was behind.</summary>
+    public bool IsDelayed { get; private set; }
+
     public string? TopicId { get; private set; }
 
     /// <summary>How the newest row that has been processed differs from the declaration.</summary>
@@ -142,7 +145,9 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
             if (partition.Next >= end)
                 Boundary(partition.Next);
         }
-        if (fetched.Data.Count == 0 && Relation is { Watermark: not null, IdleTimeout: > 0 } && IsConnectorBehind())
+        IsDelayed = fetched.Data.Count == 0 && Relation is { Watermark: not null, IdleTimeout: > 0 }
+            && IsConnectorBehind();
+        if (IsDelayed)
         {
             foreach (var partition in Partitions.Values)
                 partition.ActiveAt = Clock;
@@ -240,7 +245,7 @@ internal sealed class Input(Feed feed, Source source) : IRecordVisitor
     /// <summary>While the server's connector is behind, a quiet topic does not show that nothing has happened.
     /// </summary>
     private bool IsConnectorBehind() => Relation.Connector() is { } connector
-        && (!connector.IsRunning || connector.LagSeconds * Times.Second > Relation.IdleTimeout / 2.0);
+        && (connector.Delay is not null || connector.LagSeconds * Times.Second > Relation.IdleTimeout / 2.0);
 
     /// <summary>In a table, a dropped record leaves the row that it should have replaced or deleted.</summary>
     private void Drop(InputPartition partition, in Held held)

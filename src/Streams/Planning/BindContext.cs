@@ -23,6 +23,9 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
     /// <summary>Whether functions have the results of release 0.2.0, which a view's state from then holds.</summary>
     public bool HasReleasedFunctions { get; init; }
 
+    /// <summary>Columns that were added after this generation of the catalog cannot be named.</summary>
+    public int Generation { get; init; } = int.MaxValue;
+
     public IReadOnlyList<SqlParameter> Parameters { get; init; } = [];
 
     /// <summary>Receives the zero-based index and the inferred type of each parameter that has none.</summary>

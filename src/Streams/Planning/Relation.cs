@@ -15,6 +15,9 @@ public sealed record Column(string Name, SqlType Type)
     /// <summary>The expression of a computed column, over the relation's other columns.</summary>
     public Expr? Computed { get; init; }
 
+    /// <summary>The catalog's generation in which ALTER TABLE added it; 0 for a column of the declaration.</summary>
+    internal int AddedIn { get; init; }
+
     /// <summary>The watermark that a plan node's column follows.</summary>
     public TimeBound? Time { get; init; }
 }
@@ -130,6 +133,9 @@ public sealed record Relation(string Name, ObjectKind Kind, IReadOnlyList<Column
 
     /// <summary>The statement of a view.</summary>
     public CreateView? View { get; init; }
+
+    /// <summary>For a view, the catalog's generation at its creation. Its query cannot name later columns.</summary>
+    internal int Generation { get; init; }
 
     /// <summary>The relations that a view names, directly or through views that it expands.</summary>
     public IReadOnlyList<string> Uses { get; init; } = [];

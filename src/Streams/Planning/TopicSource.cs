@@ -7,13 +7,30 @@ namespace Millrace.Streams.Planning;
 /// <param name="State">As the REST API has it, such as RUNNING or FAILED.</param>
 public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string> Properties, string State)
 {
+    private const int ReportedLagSeconds = 10;
+
     /// <summary>Whether it names the topic among its own. Otherwise only its topic.prefix matches.</summary>
     public bool ListsTopic { get; init; }
 
     /// <summary>How far it is behind its database; 0 if that is not known.</summary>
     public double LagSeconds { get; init; }
 
+    /// <summary>Whether another node runs it.</summary>
+    public bool IsRemote { get; init; }
+
+    /// <summary>The topics of the tables that it has met.</summary>
+    public IEnumerable<string> TableTopics { get; init; } = [];
+
+    /// <summary>The progress of its snapshot; null if it takes none.</summary>
+    public string? Snapshot { get; init; }
+
     public bool IsRunning => State == "RUNNING";
+
+    /// <summary>Why its topics may lack what the database has, to follow "connector NAME"; null if nothing is known.
+    /// </summary>
+    public string? Delay => !IsRunning ? $"is {State}"
+        : Snapshot is not null ? $"is taking a snapshot ({Snapshot})"
+        : LagSeconds >= ReportedLagSeconds ? $"is {LagSeconds:F0} seconds behind" : null;
 
     public SourceModes Modes => SourceModes.Of(Properties);
 
@@ -31,6 +48,9 @@ public sealed record TopicSource(string Name, IReadOnlyDictionary<string, string
                 && !names.Any(name => Properties.ContainsKey($"transforms.{name}.add.fields.prefix"));
         }
     }
+
+    /// <summary>Stands for a connector that should exist and does not.</summary>
+    public static TopicSource Missing(string name) => new(name, new Dictionary<string, string>(), "MISSING");
 
     /// <summary>Whether it writes a topic that has no change events. A prefix alone may also fit an application's.
     /// </summary>

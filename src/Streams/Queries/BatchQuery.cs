@@ -8,8 +8,9 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Queries;
 
-/// <summary>Copies the rows of an updating view that have some first key columns; see <see cref="Replicas"/>.</summary>
-internal delegate Task CopyView(Relation view, Datum[] prefix, StateTable into);
+/// <summary>Copies at least the rows of an updating view that have some values; see <see cref="Replicas"/>.</summary>
+/// <param name="constants">For each column, the value that the query asks for; NULL if it takes any.</param>
+internal delegate Task CopyView(Relation view, Datum[] constants, StateTable into);
 
 /// <summary>
 /// A SELECT: one long epoch of the same operators over what the inputs hold now. The result is collected in the store,
@@ -61,6 +62,8 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
         }
         if (_returned < plan.Limit)
             dataflow.Flush();
+        if (plan.Inputs.Any(input => input.Columns.Any(it => it.AddedIn > 0)) && context.StaleRows.Warning is { } stale)
+            log.Warn(stale);
         foreach (var batch in Drain(result))
             yield return batch;
     }
@@ -118,7 +121,7 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
 
     private async Task PushCopyAsync(Source source, StateTable rows, CancellationToken cancellation)
     {
-        await copy!(source.Relation, KeyPrefix(source.Relation), rows);
+        await copy!(source.Relation, ConstantsOf(source.Relation), rows);
         var row = new Datum[Source.WidthOf(source.Relation)];
         for (var cursor = new Cursor(rows).Seek([]); cursor.MoveNext(); cancellation.ThrowIfCancellationRequested())
         {
@@ -128,16 +131,16 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
         rows.Clear();
     }
 
-    /// <summary>The constants to which the query's conditions set the first key columns of a view.</summary>
-    private Datum[] KeyPrefix(Relation view)
+    /// <summary>The constants to which the query's conditions set the columns of a view.</summary>
+    private Datum[] ConstantsOf(Relation view)
     {
         var scans = plan.Root.Nodes.OfType<ScanNode>().Where(scan => scan.Relation.Name == view.Name).ToList();
         if (scans is not [var only])
-            return [];
+            return new Datum[view.Columns.Count];
         var equalities = plan.Root.Nodes.OfType<FilterNode>().Where(filter => filter.Input == only)
             .SelectMany(filter => filter.Condition.Conjuncts).Where(condition => condition.Is("=")).ToList();
-        return [.. view.Key!.Select(column => equalities.Where(equal => equal.Args.Any(only.Reference(column).IsSame))
-                .SelectMany(equal => equal.Args).FirstOrDefault(arg => arg.Kind == ExprKind.Literal)?.Value ?? default)
-            .TakeWhile(value => value.Kind is DatumKind.Long or DatumKind.Bytes)];
+        return [.. view.Columns.Select((_, column) => equalities
+            .Where(equal => equal.Args.Any(only.Reference(column).IsSame)).SelectMany(equal => equal.Args)
+            .FirstOrDefault(arg => arg.Kind == ExprKind.Literal)?.Value ?? default)];
     }
 }

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Millrace.Client.Consuming;
 using Millrace.Client.Routing;
+using Millrace.Streams.Catalogs;
 using Millrace.Streams.Inputs;
-using Millrace.Streams.Operators;
 using Millrace.Streams.Planning;
 using Millrace.Streams.State;
 using Millrace.Streams.Values;
@@ -16,16 +16,14 @@ namespace Millrace.Streams.Queries;
 /// </summary>
 internal sealed class Replicas(SqlHost host, RequestRouter server) : IDisposable
 {
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(30), TrimInterval = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<string, Replica> _replicas = [];
+    private readonly ConcurrentDictionary<string, Slot> _slots = [];
     private ITimer? _timer;
 
-    /// <summary>Copies a view's rows into a table, as values under ascending keys.</summary>
-    /// <param name="id">The id of the view's catalog entry.</param>
-    /// <param name="prefix">The values of the first key columns.</param>
-    public async Task CopyAsync(
-        string id, Relation view, Datum[] prefix, StateTable into, IQueryLog log, CancellationToken cancellation)
+    /// <inheritdoc cref="CopyView"/>
+    public async Task CopyAsync(CatalogEntry entry, Relation view, Datum[] constants, StateTable into, IQueryLog log,
+        CancellationToken cancellation)
     {
         var ends = await server.OffsetsAsync(view.Topic!, OffsetSpec.LastStable, cancellation);
         if (ends.Count == 0)
@@ -33,57 +31,66 @@ internal sealed class Replicas(SqlHost host, RequestRouter server) : IDisposable
             {
                 Hint = "If it was deleted, rebuild the view with CREATE OR REPLACE.",
             };
-        var replica = _replicas.GetOrAdd(id, _ => new Replica());
-        lock (_replicas)
-            _timer ??= host.Time.CreateTimer(_ => Discard(IdleTimeout), null, IdleTimeout, IdleTimeout / 10);
-        await replica.Turn.WaitAsync(cancellation);
+        var slot = _slots.GetOrAdd(entry.Id, _ => new Slot());
+        lock (_slots)
+            _timer ??= host.Time.CreateTimer(_ => Trim(IdleTimeout), null, TrimInterval, TrimInterval);
+        await slot.Turn.WaitAsync(cancellation);
         try
         {
-            replica.UsedAt = host.Time.GetTimestamp();
-            await CatchUpAsync(replica, view, ends, log, cancellation);
-            var key = new RowWriter();
-            var count = 0L;
-            for (var rows = replica.Source!.Rows(key.Values(prefix).Span); rows.MoveNext();)
-            {
-                cancellation.ThrowIfCancellationRequested();
-                into.Put(key.Reset().Long(count++).Span, rows.Value);
-            }
+            slot.UsedAt = host.Time.GetTimestamp();
+            var replica = await CatchUpAsync(slot, view, ends, log, cancellation);
+            if (replica.Copy(entry.Indexes ?? [], constants, into, cancellation) is { } index)
+                slot.Lookups.AddOrUpdate(index.Name, 1, (_, count) => count + 1);
         }
         finally
         {
-            replica.Turn.Release();
+            slot.Turn.Release();
         }
     }
+
+    /// <summary>How many queries on this node have used an index.</summary>
+    public long LookupsOf(CatalogEntry view, ViewIndex index) =>
+        _slots.GetValueOrDefault(view.Id)?.Lookups.GetValueOrDefault(index.Name) ?? 0;
 
     public void Dispose()
     {
         _timer?.Dispose();
-        Discard(TimeSpan.Zero);
+        Trim(TimeSpan.Zero);
     }
 
-    private void Discard(TimeSpan idle)
+    /// <summary>Discards the copies that have been idle for long. The others return memory that the node needs.
+    /// </summary>
+    private void Trim(TimeSpan idle)
     {
-        foreach (var replica in _replicas.Values)
+        foreach (var slot in _slots.Values.Where(it => it.Replica is not null))
         {
-            if (host.Time.GetElapsedTime(replica.UsedAt) < idle || !replica.Turn.Wait(0))
+            // At the end, the timer may still hold a copy for a moment.
+            if (!slot.Turn.Wait(idle == TimeSpan.Zero ? TrimInterval : TimeSpan.Zero))
                 continue;
-            replica.Clear();
-            replica.Turn.Release();
+            try
+            {
+                if (host.Time.GetElapsedTime(slot.UsedAt) >= idle)
+                    slot.Clear();
+                slot.Replica?.Evict();
+            }
+            catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
+            {
+                slot.Clear(); // The next read builds it again, and reports the disk's error.
+            }
+            finally
+            {
+                slot.Turn.Release();
+            }
         }
     }
 
-    private async Task CatchUpAsync(
-        Replica replica, Relation view, Dictionary<int, long> ends, IQueryLog log, CancellationToken cancellation)
+    private async Task<Replica> CatchUpAsync(
+        Slot slot, Relation view, Dictionary<int, long> ends, IQueryLog log, CancellationToken cancellation)
     {
-        if (replica.Source is null)
-        {
-            replica.Store = StateStore.Temporary(host.Directory, host.Limits);
-            replica.Source = new Source(view, new OperatorContext(replica.Store, _ => { }, CancellationToken.None));
-            replica.Source.Add(Enumerable.Range(0, view.Columns.Count), (_, _) => { });
-        }
+        var replica = slot.Replica ??= new Replica(view, host);
         var offsets = replica.Positions.Offsets.GetValueOrDefault(view.Name) ?? [];
         if (ends.All(end => end.Value <= offsets.GetValueOrDefault(end.Key)))
-            return;
+            return replica;
         try
         {
             var until = new Positions { Offsets = { [view.Name] = ends } };
@@ -95,32 +102,30 @@ internal sealed class Replicas(SqlHost host, RequestRouter server) : IDisposable
             for (; !feed.IsDone; feed.Process())
                 await feed.WaitAsync(cancellation);
             replica.Positions = feed.Positions();
+            return replica;
         }
         catch
         {
-            replica.Clear(); // It may hold part of an epoch.
+            slot.Clear(); // It may hold part of an epoch.
             throw;
         }
     }
 
-    private sealed class Replica
+    private sealed class Slot
     {
         public SemaphoreSlim Turn { get; } = new(1);
 
-        public StateStore? Store { get; set; }
+        public Replica? Replica { get; set; }
 
-        public Source? Source { get; set; }
-
-        public Positions Positions { get; set; } = new();
+        public ConcurrentDictionary<string, long> Lookups { get; } = [];
 
         public long UsedAt { get; set; }
 
         public void Clear()
         {
-            Store?.Dispose();
-            Store = null;
-            Source = null;
-            Positions = new();
+            var replica = Replica;
+            Replica = null;
+            replica?.Dispose();
         }
     }
 }

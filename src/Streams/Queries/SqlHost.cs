@@ -32,9 +32,11 @@ public sealed record SqlHost(Func<string?, ClientSettings> ClientOf, string Dire
     /// <summary>Returns the server's CDC connector that writes a topic; null if none does. It does no I/O.</summary>
     public Func<string, TopicSource?> SourceOf { get; init; } = _ => null;
 
-    /// <summary>Returns the state of one of the server's connectors, such as FAILED; null if it does not exist.
-    /// </summary>
-    public Func<string, string?> ConnectorStateOf { get; init; } = _ => null;
+    /// <summary>Returns one of the server's connectors by name; null if it does not exist. It does no I/O.</summary>
+    public Func<string, TopicSource?> ConnectorOf { get; init; } = _ => null;
+
+    /// <summary>The databases behind the server's CDC connectors; null in a program without connectors.</summary>
+    public ICaptures? Captures { get; init; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

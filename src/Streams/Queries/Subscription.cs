@@ -51,6 +51,7 @@ internal sealed class Subscription(
             }
             while (!feed.IsAtBoundary && !feed.IsDone);
             execution.Flush();
+            store.Evict();
             CheckInputs();
 
             // The snapshot of an updating result is one epoch.

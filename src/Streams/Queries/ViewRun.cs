@@ -169,6 +169,7 @@ internal sealed class ViewRun : IDisposable
             throw;
         }
         CheckTopic();
+        _state.Store.Evict();
         var began = Stopwatch.GetTimestamp();
         for (feed.Process(); !feed.IsDone && (!feed.IsAtBoundary
             || (!feed.IsFetched && Stopwatch.GetElapsedTime(began) < MaxEpoch)); feed.Process())

@@ -28,7 +28,9 @@ internal sealed class ControlStatements(SessionContext session)
     public async Task<SqlResult> FlushAsync(Catalog catalog, CancellationToken cancellation)
     {
         var done = new HashSet<string>();
-        var visible = (await session.Permissions.ObjectsAsync(cancellation)).Select(it => it.Entry.Name).ToHashSet();
+        var objects = await session.Permissions.ObjectsAsync(cancellation);
+        await session.Sources.AwaitAsync(objects.Select(it => it.Entry), catalog, cancellation);
+        var visible = objects.Select(it => it.Entry.Name).ToHashSet();
         foreach (var entry in catalog.Entries.Values.Where(it => it.IsContinuous && visible.Contains(it.Name)))
             await AfterInputsAsync(entry);
         return new SqlResult("FLUSH");

@@ -26,8 +26,16 @@ internal sealed class CreateStatements(SessionContext session)
             Owner = session.Caller.User,
             Rules = CatalogEntry.JoinOrderRules,
         };
+        if (statement is CreateSource source)
+        {
+            await new SourceStatements(session).CreateAsync(source, draft, cancellation);
+            return result;
+        }
+        if (statement is CreateView { Kind: ObjectKind.MaterializedView } view)
+            await session.Sources.AwaitInputsAsync(view, cancellation);
         var entry = await session.Changes.StoreAsync(
-            (catalog, id, undo) => DefineAsync(statement, draft with { Id = id }, catalog, undo, cancellation),
+            (catalog, id, undo) => DefineAsync(
+                statement, draft with { Id = id, Generation = catalog.Generation }, catalog, undo, cancellation),
             cancellation);
         if (entry.IsContinuous)
             await session.Lifecycle.AwaitCreatedAsync(entry, cancellation);

@@ -32,21 +32,37 @@ internal sealed class DropStatements(SessionContext session)
             dropped = [entry];
             for (var i = 0; i < dropped.Count; i++)
                 dropped.AddRange(catalog.DependentsOf(dropped[i].Name).Except(dropped).ToList());
-            if (dropped.Count > 1 && !statement.Cascades)
+            if (dropped.Skip(1).FirstOrDefault(it => it.CapturedTable is null) is { } dependent && !statement.Cascades)
                 throw new SqlException(SqlState.DependentObjects,
-                    $"cannot drop \"{name}\" because \"{dropped[1].Name}\" depends on it", name.At)
+                    $"cannot drop \"{name}\" because \"{dependent.Name}\" depends on it", name.At)
                 {
                     Hint = "Add CASCADE to drop the dependent objects too.",
                 };
             foreach (var each in dropped.Where(it => it.Kind is not (ObjectKind.Sink or ObjectKind.Source)))
                 await session.Permissions.RequireOwnerAsync(each, catalog, TopicOperation.Delete, cancellation);
             foreach (var each in dropped.Where(it => it.Kind is ObjectKind.Sink or ObjectKind.Source))
-                await session.Permissions.Connectors(statement).DeleteAsync(each.Name);
+                await DeleteConnectorAsync(each, catalog, session.Permissions.Connectors(statement));
             return dropped.Aggregate(catalog, (rest, each) => rest.With(each.Name, null));
         }, cancellation);
         dropped.Skip(1).ToList().ForEach(each => session.Notice($"drop cascades to \"{each.Name}\""));
         foreach (var query in dropped.Where(entry => entry.IsContinuous))
             await session.Lifecycle.DeleteTopicsAsync(query, before);
         return result;
+    }
+
+    /// <summary>A capture goes with its last user. Tables that were declared by hand on its topics count too.</summary>
+    private async Task DeleteConnectorAsync(CatalogEntry entry, Catalog catalog, ISqlConnectors connectors)
+    {
+        if (entry.Capture is null)
+        {
+            await connectors.DeleteAsync(entry.Name);
+            return;
+        }
+        var user = catalog.Entries.Values.FirstOrDefault(other => other.Name != entry.Name && other.Input != entry.Name
+            && (other.Capture?.Connector ?? catalog.RelationOf(other).Connector()?.Name) == entry.Connector);
+        if (user is not null)
+            session.Notice($"connector {entry.Connector} continues, because \"{user.Name}\" reads its topics");
+        else if (await connectors.ReleaseCaptureAsync(entry.Connector) is { } pipeline)
+            session.Notice($"connector {entry.Connector} continues, because pipeline {pipeline} reads its topics");
     }
 }

@@ -18,6 +18,8 @@ internal static class InferredColumns
     /// <summary>How many offsets at the end of a partition are read. Some are tombstones and markers.</summary>
     private const int Offsets = 16;
 
+    private const int MaxDigits = 1000, MaxPadding = 10_485_760;
+
     /// <exception cref="SqlException">There is no schema.</exception>
     public static async Task<List<StoredColumn>> OfAsync(
         Relation relation, Name name, RequestRouter router, CancellationToken cancellation)
@@ -26,7 +28,7 @@ internal static class InferredColumns
         var schemas = relation.Encoding switch
         {
             Encoding.Raw => new RecordSchemas(null, null),
-            Encoding.Json => await OfNewestRecordAsync(topic, router, cancellation),
+            Encoding.Json => await OfRecordAsync(topic, isNewest: true, router, cancellation),
             _ => new RecordSchemas(new RegistryRecords(relation, topic, isKey: true).Latest,
                 new RegistryRecords(relation, topic, isKey: false).Latest),
         };
@@ -45,6 +47,30 @@ internal static class InferredColumns
         ];
     }
 
+    /// <summary>The columns of a captured table. They have the database's padding and scale, which show in results.
+    /// </summary>
+    public static List<StoredColumn> Of(Schema row, IReadOnlyList<string> key) =>
+    [
+        .. from field in row.Fields!
+           let column = new SqlField(field.Name, LogicalMapping.TypeOf(field.Schema))
+           let isKey = key.Contains(field.Name)
+           let type = DataType.Of(field.Schema) switch
+           {
+               { Kind: LogicalKind.Decimal, Precision: > 0 and <= MaxDigits, Scale: >= 0 } it
+                   when it.Scale <= it.Precision => SqlType.Numeric with { Precision = it.Precision, Scale = it.Scale },
+               var it when isKey || it is { SourceType: "BPCHAR", Length: <= MaxPadding } => KeyTypeOf(column, row),
+               _ => column.Type,
+           }
+           select new StoredColumn(field.Name, $"{type}", isKey),
+    ];
+
+    /// <summary>The schema of the row in the first or last change event of a JSON topic; null if there is none.
+    /// </summary>
+    public static async Task<Schema?> RowOfEventAsync(
+        string topic, bool isNewest, RequestRouter router, CancellationToken cancellation) =>
+        (await OfRecordAsync(topic, isNewest, router, cancellation)).Value is { } value
+            && value.IndexOf("after") is >= 0 and var after ? value.Fields![after].Schema : null;
+
     /// <summary>A key keeps its padding, so its type must be the one that ignores that in comparisons.</summary>
     private static SqlType KeyTypeOf(SqlField column, Schema row)
     {
@@ -61,20 +87,21 @@ internal static class InferredColumns
         _ => $"the registry has no subject {relation.Topic}-value",
     };
 
-    private static async Task<RecordSchemas> OfNewestRecordAsync(
-        string topic, RequestRouter router, CancellationToken cancellation)
+    private static async Task<RecordSchemas> OfRecordAsync(
+        string topic, bool isNewest, RequestRouter router, CancellationToken cancellation)
     {
         var starts = await router.OffsetsAsync(topic, OffsetSpec.Earliest, cancellation);
         var ends = await router.OffsetsAsync(topic, OffsetSpec.LastStable, cancellation);
         using var fetches = new PartitionFetches(router, IsolationLevel.ReadCommitted);
-        fetches.Add(topic, ends.ToDictionary(end => end.Key,
-            end => new OffsetRange(Math.Max(starts.GetValueOrDefault(end.Key), end.Value - Offsets), end.Value)));
+        fetches.Add(topic, ends.ToDictionary(it => it.Key, it => Range(starts.GetValueOrDefault(it.Key), it.Value)));
         var records = new List<ReadRecord>();
-        while (await fetches.NextAsync(cancellation) is { } fetched)
+        while ((isNewest || records.Count == 0) && await fetches.NextAsync(cancellation) is { } fetched)
             records.AddRange(fetched.SelectMany(data => data.Records).Where(record => record.Value is not null));
-        var newestFirst = records.OrderBy(record => record.Timestamp).Reverse().ToList();
-        return new RecordSchemas(FirstSchema(newestFirst.Select(record => record.Key)),
-            FirstSchema(newestFirst.Select(record => record.Value)));
+        var ordered = isNewest ? [.. records.OrderBy(record => record.Timestamp).Reverse()] : records;
+        return new RecordSchemas(FirstSchema(ordered.Select(record => record.Key)),
+            FirstSchema(ordered.Select(record => record.Value)));
+
+        OffsetRange Range(long start, long end) => new(isNewest ? Math.Max(start, end - Offsets) : start, end);
     }
 
     private static Schema? FirstSchema(IEnumerable<byte[]?> parts)

@@ -73,6 +73,7 @@ internal sealed class InsertStatements(SessionContext session)
             {
                 Owner = session.Caller.User,
                 Rules = CatalogEntry.JoinOrderRules,
+                Generation = catalog.Generation,
             };
             CatalogChanges.RequireNoLoop(query, catalog, insert.Target.At);
             return await session.Changes.CreateChangelogAsync(

@@ -90,16 +90,20 @@ internal sealed class QueryHealth(SessionContext session)
         (await session.Router.OffsetsAsync(input.Topic!, OffsetSpec.Earliest, cancellation))
             .Values.Any(start => start > 0);
 
-    private static string? ConnectorWarningOf(Relation input) => input.Connector() is { IsRunning: false } connector
-        ? $"connector {connector.Name} is {connector.State}, so the rows of \"{input.Name}\" may be out of date" : null;
+    public static string? ConnectorWarningOf(Relation input) => input.Connector() is { Delay: { } delay } connector
+        ? $"connector {connector.Name} {delay}, so the rows of \"{input.Name}\" may be out of date" : null;
 
-    /// <summary>A query's status, with a warning if a connector that feeds it does not run.</summary>
+    /// <summary>A query's status, with a warning if a connector that feeds it is behind, or its input was incomplete.
+    /// </summary>
     private QueryStatus StatusOf(CatalogEntry entry, Relation query)
     {
         var status = session.Engine.Supervisor.StatusOf(entry);
         if (status is not { State: QueryState.Running, Warning: null })
             return status;
-        var warning = query.Plan!.Inputs.Select(ConnectorWarningOf).FirstOrDefault(it => it is not null);
+        var warning = query.Plan!.Inputs.Select(ConnectorWarningOf).FirstOrDefault(it => it is not null)
+            ?? (entry.IncompleteTopic is { } topic
+                ? $"rows may be missing, because topic {topic} had lost its first records when the view was created"
+                : null);
         return warning is null ? status : status with { Warning = warning, Message = warning };
     }
 

@@ -21,8 +21,8 @@ internal sealed class QueryStatements(SessionContext session)
         return new SqlResult("SELECT", plan.Columns)
         {
             Batches = session.Run(token => new BatchQuery(plan, session.Engine.Host, TopicReader.On(session.Router),
-                (view, prefix, into) =>
-                    session.Engine.Replicas.CopyAsync(catalog.Entries[view.Name].Id, view, prefix, into, log, token),
+                (view, constants, into) =>
+                    session.Engine.Replicas.CopyAsync(catalog.Entries[view.Name], view, constants, into, log, token),
                 log).RunAsync(token), cancellation),
         };
     }

@@ -28,6 +28,8 @@ internal sealed class SessionContext(SqlEngine engine, SqlCaller caller) : IDisp
 
     public QueryLifecycle Lifecycle => field ??= new QueryLifecycle(this);
 
+    public SourceWaits Sources => field ??= new SourceWaits(this);
+
     public void Dispose() => Router.Dispose();
 
     public async Task<T> Guard<T>(Func<Task<T>> run, CancellationToken cancellation)

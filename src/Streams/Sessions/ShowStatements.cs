@@ -21,6 +21,7 @@ internal sealed class ShowStatements(SessionContext session)
         ["sources"] = [ObjectKind.Source],
         ["objects"] = Enum.GetValues<ObjectKind>(),
         ["queries"] = [],
+        ["indexes"] = [],
     };
 
     private static readonly (string Name, SqlType Type, Func<QueryStatus, Datum> Value)[] QueryColumns =
@@ -47,6 +48,7 @@ internal sealed class ShowStatements(SessionContext session)
     public static List<Column>? ColumnsOf(Statement statement) => statement switch
     {
         ShowStatement { What.Text: "queries" } => [.. QueryColumns.Select(it => new Column(it.Name, it.Type))],
+        ShowStatement { What.Text: "indexes" } => IndexStatements.Columns,
         ShowStatement => TextColumns("name", "kind", "topic", "owner"),
         DescribeStatement { ShowsDefinition: true } => TextColumns("definition"),
         DescribeStatement => TextColumns("column", "type", "constraints"),
@@ -66,18 +68,24 @@ internal sealed class ShowStatements(SessionContext session)
         if (what == "queries")
             return SqlResult.Of("SHOW", ColumnsOf(statement)!, (await session.Health.QueriesAsync(cancellation))
                 .Select(status => Array.ConvertAll(QueryColumns, it => it.Value(status))));
+        if (what == "indexes")
+            return await new IndexStatements(session).ShowAsync(cancellation);
         var objects =
             (await session.Permissions.ObjectsAsync(cancellation)).Where(it => kinds.Contains(it.Entry.Kind)).ToList();
         var catalog = await session.Engine.CatalogAsync(cancellation);
         foreach (var (entry, _) in objects.Where(it => it.Entry.Kind is ObjectKind.Sink or ObjectKind.Source))
         {
-            if (session.Engine.Host.ConnectorStateOf(entry.Name) is { } state and not "RUNNING")
-                session.Notice($"connector {entry.Name} is {state}; see: millrace connector status {entry.Name}");
+            var connector = session.Engine.Host.ConnectorOf(entry.Connector)
+                ?? (entry.Capture is null ? null : TopicSource.Missing(entry.Connector));
+            if (connector?.Delay is { } delay)
+                session.Notice($"connector {connector.Name} {delay}; see: millrace connector status {connector.Name}");
             if (entry.Input is { } name && catalog.Entries.TryGetValue(name, out var input)
                 && session.Health.IsInDoubt(catalog.RelationOf(input), catalog))
                 session.Notice(
                     $"the target of sink {entry.Name} may be out of date, as \"{name}\" is; see SHOW QUERIES");
         }
+        foreach (var warning in objects.Select(it => QueryHealth.ConnectorWarningOf(it.Relation)).OfType<string>())
+            session.Notice(warning);
         return TextRows("SHOW", statement, objects.Select(it =>
             new[] { it.Entry.Name, it.Entry.Kind.Keywords().ToLowerInvariant(), it.Relation.Topic, it.Entry.Owner }));
     }
@@ -86,7 +94,8 @@ internal sealed class ShowStatements(SessionContext session)
         DescribeStatement statement, Catalog catalog, CancellationToken cancellation)
     {
         var relation = await session.Permissions.DescribableAsync(statement.Name, catalog, cancellation);
-        return TextRows("SHOW", statement, statement.ShowsDefinition ? [[catalog.Require(statement.Name).Sql]]
+        return TextRows("SHOW", statement, statement.ShowsDefinition
+            ? [[AlterStatements.DefinitionOf(catalog.Require(statement.Name), catalog)]]
             : relation.Columns.Select(
                 (column, i) => new[] { column.Name, $"{column.Type}", string.Join(", ", Constraints(column, i)) }));
 

@@ -1,4 +1,5 @@
 using Millrace.Client;
+using Millrace.Streams.Queries;
 
 namespace Millrace.Streams.Sessions;
 
@@ -29,4 +30,13 @@ public interface ISqlConnectors
     /// <summary>Deletes a connector if it exists.</summary>
     /// <exception cref="Values.SqlException">The user may not.</exception>
     Task DeleteAsync(string name);
+
+    /// <summary>Checks a database and finds the connector that would capture it. It changes nothing.</summary>
+    /// <exception cref="Values.SqlException">A check fails, or the user may not.</exception>
+    Task<PlannedCapture> PlanCaptureAsync(CaptureOrder order, CancellationToken cancellation);
+
+    /// <summary>Deletes a capture that SQL no longer uses, with its slot, publication and topics.</summary>
+    /// <returns>A pipeline that reads it, and so keeps it; null if it is gone.</returns>
+    /// <exception cref="Values.SqlException">The user may not, or the database cannot be reached.</exception>
+    Task<string?> ReleaseCaptureAsync(string connector);
 }

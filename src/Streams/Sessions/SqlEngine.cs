@@ -19,7 +19,9 @@ public sealed class SqlEngine : IAsyncDisposable
         Supervisor = new Supervisor(host, Server, Catalog);
         Replicas = new Replicas(host, Server);
         InsertIds = new TransactionalIds($"millrace-sql-insert-{host.NodeId ?? 0}");
+        Follower = new SourceFollower(this);
         Supervisor.Start();
+        Follower.Start();
     }
 
     /// <summary>The status of every continuous query, without a check of permissions. It does no I/O.</summary>
@@ -35,6 +37,8 @@ public sealed class SqlEngine : IAsyncDisposable
     internal Supervisor Supervisor { get; }
 
     internal Replicas Replicas { get; }
+
+    internal SourceFollower Follower { get; }
 
     internal StatementSlots Statements { get; }
 
@@ -53,6 +57,7 @@ public sealed class SqlEngine : IAsyncDisposable
     /// <summary>Stops the views, each with a snapshot.</summary>
     public async ValueTask DisposeAsync()
     {
+        await Follower.DisposeAsync();
         await Supervisor.DisposeAsync();
         Host.Models?.Dispose();
         Replicas.Dispose();

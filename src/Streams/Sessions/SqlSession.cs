@@ -41,7 +41,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     /// </param>
     public Task<SqlDescription> DescribeAsync(
         Statement statement, IReadOnlyList<SqlType> given, CancellationToken cancellation) =>
-        _session.Guard(async () =>
+        _session.Guard(() => _session.Sources.RetryAsync(async () =>
         {
             var types = Enumerable.Range(0, Math.Max(given.Count, statement.ParameterCount))
                 .Select(i => given.ElementAtOrDefault(i) ?? SqlType.Unknown).ToArray();
@@ -61,7 +61,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
             };
             return new SqlDescription([.. types.Select(type => type.Kind == TypeKind.Unknown ? SqlType.Text : type)],
                 columns);
-        }, cancellation);
+        }, cancellation), cancellation);
 
     /// <param name="cancellation">Also cancels the enumeration of the result.</param>
     public Task<SqlResult> ExecuteAsync(
@@ -88,6 +88,10 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
                 FlushStatement => await new ControlStatements(_session).FlushAsync(catalog, cancellation),
                 ExportView it => await new FlinkStatements(_session).ExportAsync(it, catalog, cancellation),
                 AlterView it => await new FlinkStatements(_session).AlterAsync(it, catalog, cancellation),
+                AlterTable it => await new AlterStatements(_session).AlterAsync(it, cancellation),
+                RefreshSource it => await new SourceStatements(_session).RefreshAsync(it, catalog, cancellation),
+                CreateIndex it => await new IndexStatements(_session).CreateAsync(it, cancellation),
+                DropIndex it => await new IndexStatements(_session).DropAsync(it, cancellation),
                 ExplainStatement it =>
                     await new ShowStatements(_session).ExplainAsync(it, catalog, continuous, cancellation),
                 ShowStatement it => await new ShowStatements(_session).ShowAsync(it, cancellation),
@@ -114,7 +118,7 @@ public sealed class SqlSession(SqlEngine engine, SqlCaller caller) : IDisposable
     {
         try
         {
-            var result = await _session.Guard(run, cancellation);
+            var result = await _session.Guard(() => _session.Sources.RetryAsync(run, cancellation), cancellation);
             await _session.Caller.Audit(AuditedStatement.Of(statement));
             return result;
         }

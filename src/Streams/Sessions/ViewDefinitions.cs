@@ -15,7 +15,7 @@ internal sealed class ViewDefinitions(SessionContext session)
         Catalog catalog, List<Func<Task>> undo, CancellationToken cancellation)
     {
         // The topic stays, so its records keep the form and the key that its consumers know.
-        entry = entry with { Rules = (old ?? entry).Rules };
+        entry = entry with { Rules = (old ?? entry).Rules, Indexes = old?.Indexes };
         var relation = catalog.Define(statement, entry);
         session.Permissions.RequireModels(relation.Plan);
         var read = relation.Plan?.Inputs ?? relation.Uses.Select(it => catalog.RelationOf(catalog.Entries[it]));
@@ -31,7 +31,9 @@ internal sealed class ViewDefinitions(SessionContext session)
         CatalogChanges.RequireNoLoop(entry, catalog, statement.Name.At);
         var isFirstCall = undo.Count == 0;
         if (old is not null && relation is { Key: not null, AllowsPartial: false })
-            await RequireWholeTablesAsync(plan, statement.Name, cancellation);
+            await RequireWholeTablesAsync(plan, old, statement.Name, cancellation);
+        if (old is null && relation is { Key: not null, AllowsPartial: false })
+            entry = entry with { IncompleteTopic = await IncompleteTopicAsync(plan, cancellation) };
         if (isFirstCall && old is null)
             await RequireFreeTopicAsync(relation, catalog, statement.Name.At, cancellation);
         entry = await session.Changes.CreateChangelogAsync(entry with { Previous = old },
@@ -54,18 +56,35 @@ internal sealed class ViewDefinitions(SessionContext session)
 
     /// <summary>A replacement is built from the topics, so it would delete the rows that retention has removed there.
     /// </summary>
-    private async Task RequireWholeTablesAsync(QueryPlan plan, Name view, CancellationToken cancellation)
+    private async Task RequireWholeTablesAsync(
+        QueryPlan plan, CatalogEntry old, Name view, CancellationToken cancellation)
+    {
+        if (await IncompleteTopicAsync(plan, cancellation) is { } topic)
+            throw Incomplete($"topic {topic} has lost its first records");
+        var read = session.Engine.Supervisor.StatusOf(old).Offsets;
+        foreach (var table in plan.Inputs.Where(input => input.Key is not null))
+        {
+            var wasRead = read.GetValueOrDefault(table.Name)?.Values.Any(offset => offset > 0) == true;
+            if (wasRead && (await session.Router.PartitionsAsync(table.Topic!, cancellation)).Count == 0)
+                throw Incomplete($"topic {table.Topic} has been deleted");
+        }
+
+        SqlException Incomplete(string problem) =>
+            new(SqlState.NotInPrerequisiteState, $"\"{view}\" would be computed again, but {problem}", view.At)
+            {
+                Hint = "Add WITH (allow_partial = true) to compute it from the records that remain. A new "
+                    + "snapshot of the source completes them.",
+            };
+    }
+
+    private async Task<string?> IncompleteTopicAsync(QueryPlan plan, CancellationToken cancellation)
     {
         foreach (var table in plan.Inputs.Where(input => input.Key is not null))
         {
             if (await session.Health.HasLostRecordsAsync(table, cancellation))
-                throw new SqlException(SqlState.NotInPrerequisiteState,
-                    $"\"{view}\" would be computed again, but topic {table.Topic} has lost its first records", view.At)
-                {
-                    Hint = "Add WITH (allow_partial = true) to compute it from the records that remain. A new "
-                        + "snapshot of the source completes them.",
-                };
+                return table.Topic;
         }
+        return null;
     }
 
     private static SqlException TopicInUse(string problem, Position at) => new(SqlState.DuplicateTable, problem, at)

@@ -13,6 +13,9 @@ public sealed record StateLimits(long MemoryBytes = 64L << 20, long MaxBytes = 1
 {
     /// <summary>Encrypts the files; null to leave them plain.</summary>
     public MasterKeys? MasterKeys { get; init; }
+
+    /// <summary>The memory that the query shares with all others of its node; null if there is no total.</summary>
+    public MemoryPool? Pool { get; init; }
 }
 
 /// <summary>
@@ -29,7 +32,7 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
     private readonly Stack<byte[]> _free = [];
     private readonly Dictionary<int, StateTable> _tables = [];
     private readonly LinkedList<Page> _resident = [];
-    private readonly long _budget = Math.Max(limits.MemoryBytes, 4 * Page.Size);
+    private readonly MemoryGrant _grant = new(limits.MemoryBytes, limits.Pool);
     private PageFile? _file;
     private long _nextPage;
     private int _scratchTables;
@@ -128,10 +131,15 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
             Release(page);
     }
 
-    /// <summary>Evicts pages that were not used recently until the rest fit the budget.</summary>
+    /// <summary>
+    /// Evicts pages that were not used recently until the rest fit the budget. An idle query calls it too, because the
+    /// budget shrinks when others need memory.
+    /// </summary>
     public void Evict()
     {
-        while (MemoryBytes > _budget)
+        var before = _grant.Bytes;
+        var budget = _grant.Adjust(MemoryBytes);
+        while (MemoryBytes > budget)
         {
             var page = _resident.First!.Value;
             if (page.IsRecent)
@@ -144,10 +152,13 @@ internal sealed class StateStore(string path, StateLimits limits, bool isTempora
             Write(page);
             Release(page);
         }
+        if (budget < before)
+            _free.Clear();
     }
 
     public void Dispose()
     {
+        _grant.Release();
         _file?.Dispose();
         if (isTemporary && _file is not null)
             PageFile.Delete(path);

@@ -23,7 +23,9 @@ public sealed partial class Parser
         if (Current.Kind == TokenKind.Word && SessionVerbs.Contains(Current.Text))
             return new SessionStatement(Advance().Text, RestOfStatement());
         if (Accept("create"))
-            return ParseCreate();
+            return Accept("index") ? ParseCreateIndex() : ParseCreate();
+        if (Accept("drop", "index"))
+            return ParseDropIndex();
         if (Accept("drop"))
             return new DropStatement(Accept("query") ? ObjectKind.Query : ParseKind("DROP"),
                 IfExists: Accept("if", "exists"), Name: ParseRelationName(),
@@ -46,11 +48,7 @@ public sealed partial class Parser
         if (Accept("flush"))
             return new FlushStatement();
         if (Accept("alter"))
-        {
-            var name = ParseObjectName();
-            return Accept("set") ? new AlterView(name, ParseOptions())
-                : throw SqlException.Unsupported("ALTER with anything but SET (...)", Current.At);
-        }
+            return ParseAlter();
         if (Accept("export"))
         {
             var name = ParseObjectName();
@@ -112,11 +110,15 @@ public sealed partial class Parser
         var ifNotExists = Accept("if", "not", "exists");
         var name = ParseRelationName();
         CreateStatement statement;
-        if (kind is ObjectKind.Sink or ObjectKind.Source)
+        if (kind == ObjectKind.Source && Accept("from"))
+        {
+            statement = ParseSource(name) with { Options = ParseWith() };
+        }
+        else if (kind is ObjectKind.Sink or ObjectKind.Source)
         {
             if (kind == ObjectKind.Sink)
                 Expect("from");
-            else if (Is("(") || Is("from"))
+            else if (Is("("))
                 throw SqlException.Unsupported("a source other than a connector", Current.At, Remedies.Topic);
             statement = new CreateConnector(kind, name, kind == ObjectKind.Sink ? ParseRelationName() : null);
             statement = statement with { Options = ParseWith() };

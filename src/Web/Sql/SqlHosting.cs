@@ -22,7 +22,11 @@ namespace Millrace.Web.Sql;
 /// <param name="Registry">The settings of a schema registry other than the server's own, if there is one.</param>
 public sealed record SqlSettings(
     string Directory, long MemoryBytes, long MaxStateBytes, int MaxStatements, int MaxStatementsPerUser, int? NodeId,
-    IReadOnlyDictionary<string, string> Registry);
+    IReadOnlyDictionary<string, string> Registry)
+{
+    /// <summary>The memory for the state of all queries together.</summary>
+    public required long NodeMemoryBytes { get; init; }
+}
 
 /// <summary>
 /// The server's SQL engine. None of its code is loaded before the first session, unless the catalog's topic exists.
@@ -57,6 +61,7 @@ public sealed class SqlHosting(
                     Limits = new StateLimits(settings.MemoryBytes, settings.MaxStateBytes)
                     {
                         MasterKeys = Context.MasterKeys,
+                        Pool = new MemoryPool(settings.NodeMemoryBytes),
                     },
                     MaxStatements = settings.MaxStatements,
                     MaxStatementsPerUser = settings.MaxStatementsPerUser,
@@ -65,7 +70,8 @@ public sealed class SqlHosting(
                     Models = new ModelClient(Context.Http),
                     Registry = new(settings.Registry, Context.OwnRegistry is { } open ? () => open(null) : null),
                     SourceOf = SourceOf,
-                    ConnectorStateOf = name => connectors.States.FirstOrDefault(report => report.Name == name)?.State,
+                    ConnectorOf = ConnectorOf,
+                    Captures = new SqlCaptures(connectors),
                 }));
             }
         }
@@ -144,33 +150,18 @@ public sealed class SqlHosting(
                 prefix + source.Properties.GetValueOrDefault("topic.delimiter", "."), StringComparison.Ordinal);
     }
 
+    private TopicSource? ConnectorOf(string name) =>
+        connectors.States.Where(report => report.Name == name).Select(Describe).FirstOrDefault();
+
     private TopicSource Describe(ConnectorReport report) =>
         new(report.Name, connectors.Properties(report.Name) ?? new Dictionary<string, string>(), report.State)
         {
             LagSeconds = report.LagSeconds ?? 0,
+            Snapshot = report.Snapshot,
+            IsRemote = report.IsRemote,
+            TableTopics = report.Topics.Where(topic => topic.Table is not null).Select(topic => topic.Topic),
         };
 
     private ClientSettings ClientOf(KafkaPrincipal? principal, IPAddress? from) =>
         new($"{node.InProcessAddress}", node.ClientPropertiesOf(principal, from)) { ClientId = "millrace-sql" };
-
-    private sealed class SqlConnectors(IConnectors permitted, IConnectors all) : ISqlConnectors
-    {
-        public async Task CreateAsync(string name, IReadOnlyDictionary<string, string> properties) =>
-            Check(all.Properties(name) is null
-                ? await permitted.PutAsync(name, new Dictionary<string, string>(properties) { ["name"] = name }, null)
-                : throw new SqlException(SqlState.DuplicateTable, $"connector {name} already exists"));
-
-        public async Task DeleteAsync(string name) => Check(await permitted.DeleteAsync(name, dropSlot: false));
-
-        private static void Check(ConnectorRefusal? refusal)
-        {
-            if (refusal is { Kind: not RefusalKind.NotFound })
-                throw new SqlException(refusal.Kind switch
-                {
-                    RefusalKind.Forbidden => SqlState.InsufficientPrivilege,
-                    RefusalKind.Failed => SqlState.IoError,
-                    _ => SqlState.InvalidParameter,
-                }, refusal.Message);
-        }
-    }
 }

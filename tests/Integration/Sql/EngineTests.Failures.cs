@@ -85,6 +85,8 @@ public sealed partial class EngineTests
             new Dictionary<TopicPartition, long> { [new("old", 0)] = 1 }, Cancellation);
         await _sql.RunAsync("CREATE MATERIALIZED VIEW v AS TABLE old");
         Assert.Contains("topic old has lost its first records", _sql.TakeLog());
+        await _sql.RunAsync("TABLE v");
+        Assert.Contains("rows may be missing, because topic old had lost", _sql.TakeLog());
 
         // A replacement would delete the rows that only the view still has.
         var refusal = await _sql.FailsAsync("CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT id, 1 AS one FROM old");

@@ -44,8 +44,9 @@ internal sealed class SourceProgress : CaptureProgress
 
     protected override ConnectorStatus WithPosition(ConnectorStatus status, bool isAllCommitted)
     {
-        status = status with { Position = _committed?.Describe() ?? "" };
-        return _end is null || ((isAllCommitted ? _delivered : null) ?? _committed) is not { } position ? status
+        var position = (isAllCommitted ? _delivered : null) ?? _committed;
+        status = status with { Position = _committed?.Describe() ?? "", Reached = position?.ToJson().ToJsonString() };
+        return _end is null || position is null ? status
             : status with
             {
                 LagBytes = position.Covers(_end) ? 0 : position.BytesTo(_end),

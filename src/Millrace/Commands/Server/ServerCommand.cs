@@ -241,7 +241,10 @@ internal static class ServerCommand
         {
             ["schema.registry.url"] = settings.Broker[BrokerConfigs.SchemaRegistryUrl],
             ["basic.auth.user.info"] = settings.Broker[BrokerConfigs.SchemaRegistryUserInfo],
-        }.Where(setting => setting.Value.Length > 0).ToDictionary());
+        }.Where(setting => setting.Value.Length > 0).ToDictionary())
+    {
+        NodeMemoryBytes = settings.Broker[SqlConfigs.MemoryBytes],
+    };
 
     /// <exception cref="UsageException">A port cannot be bound.</exception>
     private static async Task<WebServer> StartWebAsync(

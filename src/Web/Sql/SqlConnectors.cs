@@ -1,0 +1,58 @@
+using Millrace.Connect.Pipelines;
+using Millrace.Connect.Runtime;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Sessions;
+using Millrace.Streams.Values;
+
+namespace Millrace.Web.Sql;
+
+/// <summary>The connectors behind one user's sinks and sources.</summary>
+/// <param name="permitted">The connectors as the user may see and change them.</param>
+/// <param name="all">The server's connectors.</param>
+internal sealed class SqlConnectors(IConnectors permitted, IConnectors all) : ISqlConnectors
+{
+    public async Task CreateAsync(string name, IReadOnlyDictionary<string, string> properties) =>
+        Check(all.Properties(name) is null
+            ? await permitted.PutAsync(name, new Dictionary<string, string>(properties) { ["name"] = name }, null)
+            : throw new SqlException(SqlState.DuplicateTable, $"connector {name} already exists"));
+
+    public async Task DeleteAsync(string name) => Check(await permitted.DeleteAsync(name, dropSlot: false));
+
+    public Task<PlannedCapture> PlanCaptureAsync(CaptureOrder order, CancellationToken cancellation) =>
+        SqlCaptures.TranslatedAsync(async () =>
+        {
+            var request = new PipelineRequest(order.Url, Target: "")
+            {
+                SourcePassword = order.Password,
+                Tables = order.Tables,
+                Exclude = order.Except,
+                Mask = order.Mask,
+                IgnoreCascades = order.IgnoresCascades,
+            };
+            var plan = await new CaptureControl(permitted).PlanAsync(order.Name, request, cancellation);
+            if (!plan.Exists && all.Properties(plan.Connector) is not null)
+                throw new SqlException(SqlState.DuplicateTable, $"connector {plan.Connector} already exists");
+            return new PlannedCapture(plan.Connector, $"{plan.Database}", plan.Exists)
+            {
+                Tables = SqlCaptures.TablesOf(plan.Tables, plan.Database.IsPostgres),
+                Warnings = [.. plan.Warnings.Select(it => $"{it.Problem}. Fix: {it.Cure}")],
+                Start = () => SqlCaptures.TranslatedAsync(plan.Start),
+            };
+        });
+
+    public async Task<string?> ReleaseCaptureAsync(string connector)
+    {
+        if (all.Properties(connector) is null)
+            return null;
+        List<string> pipelines =
+            [.. new PipelineStates(all).All().Where(it => it.Capture == connector).Select(it => it.Name)];
+        await SqlCaptures.TranslatedAsync(() => new CaptureControl(permitted).ReleaseAsync(connector, pipelines));
+        return pipelines.FirstOrDefault();
+    }
+
+    private static void Check(ConnectorRefusal? refusal)
+    {
+        if (refusal is { Kind: not RefusalKind.NotFound })
+            throw SqlCaptures.ErrorOf(refusal);
+    }
+}

@@ -1,0 +1,228 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Millrace.Integration.Connect;
+using Millrace.Integration.MySql.Connector;
+using Millrace.Integration.Sinks.Jdbc;
+using Millrace.Shared;
+using static System.StringComparison;
+
+namespace Millrace.Integration.Sql;
+
+/// <summary>
+/// CREATE SOURCE ... FROM a database. No test polls a view: after FLUSH it must have what the database answers.
+/// </summary>
+public sealed class DatabaseSourceTests(Servers servers) : IAsyncLifetime
+{
+    private const string Password = "s3cret-of-shop";
+
+    private const string Shop = """
+        CREATE TABLE customers (id int PRIMARY KEY, country char(3), name text DEFAULT 'nobody');
+        CREATE TABLE orders (id int PRIMARY KEY, customer int, price numeric(8, 2), day date, tags text[], doc jsonb);
+        CREATE SCHEMA old; CREATE TABLE old.orders (id int, line int, PRIMARY KEY (id, line));
+        INSERT INTO customers VALUES (1, 'DE', NULL), (2, 'FRA', 'bob');
+        INSERT INTO orders SELECT n, 1 + n % 2, n % 4 / 2.0, date '2024-02-28' + n, '{a}', '{"n": 1}'
+        FROM generate_series(1, 50) n
+        """;
+
+    private const string Spent = """
+        SELECT country, name, price, count(*) FROM orders o JOIN customers c ON c.id = customer GROUP BY 1, 2, 3
+        """;
+
+    private readonly string _name = "s" + Guid.NewGuid().ToString("N")[..8];
+    private readonly int _port = FreePort.Next();
+    private MillraceServer _server = null!;
+    private SqlOverPort _sql = null!;
+    private SqlOverPort _postgres = null!;
+
+    private string Url => UrlOf(_name);
+
+    public async ValueTask InitializeAsync()
+    {
+        servers.Require();
+        await servers.Postgres.CreateDatabaseAsync(_name);
+        await servers.Postgres.SqlAsync(_name, Shop);
+        _postgres = await SqlOverPort.OpenAsync(servers.Postgres.ConnectionString(_name));
+        _server = await MillraceServer.Start("--sql", $"127.0.0.1:{_port}");
+        _sql = await SqlOverPort.OpenAsync(_port);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var part in new IAsyncDisposable?[] { _sql, _postgres, _server }.OfType<IAsyncDisposable>())
+            await part.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task AViewEqualsItsDatabaseAfterTwoStatementsAndFollowsItsChanges()
+    {
+        await BadInputChangesNothingAsync();
+        await _sql.RunAsync($"CREATE SOURCE {_name} FROM '{Url}' FOR ALL TABLES");
+        await _sql.RunAsync($"CREATE MATERIALIZED VIEW spent AS {Spent}");
+        await CompareAsync(Spent, "TABLE spent");
+        await CompareAsync("TABLE orders");
+        await _sql.RunAsync("CREATE MATERIALIZED VIEW people AS TABLE customers");
+        for (var i = 1; i <= 3; i++)
+        {
+            await ChangeAsync($"UPDATE orders SET price = {i} WHERE id <= {i}; INSERT INTO old.orders VALUES (1, {i})");
+            await CompareAsync(Spent, "TABLE spent");
+        }
+        await CompareAsync("TABLE old.orders", "TABLE old_orders");
+        await MigrationsAreFollowedAsync();
+        await APausedConnectorIsReportedAsync();
+
+        var catalog = (await SqlClient.ReadAsync(_server.Bootstrap, "millrace-sql-catalog")).Select(it => it.Value);
+        var shown = string.Concat(await _sql.RunAsync($"SHOW CREATE {_name}"));
+        Assert.Contains($"127.0.0.1:{servers.Postgres.Port}/{_name}' FOR ALL TABLES", shown, Ordinal);
+        var stored = string.Concat(catalog.Select(it => Encoding.UTF8.GetString(it ?? [])));
+        Assert.DoesNotContain(Password, stored + shown + _server.Errors, Ordinal);
+
+        Assert.Contains("depends on it", await _sql.FailsAsync($"DROP SOURCE {_name}"), Ordinal);
+        await _sql.RunAsync($"DROP SOURCE {_name} CASCADE");
+        Assert.Empty(await _sql.RunAsync("SHOW OBJECTS"));
+        Assert.Empty(await LeftInTheDatabaseAsync());
+    }
+
+    [Fact]
+    public async Task ASourceAndAPipelineShareOneCaptureUntilBothAreGone()
+    {
+        await servers.Postgres.CreateDatabaseAsync($"{_name}_copy");
+        using var http = SecuredHttp.Client($"http://{_server.Http}");
+        await CreatePipelineAsync();
+        await _sql.RunAsync($"CREATE SOURCE shop FROM '{Url}' FOR TABLES (public.orders AS sales, customers)");
+        Assert.Contains($"shares connector {_name}-source", _sql.Notices, Ordinal);
+        Assert.Equal(HttpStatusCode.NoContent, (await http.Send($"DELETE /pipelines/{_name}")).Status);
+        await ChangeAsync("DELETE FROM orders WHERE id > 3");
+        await CompareAsync("TABLE orders", "TABLE sales");
+
+        await servers.Postgres.SqlAsync($"{_name}_copy", "DROP TABLE orders, customers");
+        await CreatePipelineAsync();
+        await _sql.RunAsync("DROP SOURCE shop");
+        Assert.Contains($"because pipeline {_name} reads", _sql.Notices, Ordinal);
+        Assert.Equal([$"millrace_{_name}", $"millrace_{_name}"], await LeftInTheDatabaseAsync());
+        Assert.Equal(HttpStatusCode.NoContent, (await http.Send($"DELETE /pipelines/{_name}")).Status);
+        Assert.Empty(await LeftInTheDatabaseAsync());
+
+        async Task CreatePipelineAsync()
+        {
+            string[] tables = ["public.orders", "customers"];
+            var request = JsonSerializer.Serialize(new { source = Url, target = UrlOf($"{_name}_copy"), tables });
+            var (status, body) = await http.Send("POST /pipelines", request);
+            Assert.True(status == HttpStatusCode.Created, body);
+        }
+    }
+
+    [Theory(Explicit = true)]
+    [InlineData("mysql")]
+    [InlineData("mariadb")]
+    public async Task MySql(string product)
+    {
+        await using var database = await PrivateMySql.StartWithBinlogAsync(product);
+        await using var source = await MySqlTestSource.CreateAsync(database);
+        await source.SqlAsync("CREATE TABLE Orders (Id int PRIMARY KEY, code char(3), price decimal(8, 2))",
+            "INSERT INTO Orders VALUES (1, 'DE', 1.5), (2, 'DE', 2)");
+        var login = source.Properties("shop");
+        await _sql.RunAsync($"""
+            CREATE SOURCE shop FROM '{product}://{login["database.user"]}@127.0.0.1:{database.Port}/{source.Database}'
+            FOR ALL TABLES WITH (password = '{login.GetValueOrDefault("database.password")}')
+            """);
+        await _sql.RunAsync("CREATE MATERIALIZED VIEW v AS SELECT code, sum(price) FROM Orders GROUP BY code");
+        Assert.Equal(["DE|3.50"], await _sql.RunAsync("TABLE v"));
+        await source.SqlAsync("ALTER TABLE Orders ADD n int DEFAULT 7", "DELETE FROM Orders WHERE Id = 2");
+        await _sql.RunAsync("FLUSH");
+        Assert.Equal(["DE|1.50"], await _sql.RunAsync("TABLE v"));
+        Assert.Equal(["1|DE|1.50|7"], await _sql.RunAsync("TABLE Orders"));
+        await _sql.RunAsync("DROP SOURCE shop CASCADE");
+    }
+
+    private async Task BadInputChangesNothingAsync()
+    {
+        await _postgres.RunAsync("CREATE TABLE log (line text)");
+        await _sql.RunAsync("CREATE TABLE customers (id int PRIMARY KEY)");
+        foreach (var (rest, expected) in new[]
+        {
+            ($"'{Url}' FOR TABLES (ordres)", "'ordres' matches no table"),
+            ($"'{Url}' FOR TABLES (log)", "public.log has no primary key"),
+            ($"'{Url}' FOR ALL TABLES EXCEPT (log)", "FOR TABLES (public.customers AS name)"),
+            ($"'{Url}' FOR TABLES (orders AS sales)", "must be one table"),
+            ($"'{Url}' FOR TABLES (customers) WITH (mask = 'customers.nmae')", "matches no column"),
+            ($"'{Url}x' FOR ALL TABLES", $"{_name}x"),
+            ($"'{Url}?timeout=1' FOR ALL TABLES", "not supported"),
+        })
+        {
+            var error = await _sql.FailsAsync($"CREATE SOURCE shop FROM {rest}");
+            Assert.Contains(expected, error, Ordinal);
+            Assert.DoesNotContain(Password, error, Ordinal);
+        }
+        Assert.Empty(await LeftInTheDatabaseAsync());
+        await _sql.RunAsync("DROP TABLE customers");
+        await _postgres.RunAsync("DROP TABLE log");
+    }
+
+    /// <summary>No event has the values that the existing rows get with a new column.</summary>
+    private async Task MigrationsAreFollowedAsync()
+    {
+        await _postgres.RunAsync("ALTER TABLE customers ADD score bigint DEFAULT (random() * 1e9)::int");
+        await _sql.RunAsync("CREATE MATERIALIZED VIEW scores AS SELECT id, score FROM customers");
+        await CompareAsync("SELECT id, score FROM customers", "TABLE scores");
+        await ChangeAsync("""
+            ALTER TABLE orders DROP doc, ADD note text DEFAULT 'none', ALTER day TYPE timestamp;
+            UPDATE customers SET name = 'ann' WHERE id = 1
+            """);
+        await CompareAsync("TABLE orders");
+        await CompareAsync(Spent, "TABLE spent");
+        await CompareAsync("SELECT id, country, name FROM customers", "TABLE people");
+
+        // No statement asks for these, so only their events show them.
+        await _postgres.RunAsync("""
+            ALTER TABLE old.orders ADD n int; INSERT INTO old.orders VALUES (2, 1, 5);
+            CREATE TABLE visits (id int PRIMARY KEY); INSERT INTO visits VALUES (1)
+            """);
+        await Poll.Until(async () => (await _sql.RunAsync("DESCRIBE old_orders")).Contains("n|integer|")
+            && (await _sql.RunAsync("SHOW TABLES")).Exists(it => it.StartsWith("visits|", Ordinal)),
+            () => _server.Errors);
+    }
+
+    private async Task APausedConnectorIsReportedAsync()
+    {
+        using var http = SecuredHttp.Client($"http://{_server.Http}");
+        await http.Send($"PUT /connectors/{_name}-source/pause");
+        await AwaitStateAsync("PAUSED");
+        await _postgres.RunAsync("TRUNCATE orders");
+        foreach (var statement in new[] { "FLUSH", "TABLE spent", "TABLE orders", "SHOW SOURCES", "SHOW TABLES" })
+        {
+            await _sql.RunAsync(statement);
+            Assert.Contains($"connector {_name}-source is PAUSED", _sql.Notices, Ordinal);
+        }
+        await http.Send($"PUT /connectors/{_name}-source/resume");
+        await AwaitStateAsync("RUNNING");
+        await _sql.RunAsync("FLUSH");
+        Assert.Empty(await _sql.RunAsync("TABLE spent"));
+
+        Task AwaitStateAsync(string state) => Poll.Until(
+            async () => (await http.Send($"GET /connectors/{_name}-source/status")).Body.Contains(state, Ordinal),
+            () => _server.Errors);
+    }
+
+    private async Task ChangeAsync(string sql)
+    {
+        await _postgres.RunAsync(sql);
+        await _sql.RunAsync("FLUSH");
+    }
+
+    private async Task CompareAsync(string inPostgres, string? here = null)
+    {
+        var flushed = _sql.Notices;
+        var (expected, actual) = (await _postgres.RunAsync(inPostgres), await _sql.RunAsync(here ?? inPostgres));
+        string[] report = [.. expected.Except(actual), "but:", .. actual.Except(expected), flushed, _sql.Notices];
+        Assert.True(expected.SequenceEqual(actual), $"{string.Join('\n', report)}\n{_server.Errors}");
+    }
+
+    private Task<List<string>> LeftInTheDatabaseAsync() => _postgres.RunAsync("""
+        SELECT slot_name FROM pg_replication_slots WHERE database = current_database()
+        UNION ALL SELECT pubname FROM pg_publication
+        """);
+
+    private string UrlOf(string database) =>
+        $"postgresql://postgres:{Password}@127.0.0.1:{servers.Postgres.Port}/{database}";
+}
