@@ -96,7 +96,8 @@ public sealed class RecoveryTests
 
         started = broker.Start();
         await AwaitStep(cluster, "metadata_conflict");
-        Assert.Contains("the topics later", await Run(cluster, 1, "cluster", "recover", "--execute"), Ordinal);
+        var refusal = await Run(cluster, 1, "cluster", "recover", "--execute");
+        Assert.True(refusal.Contains("the topics later", Ordinal), refusal);
         await Run(cluster, 0, "cluster", "recover", "--source", "4", "--execute");
         await started;
 

@@ -307,25 +307,42 @@ public sealed class ClusterConnectors : IConnectors, IAsyncDisposable
         ConnectorCommand command, Func<string, string> unitOf, Func<string, Worker?> serverOf)
     {
         using var timeout = new CancellationTokenSource(CommandTimeout, _host.Time);
-        var id = Guid.NewGuid();
-        _replies[id] = null;
         try
         {
             await _caughtUp.Task.WaitAsync(timeout.Token);
-            var unit = unitOf(command.Connector);
-            Worker? owner = null;
-            await _channel.UntilAsync(() => (owner = serverOf(unit)) is not null, timeout.Token);
-            await _channel.WriteAsync(
-                _channel.Message(WorkerMessageKind.Command, unit) with { Id = id, To = owner, Command = command },
-                timeout.Token);
-            await _channel.UntilAsync(
-                () => _replies[id] is not null || _channel.OwnershipOf(unit)?.Owner != owner, timeout.Token);
-            return _replies[id] is { } reply ? new(reply.Replayed, reply.Refusal)
-                : Unanswered(command, "it has moved to another node");
+            do
+            {
+                if (await ExchangeAsync(command, unitOf(command.Connector), serverOf, timeout.Token) is { } reply)
+                    return new(reply.Replayed, reply.Refusal);
+            }
+            while (command.IsRepeatable());
+            return Unanswered(command, "it has moved to another node");
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             return Unanswered(command, e is IOException ? e.Message : "no node responded in time");
+        }
+    }
+
+    /// <summary>
+    /// Sends a command to the worker that runs a unit, and returns its reply; null if the unit moved first. That is
+    /// usual after a crash, because a dead worker counts as the owner until it has been silent for a while.
+    /// </summary>
+    private async Task<WorkerMessage?> ExchangeAsync(
+        ConnectorCommand command, string unit, Func<string, Worker?> serverOf, CancellationToken cancellation)
+    {
+        var id = Guid.NewGuid();
+        _replies[id] = null;
+        try
+        {
+            Worker? owner = null;
+            await _channel.UntilAsync(() => (owner = serverOf(unit)) is not null, cancellation);
+            await _channel.WriteAsync(
+                _channel.Message(WorkerMessageKind.Command, unit) with { Id = id, To = owner, Command = command },
+                cancellation);
+            await _channel.UntilAsync(
+                () => _replies[id] is not null || _channel.OwnershipOf(unit)?.Owner != owner, cancellation);
+            return _replies[id];
         }
         finally
         {

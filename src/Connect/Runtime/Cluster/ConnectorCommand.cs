@@ -34,6 +34,9 @@ internal sealed record ConnectorCommand(ConnectorVerb Verb, string Connector)
 
     public string? Topic { get; init; }
 
+    /// <summary>Whether running the command twice leaves the same state as running it once.</summary>
+    public bool IsRepeatable() => Verb is not (ConnectorVerb.Signal or ConnectorVerb.Replay);
+
     /// <summary>Runs the command. Only a replay has a result.</summary>
     public async Task<Outcome<ReplayResult>> RunAsync(Connectors connectors) => Verb == ConnectorVerb.Replay
         ? await connectors.ReplayAsync(Connector, Topic) : new(null, await ChangeAsync(connectors));

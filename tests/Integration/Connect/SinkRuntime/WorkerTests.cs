@@ -28,6 +28,26 @@ public sealed class WorkerTests(Servers servers)
         await Poll.Until(() => expected.All(worker.Errors.Contains), () => worker.Errors);
     }
 
+    [Fact]
+    public async Task ARequestRightAfterAKillReachesTheNextOwner()
+    {
+        servers.Require();
+        await servers.Postgres.CreateDatabaseAsync("successor");
+        var first = await SinkWorker.StartAsync(servers.Bootstrap, "successor");
+        await using var killed = first.Process;
+        using var atFirst = new HttpClient { BaseAddress = new Uri($"http://{first.Address}") };
+        await PutAsync(atFirst, Sink("successor", "successor", tasks: 1));
+        await killed.Kill();
+
+        var second = await SinkWorker.StartAsync(servers.Bootstrap, "successor");
+        await using var survivor = second.Process;
+        using var atSecond = new HttpClient { BaseAddress = new Uri($"http://{second.Address}") };
+        using var response = await atSecond.PutAsync(
+            new Uri("/connectors/successor/stop", UriKind.Relative), null, Cancellation);
+
+        Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync(Cancellation));
+    }
+
     [Fact(Explicit = true)]
     public async Task TwoWorkersOnApacheKafkaCopyATableThoughOneIsKilled()
     {
