@@ -5,6 +5,7 @@ using Millrace.Connect.Cdc.Plugins;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
+using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Connect.SqlServer.Reading;
 

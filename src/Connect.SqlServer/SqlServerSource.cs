@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Sources;
 using Millrace.Connect.SqlServer.Catalog;
+using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Connect.SqlServer.Reading;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Millrace.Connect.Config;
-using Millrace.Connect.Mongo.Source;
+using Millrace.Protocol.Config;
 
 namespace Millrace.Connect.Mongo.Events;
 
@@ -8,6 +8,13 @@ namespace Millrace.Connect.Mongo.Events;
 /// </summary>
 internal sealed class FieldRules
 {
+    public static readonly SettingList Properties = new();
+
+    private static readonly ListSetting Excluded = new(Properties, "field.exclude.list", "",
+        "Fields not to capture, as database.collection.path");
+    private static readonly ListSetting Renames = new(Properties, "field.renames", "",
+        "Fields to rename, as database.collection.path:newName");
+
     private readonly List<FieldRules> _children = [];
     private byte[] _name = [];
 
@@ -39,14 +46,14 @@ internal sealed class FieldRules
     /// <exception cref="ConfigException">An entry is malformed.</exception>
     public static List<FieldRule> Entries(ConnectorConfig config) =>
     [
-        .. config[SourceSettings.FieldExcludeList].Select(text =>
-            IsPath(text) ? new FieldRule(SourceSettings.FieldExcludeList, text, null, 0)
-            : throw new ConfigException(SourceSettings.FieldExcludeList, text,
+        .. config[Excluded].Select(text =>
+            IsPath(text) ? new FieldRule(Excluded, text, null, 0)
+            : throw new ConfigException(Excluded, text,
                 "must look like database.collection.field")),
-        .. config[SourceSettings.FieldRenames].Select((text, i) =>
+        .. config[Renames].Select((text, i) =>
             text.Split(':', StringSplitOptions.TrimEntries) is [var path, { Length: > 0 } name] && IsPath(path)
-            && !name.Contains('.') ? new FieldRule(SourceSettings.FieldRenames, path, name, i + 1)
-                : throw new ConfigException(SourceSettings.FieldRenames, text,
+            && !name.Contains('.') ? new FieldRule(Renames, path, name, i + 1)
+                : throw new ConfigException(Renames, text,
                     "must look like database.collection.field:newName")),
     ];
 

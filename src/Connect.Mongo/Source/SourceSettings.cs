@@ -60,10 +60,6 @@ internal static class SourceSettings
         "Collections not to capture, as database.collection");
     public static readonly StringSetting FiltersMatchMode = new(Own, "filters.match.mode", "regex",
         "Whether those lists have expressions or names", Among("regex", "literal"));
-    public static readonly ListSetting FieldExcludeList = new(Own, "field.exclude.list", "",
-        "Fields not to capture, as database.collection.path");
-    public static readonly ListSetting FieldRenames = new(Own, "field.renames", "",
-        "Fields to rename, as database.collection.path:newName");
     public static readonly StringSetting CaptureMode = new(Own, "capture.mode", "change_streams_update_full",
         "Whether updates have the whole document, and changes the previous one",
         Among("change_streams", "change_streams_update_full", "change_streams_with_pre_image",
@@ -96,7 +92,7 @@ internal static class SourceSettings
         [DatabaseIncludeList, DatabaseExcludeList, CollectionIncludeList, CollectionExcludeList];
 
     public static SourceProperties All { get; } =
-        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector", Own)
+        new("mongodb", "io.debezium.connector.mongodb.MongoDbConnector", [.. Own, .. FieldRules.Properties])
         {
             Relational = false,
             IsFamily = key => key.StartsWith(Filters + ".", StringComparison.Ordinal),

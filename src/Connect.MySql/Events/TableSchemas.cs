@@ -21,7 +21,7 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
     private readonly BooleanColumns _booleans = new(Server.Context.Config);
 
     public static async Task<TableSchemas> OfAsync(Server server, string connector, CancellationToken cancellation) =>
-        new(server, new MySqlTypes(TypeModes.Of(server.Context.Config), await server.CharsetsAsync(cancellation)),
+        new(server, new MySqlTypes(ModesOf(server.Context.Config), await server.CharsetsAsync(cancellation)),
             connector);
 
     public async ValueTask<(TableSchema Schema, RowLayout Layout)> BuildAsync(
@@ -105,5 +105,12 @@ internal sealed record TableSchemas(Server Server, MySqlTypes Types, string Conn
         TypeName = SchemaChanges.TypeName(column),
         Length = SchemaChanges.LengthOf(column),
         Scale = column.Scale,
+    };
+
+    private static TypeModes ModesOf(ConnectorConfig config) => new(ValueModes.Of(config))
+    {
+        IsUnsignedPrecise = config[MySqlProperties.BigintUnsignedHandlingMode] == "precise",
+        AdjustsYears = config[MySqlProperties.EnableTimeAdjuster],
+        FailsOnLoss = config[MySqlProperties.EventConvertingFailureHandlingMode] == "fail",
     };
 }

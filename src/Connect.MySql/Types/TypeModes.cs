@@ -1,6 +1,4 @@
 using Millrace.Connect.Cdc;
-using Millrace.Connect.Config;
-using Millrace.Connect.MySql.Config;
 
 namespace Millrace.Connect.MySql.Types;
 
@@ -15,11 +13,4 @@ internal sealed record TypeModes(ValueModes Values)
 
     /// <summary>Whether a value that its event type cannot hold is an error instead of null.</summary>
     public bool FailsOnLoss { get; init; }
-
-    public static TypeModes Of(ConnectorConfig config) => new(ValueModes.Of(config))
-    {
-        IsUnsignedPrecise = config[MySqlProperties.BigintUnsignedHandlingMode] == "precise",
-        AdjustsYears = config[MySqlProperties.EnableTimeAdjuster],
-        FailsOnLoss = config[MySqlProperties.EventConvertingFailureHandlingMode] == "fail",
-    };
 }

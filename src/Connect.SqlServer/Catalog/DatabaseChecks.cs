@@ -1,6 +1,7 @@
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
+using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 
 namespace Millrace.Connect.SqlServer.Catalog;

@@ -2,6 +2,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer.Catalog;
+using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Protocol;
 

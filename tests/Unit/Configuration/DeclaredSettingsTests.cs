@@ -1,6 +1,7 @@
 using System.Reflection;
 using Millrace.Configuration;
 using Millrace.Connect.Objects.Layout;
+using Millrace.Connect.Sinks;
 using Millrace.Core.Configs;
 using Millrace.Protocol.Config;
 using Millrace.Schemas.Converters;
@@ -28,6 +29,7 @@ public sealed class DeclaredSettingsTests
             .Where(field => field.IsInitOnly && field.FieldType.IsSubclassOf(typeof(ConfigDefinition)))
             .Select(field => (ConfigDefinition)field.GetValue(null)!)
             .Where(key => key != ObjectProperties.Compression) // Each store gives it another name.
+            .Where(key => key != SinkProperties.ReadServers) // It is a variant of a documented key.
             .ToList();
 
         Assert.Contains(BrokerConfigs.NodeId, keys);

@@ -73,6 +73,7 @@ public sealed class SharedMechanisms
     {
         string[] byName =
         [
+            "src/Connect.Http/Requests/HttpApi.cs", // the client's TLS settings, under a prefix
             "src/Connect/Cdc/Model/SourceKind.cs", // database.hostname, which each source defines itself
             "src/Connect/Cdc/Tasks/SourceStart.cs", // database.names, likewise
         ];

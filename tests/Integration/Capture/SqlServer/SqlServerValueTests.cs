@@ -8,6 +8,7 @@ using Millrace.Connect.Cdc;
 using Millrace.Connect.Config;
 using Millrace.Connect.SqlServer;
 using Millrace.Connect.SqlServer.Catalog;
+using Millrace.Connect.SqlServer.Config;
 using Millrace.Connect.SqlServer.Driver;
 using Millrace.Schemas.Json;
 using Millrace.Shared;

@@ -4,7 +4,7 @@ using Millrace.Connect.Config;
 using Millrace.Protocol.Config;
 using static Millrace.Protocol.Config.ConfigRule;
 
-namespace Millrace.Connect.SqlServer;
+namespace Millrace.Connect.SqlServer.Config;
 
 /// <summary>The properties of Debezium's SQL Server connector, and the connection string that they give.</summary>
 internal static class SqlServerProperties
