@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Pipelines;
 using Millrace.Connect.Sinks;
 using Millrace.Protocol.Config;
 using MongoDB.Bson;
@@ -7,7 +8,7 @@ using MongoDB.Driver;
 namespace Millrace.Connect.Mongo;
 
 /// <summary>The sink for MongoDB, under the names of MongoDB's or Debezium's connector.</summary>
-public sealed class MongoSink(MongoFlavor flavor) : ISink
+public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget
 {
     /// <summary>Shutdowns, elections, killed sessions, lock timeouts and write conflicts.</summary>
     private static readonly int[] TransientCodes =
@@ -18,6 +19,8 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink
     public bool IsFamily(string key) => key.StartsWith(MongoProperties.Override, StringComparison.Ordinal);
 
     public OriginalProperties Original => MongoOriginals.All;
+
+    public ISchemaCopier Copier => new CollectionCopier(flavor);
 
     public IReadOnlyDictionary<string, string> Translate(IReadOnlyDictionary<string, string> given, ConfigReport report)
     {

@@ -5,7 +5,8 @@ namespace Millrace.Client.Groups;
 /// <summary>Version 0 of the subscriptions and assignments of Kafka's consumers, and a round-robin assignor.</summary>
 internal static class ConsumerProtocol
 {
-    public static byte[] Subscription(IReadOnlyCollection<string> topics) => Write(topics, (_, _) => { });
+    public static byte[] Subscription(IReadOnlyCollection<string> topics, byte[]? userData = null) =>
+        Write(topics, (_, _) => { }, userData);
 
     public static byte[] Assignment(IEnumerable<TopicPartition> partitions)
     {
@@ -61,7 +62,8 @@ internal static class ConsumerProtocol
         return reader.ArrayCount(flexible: false, allowNull: false);
     }
 
-    private static byte[] Write(IReadOnlyCollection<string> topics, Action<WireWriter, string> afterTopic)
+    private static byte[] Write(
+        IReadOnlyCollection<string> topics, Action<WireWriter, string> afterTopic, byte[]? userData = null)
     {
         using var writer = new WireWriter();
         writer.Int16(0);
@@ -71,7 +73,7 @@ internal static class ConsumerProtocol
             writer.String(topic, flexible: false);
             afterTopic(writer, topic);
         }
-        writer.NullableBytes(default, flexible: false);
+        writer.NullableBytes(userData is null ? default(ReadOnlyMemory<byte>?) : userData, flexible: false);
         return writer.WrittenSpan.ToArray();
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Millrace.Client.Routing;
 using Millrace.Protocol;
 using Millrace.Protocol.Messages;
@@ -14,6 +15,8 @@ public sealed class GroupConsumer(
     RequestRouter router, string group, TimeSpan sessionTimeout, TimeSpan rebalanceTimeout)
 {
     private const string Assignor = "roundrobin";
+    private static readonly byte[] ThisProcess = Guid.NewGuid().ToByteArray();
+    private byte[]? _userData;
     private string _id = "";
     private int _generation = -1;
     private long _heardAt;
@@ -28,13 +31,32 @@ public sealed class GroupConsumer(
     public static bool NeedsJoin(ErrorCode error) =>
         error is ErrorCode.RebalanceInProgress or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId;
 
+    /// <summary>
+    /// Removes the members that an earlier process of a node has left behind, so that a join need not wait for their
+    /// sessions to expire. This member's subscriptions then name its node and process. Only the first call counts.
+    /// </summary>
+    /// <param name="node">Identifies a node of which only one process can run.</param>
+    /// <param name="cancellation">Cancels the requests.</param>
+    public async Task ReplacePredecessorsAsync(string node, CancellationToken cancellation)
+    {
+        if (_userData is not null)
+            return;
+        var mark = Encoding.UTF8.GetBytes($"millrace node {node} process ");
+        var described = await CallAsync<DescribeGroupsResponse>(ApiKey.DescribeGroups,
+            new DescribeGroupsRequest { Groups = [group] }, 5, all => all.Groups[0].ErrorCode, cancellation);
+        foreach (var dead in described.Groups[0].Members.Where(member =>
+            member.MemberMetadata.Span.IndexOf(mark) >= 0 && !member.MemberMetadata.Span.EndsWith(ThisProcess)))
+            await RemoveAsync(dead.MemberId, cancellation);
+        _userData = [.. mark, .. ThisProcess];
+    }
+
     /// <summary>Joins, and returns this member's partitions.</summary>
     /// <param name="partitions">All partitions of the subscribed topics.</param>
     /// <param name="cancellation">Cancels the wait for the other members.</param>
     public async Task<IReadOnlyList<TopicPartition>> JoinAsync(
         IReadOnlyList<TopicPartition> partitions, CancellationToken cancellation)
     {
-        var subscription = ConsumerProtocol.Subscription([.. partitions.Select(id => id.Topic).Distinct()]);
+        var subscription = ConsumerProtocol.Subscription([.. partitions.Select(id => id.Topic).Distinct()], _userData);
         while (true)
         {
             var joined = await CallAsync<JoinGroupResponse>(ApiKey.JoinGroup, new JoinGroupRequest
@@ -77,9 +99,12 @@ public sealed class GroupConsumer(
         new GroupOffsets(router, group).CommitAsync(offsets, _generation, _id, cancellation);
 
     /// <summary>Lets the others take the partitions at once.</summary>
-    public Task LeaveAsync(CancellationToken cancellation) => _id.Length == 0 ? Task.CompletedTask
-        : CallAsync<LeaveGroupResponse>(ApiKey.LeaveGroup, new LeaveGroupRequest { GroupId = group, MemberId = _id }, 2,
-            response => response.ErrorCode, cancellation);
+    public Task LeaveAsync(CancellationToken cancellation) =>
+        _id.Length == 0 ? Task.CompletedTask : RemoveAsync(_id, cancellation);
+
+    private Task<LeaveGroupResponse> RemoveAsync(string member, CancellationToken cancellation) =>
+        CallAsync<LeaveGroupResponse>(ApiKey.LeaveGroup, new LeaveGroupRequest { GroupId = group, MemberId = member },
+            2, response => response.ErrorCode, cancellation);
 
     /// <summary>Returns null if another rebalance has begun.</summary>
     private async Task<List<TopicPartition>?> SyncAsync(

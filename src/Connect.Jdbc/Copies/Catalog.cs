@@ -3,12 +3,18 @@ using Millrace.Connect.Jdbc.Sql;
 
 namespace Millrace.Connect.Jdbc.Copies;
 
-/// <summary>Reads the definitions of one database's tables, as statements for another of its product.</summary>
+/// <summary>Reads the definitions of one database's tables.</summary>
 internal abstract class Catalog(Database database) : IAsyncDisposable
 {
     public Database Database => database;
 
     public abstract Task<List<TableDefinition>> TablesAsync(CancellationToken cancellation);
+
+    /// <summary>Reads what another product can have of each table, by the tables' full names.</summary>
+    public abstract Task<Dictionary<string, TableOutline>> OutlinesAsync(CancellationToken cancellation);
+
+    /// <summary>The schema of the tables that come from another product; null where names have none.</summary>
+    public virtual Task<string?> DefaultSchemaAsync(CancellationToken cancellation) => Task.FromResult<string?>(null);
 
     /// <summary>The statements for the schemas, types, sequences and functions that tables need and a target lacks.
     /// </summary>
@@ -23,6 +29,13 @@ internal abstract class Catalog(Database database) : IAsyncDisposable
     public abstract Task<int> AdvanceAsync(
         Catalog source, IReadOnlyList<TableDefinition> tables, CancellationToken cancellation);
 
+    /// <summary>The value that a counted column gets next; null if the column has no counter.</summary>
+    public abstract Task<decimal?> NextValueAsync(TableName table, string column, CancellationToken cancellation);
+
+    /// <summary>Sets the counter of a column that has one.</summary>
+    public abstract Task SetNextValueAsync(
+        TableName table, string column, decimal next, CancellationToken cancellation);
+
     /// <summary>Whether a statement failed because its index or constraint exists.</summary>
     public abstract bool IsDuplicate(Exception? cause);
 
@@ -35,7 +48,7 @@ internal sealed record TableDefinition(TableName Name, string FullName)
 {
     public long EstimatedRows { get; init; }
 
-    /// <summary>The columns of the records' key; empty if the table has none.</summary>
+    /// <summary>The columns of the records' key, in the order of their index; empty if the table has none.</summary>
     public IReadOnlyList<string> Key { get; init; } = [];
 
     /// <summary>Why the table cannot be copied; null if it can.</summary>

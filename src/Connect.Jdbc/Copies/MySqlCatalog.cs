@@ -13,7 +13,7 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
     {
         // The server lists unique indexes as it chooses them for a missing primary key.
         var keys = (await Database.QueryAsync("SELECT table_name, index_name, column_name, nullable = 'YES' "
-            + "OR column_name IS NULL OR (sub_part IS NOT NULL AND index_name <> 'PRIMARY') "
+            + "OR column_name IS NULL OR (sub_part IS NOT NULL AND index_name <> 'PRIMARY'), seq_in_index "
             + "FROM information_schema.statistics WHERE table_schema = DATABASE() AND non_unique = 0", cancellation))
             .ToLookup(row => row[0]);
         var tables = new List<TableDefinition>();
@@ -26,7 +26,7 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
             var table = new TableDefinition(new TableName(null, row[0]!), $"{Database.Settings.Url.Database}.{row[0]}")
             {
                 EstimatedRows = long.Parse(row[1]!, CultureInfo.InvariantCulture),
-                Key = [.. key?.Select(part => part[2]!) ?? []],
+                Key = [.. key?.OrderBy(part => part[4]!.PadLeft(2)).Select(part => part[2]!) ?? []],
                 Obstacle = row[2] != "BASE TABLE" ? "is system-versioned"
                     : row[3] != "InnoDB" ? $"has the engine {row[3]} instead of InnoDB" : null,
             };
@@ -35,6 +35,9 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
         }
         return tables;
     }
+
+    public override Task<Dictionary<string, TableOutline>> OutlinesAsync(CancellationToken cancellation) =>
+        MySqlOutlines.ReadAsync(Database, cancellation);
 
     /// <summary>Each session of the sink holds a lock whose name only it has.</summary>
     public override async Task<bool> IsSameDatabaseAsync(Catalog other, CancellationToken cancellation) =>
@@ -55,6 +58,20 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
         }
         return count;
     }
+
+    public override async Task<decimal?> NextValueAsync(TableName table, string column, CancellationToken cancellation)
+    {
+        var created = await ShowAsync(table, cancellation);
+        var counted = created.Split('\n').Select(line => CountedColumn().Match(line).Groups[1].Value);
+        if (!counted.Contains(Database.Dialect.Quote(column)))
+            return null;
+        return Counter().Match(created) is { Success: true } at
+            ? decimal.Parse(at.Value.Split('=')[1], CultureInfo.InvariantCulture) : 1;
+    }
+
+    public override Task SetNextValueAsync(
+        TableName table, string column, decimal next, CancellationToken cancellation) =>
+        Database.QueryAsync($"ALTER TABLE {Database.Dialect.Quote(table)} AUTO_INCREMENT={next}", cancellation);
 
     public override bool IsDuplicate(Exception? cause) => cause is MySqlException error
         && (error.Number is 1061 or 1826 or 3822 || error.Message.Contains("errno: 121", StringComparison.Ordinal));

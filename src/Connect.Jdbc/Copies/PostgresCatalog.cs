@@ -40,6 +40,12 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
         return tables;
     }
 
+    public override Task<Dictionary<string, TableOutline>> OutlinesAsync(CancellationToken cancellation) =>
+        PostgresOutlines.ReadAsync(Database, cancellation);
+
+    public override async Task<string?> DefaultSchemaAsync(CancellationToken cancellation) =>
+        (await Database.QueryAsync("SELECT current_schema()", cancellation))[0][0];
+
     public override async Task<List<string>> PrerequisitesAsync(
         IReadOnlyList<TableDefinition> tables, Catalog target, CancellationToken cancellation)
     {
@@ -86,8 +92,40 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
         return count;
     }
 
-    public override bool IsDuplicate(Exception? cause) => cause is PostgresException
-    { SqlState: PostgresErrorCodes.DuplicateTable or PostgresErrorCodes.DuplicateObject };
+    public override async Task<decimal?> NextValueAsync(TableName table, string column, CancellationToken cancellation)
+    {
+        if (await SequenceOfAsync(table, column, cancellation) is not { } sequence)
+            return null;
+        var next =
+            await Database.QueryAsync($"SELECT last_value::numeric + is_called::int FROM {sequence}", cancellation);
+        return decimal.Parse(next[0][0]!, CultureInfo.InvariantCulture);
+    }
+
+    public override async Task SetNextValueAsync(
+        TableName table, string column, decimal next, CancellationToken cancellation)
+    {
+        var sequence = Database.Dialect.Literal((await SequenceOfAsync(table, column, cancellation))!);
+        await Database.QueryAsync($"SELECT setval({sequence}, {next}, false)", cancellation);
+    }
+
+    /// <summary>The session of a killed process may finish an index while the next one waits with the same name.
+    /// </summary>
+    public override bool IsDuplicate(Exception? cause) => cause is PostgresException error
+        && (error.SqlState is PostgresErrorCodes.DuplicateTable or PostgresErrorCodes.DuplicateObject
+            || error is { SqlState: PostgresErrorCodes.UniqueViolation, SchemaName: "pg_catalog" });
+
+    /// <summary>The sequence that the column's default calls, or else the one that the column owns.</summary>
+    private async Task<string?> SequenceOfAsync(TableName table, string column, CancellationToken cancellation)
+    {
+        var (owner, name) = (Database.Dialect.Literal(Database.Dialect.Quote(table)), Database.Dialect.Literal(column));
+        return (await Database.QueryAsync($"""
+            SELECT coalesce((SELECT min(seqrelid::regclass::text) FROM pg_attribute
+                JOIN pg_attrdef a ON adrelid = attrelid AND adnum = attnum
+                JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = a.oid
+                JOIN pg_sequence ON refclassid = 'pg_class'::regclass AND seqrelid = refobjid
+              WHERE attrelid = {owner}::regclass AND attname = {name}), pg_get_serial_sequence({owner}, {name}))
+            """, cancellation))[0][0];
+    }
 
     private Task<List<string?[]>> ReadAsync(string query, CancellationToken cancellation) => Database.QueryAsync(
         "BEGIN READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL DateStyle = ISO; SET LOCAL jit = off; "

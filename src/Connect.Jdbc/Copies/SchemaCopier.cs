@@ -2,27 +2,35 @@ using Millrace.Connect.Config;
 using Millrace.Connect.Jdbc.Config;
 using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Pipelines;
+using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
 
 namespace Millrace.Connect.Jdbc.Copies;
 
-/// <summary>Gives a database the tables of another of the same product: PostgreSQL, MySQL or MariaDB.</summary>
-internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task<Database>> connect) : ISchemaCopier
+/// <summary>Gives a database the tables of another, where each is PostgreSQL, MySQL or MariaDB.</summary>
+internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task<Database>> connect)
+    : IRelationalCopier
 {
     private const string Begin = "BEGIN; SET LOCAL check_function_bodies = off; SET LOCAL lock_timeout = '60s'";
+
+    public async Task<IReadOnlyList<SurveyedTable>> SurveyAsync(ConnectorConfig source, TableSelection selection,
+        IReadOnlyList<TableChoice>? listed, CancellationToken cancellation)
+    {
+        await using var database = await ConnectAsync("source", source, cancellation);
+        return listed is not null ? await SourceSurvey.OfListAsync(database, listed, selection, cancellation)
+            : await SourceSurvey.OfCatalogAsync(CatalogOf(database), selection, cancellation);
+    }
 
     public async Task<SchemaPlan> PlanAsync(DatabasePair pair, CancellationToken cancellation)
     {
         await using var source = await OpenAsync("source", pair.Source, cancellation);
         await using var target = await OpenAsync("target", pair.Target, cancellation);
-        var (from, to) = (source.Database.Dialect.Product, target.Database.Dialect.Product);
-        if (from != to)
-            throw new ConnectorException($"a pipeline cannot copy from {from} to {to}",
-                $"give a {from} target, or create a source and a relational sink with 'millrace connector create'");
-        if (await target.IsSameDatabaseAsync(source, cancellation))
+        if (source.GetType() == target.GetType() && await target.IsSameDatabaseAsync(source, cancellation))
             throw new ConnectorException("the source and the target are one database", "give another target");
-        var plan = await new SchemaPlanner(source, target, pair.Selection).PlanAsync(cancellation);
-        if (IsPostgres(target.Database) && plan.Findings.TrueForAll(finding => finding.Severity == Severity.Hint))
+        var plan = await new SchemaPlanner(source, target, pair).PlanAsync(cancellation);
+        var isTranslated = source.Database.Dialect.Product != target.Database.Dialect.Product;
+        var hasErrors = plan.Findings.Exists(finding => finding.Severity != Severity.Hint);
+        if (!hasErrors && (isTranslated || IsPostgres(target.Database)))
             await RehearseAsync(target.Database, plan, cancellation);
         return plan;
     }
@@ -54,26 +62,35 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
         }
     }
 
-    public async Task<IReadOnlyList<string>> DifferencesAsync(DatabasePair pair, CancellationToken cancellation)
+    public async Task<Comparison> CompareAsync(
+        DatabasePair pair, IPipelineFlow flow, bool repairs, CancellationToken cancellation)
     {
         await using var source = await OpenAsync("source", pair.Source, cancellation);
         await using var target = await OpenAsync("target", pair.Target, cancellation);
-        var differences = new List<string>();
-        foreach (var table in await SelectedAsync(source, pair, cancellation))
-        {
-            if (await target.Database.DescribeAsync(table.Name, cancellation) is not { } copy)
-                differences.Add($"the target lacks the table {table.Name}");
-            else if (await source.Database.DescribeAsync(table.Name, cancellation) is { } original)
-                differences.AddRange(SchemaPlanner.Differences(original.Columns, copy));
-        }
-        return differences;
+        return await new ChecksumComparison(source, target, pair, flow, repairs).RunAsync(cancellation);
     }
 
     public async Task<int> AdvanceSequencesAsync(DatabasePair pair, CancellationToken cancellation)
     {
         await using var source = await OpenAsync("source", pair.Source, cancellation);
         await using var target = await OpenAsync("target", pair.Target, cancellation);
-        return await target.AdvanceAsync(source, await SelectedAsync(source, pair, cancellation), cancellation);
+        var tables = await CopiedTable.ReadAsync(source, target, pair, cancellation);
+        if (source.Database.Dialect.Product == target.Database.Dialect.Product)
+            return await target.AdvanceAsync(source, tables.ConvertAll(table => table.Source), cancellation);
+        var count = 0;
+        foreach (var table in tables)
+        {
+            foreach (var (column, _) in table.Outline!.Columns.Where(column => column.Value.IsCounted))
+            {
+                if (await source.NextValueAsync(table.Source.Name, column, cancellation) is not { } next
+                    || await target.NextValueAsync(table.Name, column, cancellation) is not { } own)
+                    continue;
+                if (next > own)
+                    await target.SetNextValueAsync(table.Name, column, next, cancellation);
+                count++;
+            }
+        }
+        return count;
     }
 
     public async Task DropPublicationAsync(ConnectorConfig source, string name, CancellationToken cancellation)
@@ -87,17 +104,17 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
     private static Catalog CatalogOf(Database database) =>
         IsPostgres(database) ? new PostgresCatalog(database) : new MySqlCatalog(database);
 
-    private static async Task<List<TableDefinition>> SelectedAsync(
-        Catalog source, DatabasePair pair, CancellationToken cancellation) =>
-        (await source.TablesAsync(cancellation)).FindAll(table => pair.Selection.Includes(table.FullName));
-
-    /// <summary>Runs all DDL in a transaction that is rolled back, so that the server itself finds what it lacks.
+    /// <summary>
+    /// Has the server itself find what it lacks or refuses. PostgreSQL runs all DDL in a transaction that is rolled
+    /// back, and MySQL creates temporary tables.
     /// </summary>
     private static async Task RehearseAsync(Database database, SchemaPlan plan, CancellationToken cancellation)
     {
+        var statements = IsPostgres(database) ? plan.Before.Concat(plan.After).Prepend(Begin)
+            : plan.Before.Select(sql => sql.Insert("CREATE".Length, " TEMPORARY"));
         try
         {
-            foreach (var sql in plan.Before.Concat(plan.After).Prepend(Begin))
+            foreach (var sql in statements)
                 await RunAsync(database, sql, cancellation);
         }
         catch (ConnectorException refused)
@@ -122,11 +139,14 @@ internal sealed class SchemaCopier(Func<ConnectorConfig, CancellationToken, Task
         }
     }
 
-    private async Task<Catalog> OpenAsync(string role, ConnectorConfig config, CancellationToken cancellation)
+    private async Task<Catalog> OpenAsync(string role, ConnectorConfig config, CancellationToken cancellation) =>
+        CatalogOf(await ConnectAsync(role, config, cancellation));
+
+    private async Task<Database> ConnectAsync(string role, ConnectorConfig config, CancellationToken cancellation)
     {
         try
         {
-            return CatalogOf(await connect(config, cancellation));
+            return await connect(config, cancellation);
         }
         catch (Exception e) when (e is ConnectorException or SinkUnavailableException)
         {

@@ -8,7 +8,7 @@ using Millrace.Schemas.Types;
 namespace Millrace.Connect.Jdbc.Copies;
 
 /// <summary>Plans and checks the target's copy of each selected table. It changes nothing. Single use.</summary>
-internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelection selection)
+internal sealed class SchemaPlanner(Catalog source, Catalog target, DatabasePair pair)
 {
     private readonly SchemaPlan _plan = new();
     private readonly List<TableDefinition> _created = [];
@@ -17,23 +17,26 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelecti
 
     public async Task<SchemaPlan> PlanAsync(CancellationToken cancellation)
     {
-        var all = await source.TablesAsync(cancellation);
+        // The survey of the source names the tables that cannot be copied.
+        var tables = (await CopiedTable.ReadAsync(source, target, pair, cancellation))
+            .FindAll(table => table.Source is { Obstacle: null, Key.Count: > 0 });
         var existing = (await target.TablesAsync(cancellation)).ToDictionary(table => table.Name);
-        _plan.AllTables.AddRange(all.Select(table => table.FullName));
-        foreach (var table in all.Where(table => selection.Includes(table.FullName)))
+        var isTranslated = source.Database.Dialect.Product != target.Database.Dialect.Product;
+        var translator = isTranslated ? new TableTranslator(target.Database.Dialect, tables) : null;
+        foreach (var table in tables)
         {
-            _plan.Tables.Add(table.FullName);
-            _plan.EstimatedRows += table.EstimatedRows;
-            _plan.TableRows[table.FullName] = table.EstimatedRows;
-            var columns = (await source.Database.DescribeAsync(table.Name, cancellation))?.Columns ?? [];
-            CheckSource(table, columns);
+            var (name, wanted) = (table.Source.FullName, translator?.Translate(table) ?? table.Source);
+            _masked[name] = [.. table.Columns.Select(it => it.Name).Where(it => pair.Selection.Masks(name, it))];
             if (existing.TryGetValue(table.Name, out var found))
-                await CheckExistingAsync(table, columns, found, cancellation);
+                await CheckExistingAsync(wanted, [.. table.Expected(target)], found, cancellation);
             else
-                _created.Add(table);
+                _created.Add(wanted);
         }
 
-        _plan.Before.AddRange(await source.PrerequisitesAsync(_created, target, cancellation));
+        if (translator is null)
+            _plan.Before.AddRange(await source.PrerequisitesAsync(_created, target, cancellation));
+        else
+            CheckTranslation(tables, translator.LeftOut);
         _plan.Before.AddRange(_created.SelectMany(table => table.Create));
         PlanParts([.. _created, .. _indexed]);
         return _plan;
@@ -53,28 +56,29 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelecti
         }
     }
 
-    private void CheckSource(TableDefinition table, IReadOnlyList<Column> columns)
+    private void CheckTranslation(List<CopiedTable> tables, List<string> leftOut)
     {
-        var (name, exclude) = (table.FullName, $"leave it out with --exclude {table.FullName}");
-        _plan.Columns.AddRange(columns.Select(column => $"{name}.{column.Name}"));
-        if (table.Obstacle is not null)
-            Refuse("table_not_supported", $"table {name} {table.Obstacle}, so it cannot be copied", exclude);
-        else if (table.Key.Count == 0)
-            Refuse("table_without_key", $"table {name} has no primary key, or only a deferrable one, so its changes "
-                + "cannot be applied",
-                $"ALTER TABLE {source.Database.Dialect.Quote(table.Name)} ADD PRIMARY KEY (...); or {exclude}");
-        var masked = columns.Where(column => selection.Masks(name, column.Name)).ToList();
-        _masked[name] = masked.ConvertAll(column => column.Name);
-        foreach (var column in masked)
+        var dialect = target.Database.Dialect;
+        foreach (var table in tables)
         {
-            var holdsMask = column is { Kind: LogicalKind.String, KeepsType: false, Logical.Subtype: null }
-                && !(column.Logical.Length < TableSelection.MaskLength);
-            if (!holdsMask || table.Key.Contains(column.Name))
-                Refuse("mask_not_possible", $"{name}.{column.Name} cannot be masked: it is "
-                    + (holdsMask ? "part of the key"
-                        : $"not plain text that can hold {TableSelection.MaskLength} stars"),
-                    $"mask another column, or {exclude}");
+            foreach (var name in table.Columns.Select(it => it.Name).Prepend(table.Name.Name).Where(IsUnfit))
+                Refuse("name_not_possible", $"{dialect.Product} cannot have the name {name} of {table.Source.FullName}",
+                    $"rename it, or leave the table out with --exclude {table.Source.FullName}");
         }
+        _plan.Findings.AddRange(ColumnCaveats.Of(
+            from table in tables
+            from column in table.Columns
+            where column.Mapped!.Caveat is not null
+            select (table.Source.FullName, column.Name, column.Mapped!.Caveat!)));
+        _plan.Findings.AddRange(ColumnCaveats.OfGenerated(
+            tables.SelectMany(table => table.Omitted, (table, column) => (table.Source.FullName, column))));
+        if (leftOut.Count > 0)
+            _plan.Findings.Add(new Finding("definition_left_out",
+                $"these have no counterpart in {dialect.Product}, and are left out: {string.Join(", ", leftOut)}",
+                "add what the target needs of them after the initial copy")
+            { Severity = Severity.Hint });
+
+        bool IsUnfit(string name) => !dialect.Fits(name);
     }
 
     private async Task CheckExistingAsync(
@@ -93,7 +97,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelecti
             Refuse("target_not_empty", $"the target's table {table.Name} has rows", $"empty it, {drop}");
         foreach (var difference in Differences(columns, copy))
             Refuse("column_differs", difference, $"alter the table, {drop}");
-        if (table.Key.Count > 0 && !copy.IsUniqueKey(table.Key))
+        if (!copy.IsUniqueKey(table.Key))
             Refuse("key_differs", $"the target's table {table.Name} lacks the source's key",
                 $"ALTER TABLE {quoted} ADD PRIMARY KEY "
                 + $"({string.Join(", ", table.Key.Select(database.Dialect.Quote))});");
@@ -102,8 +106,13 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelecti
                 + "triggers", "drop it, and create it again after the cutover");
 
         // An interrupted attempt leaves tables that are just as they would be created.
-        if (found.Parts.Count == 0 && found.Create.SequenceEqual(table.Create))
+        var isAsPlanned = source.Database.Dialect.Product == database.Dialect.Product
+            ? found.Create.SequenceEqual(table.Create)
+            : copy.Columns.Select(Shape).SequenceEqual(columns.Select(Shape));
+        if (found.Parts.Count == 0 && isAsPlanned)
             _indexed.Add(table);
+
+        static (string, DataType) Shape(Column column) => (column.Name, column.Logical with { Label = null });
     }
 
     /// <summary>Foreign keys come last, because they need the unique indexes of other tables.</summary>
@@ -111,7 +120,7 @@ internal sealed class SchemaPlanner(Catalog source, Catalog target, TableSelecti
     {
         var omitted = new List<string>();
         foreach (var (table, part) in tables.SelectMany(table => table.Parts, (table, part) => (table, part))
-            .OrderBy(pair => pair.part.References is not null))
+            .OrderBy(it => it.part.References is not null))
         {
             var parent = part.References ?? table.FullName;
             var isPossible = _masked.TryGetValue(parent, out var ofParent) && !(part.Refuses && _masked[table.FullName]

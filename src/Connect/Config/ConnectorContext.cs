@@ -14,6 +14,9 @@ public sealed record ConnectorContext
     /// </summary>
     public static ConnectorContext OfCommand { get; } = new();
 
+    /// <summary>Identifies the server across its restarts; null where two processes may be the same worker.</summary>
+    public string? Node { get; init; }
+
     public AllowedHosts Hosts { get; init; } = new("");
 
     public AllowedDirectories Directories { get; init; } = new("");

@@ -45,6 +45,7 @@ internal static class PostgresQueries
             WHERE indrelid >= 16384 AND (indisprimary OR indisreplident) AND indimmediate
             ORDER BY indrelid, indisprimary DESC) i
           JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+        ORDER BY indrelid, array_position(indkey::int2[], attnum)
         """;
 
     /// <summary>Table's OID, role, referenced table and DDL of indexes, constraints and the owners of sequences.

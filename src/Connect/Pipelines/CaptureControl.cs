@@ -25,7 +25,7 @@ public sealed class CaptureControl(IConnectors connectors)
     public async Task<CapturePlan> PlanAsync(string name, PipelineRequest request, CancellationToken cancellation)
     {
         var url = DatabaseUrl.Parse("source", request.Source, request.SourcePassword);
-        var shared = connectors.Sources().FirstOrDefault(it => IsSameCapture(it.Properties, url, request));
+        var shared = await new CaptureSetup(connectors, url, request).FindSameAsync(cancellation);
         var properties = OfSource(shared?.Properties["topic.prefix"] ?? FreePrefix(name), url, request);
         properties[CaptureProperties.UsedBySql.Name] = "true";
 
@@ -68,12 +68,7 @@ public sealed class CaptureControl(IConnectors connectors)
         }
         var source = await connectors.ConfigAsync(capture, CancellationToken.None);
         PipelineException.ThrowIf(await connectors.DeleteAsync(capture, dropSlot: true));
-        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
-        await topics.DeleteAsync(CancellationToken.None);
-        if (!source.Given.TryGetValue("publication.name", out var publication))
-            return;
-        var session = SessionOf(connectors.Plugins, source);
-        await CopierOf(connectors.Plugins, session).DropPublicationAsync(session, publication, CancellationToken.None);
+        await new PipelineControl(connectors).DeleteRemainsAsync(source);
     }
 
     private async Task MarkAsync(string capture, bool isUsed)
@@ -101,7 +96,7 @@ public sealed class CaptureControl(IConnectors connectors)
             .PreflightAsync(source, connectors.BootstrapServers, cancellation);
 
         // A view that is created after compaction lacks an unchanged large value, so that finding applies here.
-        var found = all.Where(it => it.Name == "toast" || !PipelineSetup.Irrelevant.Contains(it.Name))
+        var found = all.Where(it => it.Name == "toast" || !CaptureSetup.Irrelevant.Contains(it.Name))
             .Where(it => !(lacksKey && it.Name == "replica_identity")).Select(Reworded).ToList();
         using var topics = new PipelineTopics(source, connectors.BootstrapServers);
         if (await topics.NamesAsync(cancellation) is [_, ..] names)

@@ -66,7 +66,7 @@ public sealed class CaptureProbe(IConnectors connectors, ConnectorConfig source)
                 var queue = SnapshotQueue.FromJson(stored["incremental_snapshot"] as JsonObject);
                 if (queue is { IsPaused: true, Tables.Count: > 0 })
                     return $"connector {source.Name} has paused a snapshot";
-                hasRows = PipelineFinisher.HasReadAllRows(stored);
+                hasRows = PipelinePosition.HasReadAllRows(stored);
                 if (hasRows && Covers(stored.ToJsonString()))
                     return null;
             }

@@ -6,29 +6,65 @@ namespace Millrace.Connect.Pipelines;
 /// <summary>A database as its own clients name it: postgresql://user:password@host:port/database.</summary>
 public sealed partial class DatabaseUrl
 {
-    private const string Form = "write it as postgresql://USER[:PASSWORD]@HOST[:PORT]/DATABASE, or with mysql:// or "
-        + "mariadb://. Write a /, ? or % in the password as %2F, %3F or %25";
-
+    private const string Login = "USER[:PASSWORD]@HOST[:PORT]/DATABASE";
     private static readonly string[] TlsModes = ["disable", "prefer", "require", "verify-ca", "verify-full"];
 
-    /// <summary>postgresql, mysql or mariadb.</summary>
+    private static readonly Dictionary<string, UrlForm> Forms = new()
+    {
+        ["postgresql"] = new(Login, 5432) { IsSource = true },
+        ["mysql"] = new(Login, 3306) { IsSource = true },
+        ["mariadb"] = new(Login, 3306) { IsSource = true },
+        ["sqlserver"] = new(Login, 1433) { IsSource = true, Tls = "verify-full" },
+        ["mongodb"] = new("[USER:PASSWORD@]HOST[:PORT][,...]/DATABASE", 27017) { IsSource = true, Tls = null },
+        ["mongodb+srv"] = new("[USER:PASSWORD@]HOST/DATABASE", 0) { IsSource = true, Tls = null },
+        ["redshift"] = new(Login, 5439) { Tls = "verify-ca" },
+        ["redis"] = new("[[USER]:PASSWORD@]HOST[:PORT][/NUMBER]", 6379) { Path = "[0-9]{0,5}", Tls = null },
+        ["rediss"] = new("[[USER]:PASSWORD@]HOST[:PORT][/NUMBER]", 6379) { Path = "[0-9]{0,5}", Tls = null },
+        ["opensearch"] = new("[USER:PASSWORD@]HOST[:PORT][/PREFIX]", 9200) { Path = "[a-z0-9_-]*", Tls = Verified },
+        ["elasticsearch"] = new("[USER:PASSWORD@]HOST[:PORT][/PREFIX]", 9200) { Path = "[a-z0-9_-]*", Tls = Verified },
+        ["iceberg"] = new("[CLIENT:SECRET@]HOST[:PORT][/PATH]/NAMESPACE", 443) { Path = ".*[^/]", Tls = Verified },
+        ["bigquery"] = new("PROJECT/DATASET", 0) { Tls = null },
+        ["snowflake"] = new("USER@HOST/DATABASE/SCHEMA", 443) { Path = "[^/]+/[^/]+", Tls = null },
+    };
+
+    /// <summary>In lower case, and postgresql for postgres.</summary>
     public required string Scheme { get; init; }
 
+    /// <summary>The port is 0 where the URL has a name that is no server's.</summary>
     public required HostPort Server { get; init; }
 
+    /// <summary>The further members of a replica set of MongoDB.</summary>
+    public IReadOnlyList<HostPort> OtherServers { get; init; } = [];
+
+    /// <summary>The path without its first slash.</summary>
     public required string Database { get; init; }
 
     public required string User { get; init; }
 
     public required string Password { get; init; }
 
-    /// <summary>One of libpq's values of sslmode.</summary>
+    /// <summary>One of libpq's values of sslmode; empty for a scheme that has its own parameters for TLS.</summary>
     public required string TlsMode { get; init; }
 
     /// <summary>The file of the certificates that verify the server; empty for the system's.</summary>
     public required string Authority { get; init; }
 
+    /// <summary>The other parameters: options of MongoDB's driver, or else properties of the sink.</summary>
+    public IReadOnlyList<KeyValuePair<string, string>> Parameters { get; init; } = [];
+
     public bool IsPostgres => Scheme == "postgresql";
+
+    public bool IsMongo => Scheme is "mongodb" or "mongodb+srv";
+
+    /// <summary>Whether the definitions of its tables can be read and written.</summary>
+    internal bool HasCatalog => HasCatalogOf(Scheme);
+
+    /// <summary>Whether the relational sink writes to it.</summary>
+    internal bool IsRelational => HasCatalog || Scheme is "sqlserver" or "redshift";
+
+    internal string Servers => Server.Port == 0 ? Server.Host : string.Join(',', OtherServers.Prepend(Server));
+
+    private static string Verified => "verify-full";
 
     /// <param name="role">source or target. Errors name it, because they must not quote the URL.</param>
     /// <param name="text">The URL.</param>
@@ -36,57 +72,98 @@ public sealed partial class DatabaseUrl
     /// <exception cref="ConnectorException">The URL is malformed, or is for another kind of database.</exception>
     public static DatabaseUrl Parse(string role, string text, string? password = null)
     {
-        var parts = Parts().Match(text).Groups;
-        var scheme = SchemeOf(role, text);
-        if (!parts[0].Success || parts["database"].Length == 0 || parts["user"].Length == 0)
-            throw new ConnectorException($"the {role}'s URL lacks its user, host or database", Form);
-        if (HostPort.Parse(parts["server"].Value, scheme == "postgresql" ? 5432 : 3306)
-            is not { Host.Length: > 0, Port: > 0 } server || server.Host.AsSpan().ContainsAny(",; ="))
-            throw new ConnectorException($"the {role}'s URL must name one server, as HOST or HOST:PORT", Form);
-        var (mode, authority) = ("prefer", "");
-        foreach (var pair in parts["query"].Value.Split('&', StringSplitOptions.RemoveEmptyEntries))
-        {
-            (mode, authority) = pair.Split('=', 2) switch
-            {
-                ["sslmode", var value] when TlsModes.Contains(value) => (value, authority),
-                ["sslrootcert", var value] => (mode, Uri.UnescapeDataString(value)),
-                _ => throw new ConnectorException($"the {role}'s URL has a parameter that is not supported",
-                    $"give only sslmode ({string.Join(", ", TlsModes)}) and sslrootcert"),
-            };
-        }
-
+        var (scheme, parts) = (SchemeOf(role, text), Parts().Match(text).Groups);
+        var form = Forms[scheme];
+        var fix = $"write it as {scheme}://{form.Text}. Write a /, ? or % in the password as %2F, %3F or %25";
+        if (!parts[0].Success || (form.Text.StartsWith("USER", StringComparison.Ordinal) && parts["user"].Length == 0)
+            || !Regex.IsMatch(parts["database"].Value, $@"\A(?:{form.Path})\z"))
+            throw new ConnectorException($"the {role}'s URL is malformed, or lacks its user or database", fix);
+        var servers = parts["server"].Value.Split(',').Select(server => ServerOf(server, form.Port)).ToList();
+        if (servers.Contains(null) || (servers.Count > 1 && scheme != "mongodb"))
+            throw new ConnectorException($"the {role}'s URL must name one server, as HOST or HOST:PORT", fix);
+        var parameters = ParametersOf(role, scheme, parts["query"].Value);
         return new DatabaseUrl
         {
             Scheme = scheme,
-            Server = server,
+            Server = servers[0]!.Value,
+            OtherServers = [.. servers.Skip(1).Select(server => server!.Value)],
             Database = Decoded("database"),
             User = Decoded("user"),
             Password = parts["password"].Success ? Decoded("password") : password ?? "",
-            TlsMode = mode,
-            Authority = authority,
+            TlsMode = parameters.FindLast(it => it.Key == "sslmode").Value ?? form.Tls ?? "",
+            Authority = parameters.FindLast(it => it.Key == "sslrootcert").Value ?? "",
+            Parameters = parameters.FindAll(it => it.Key is not ("sslmode" or "sslrootcert")),
         };
 
         string Decoded(string part) => Uri.UnescapeDataString(parts[part].Value);
     }
 
     /// <summary>The URL without its login and parameters.</summary>
-    public override string ToString() => $"{Scheme}://{Server}/{Uri.EscapeDataString(Database)}";
+    public override string ToString() => $"{Scheme}://{Servers}" + (Database.Length == 0 ? ""
+        : "/" + (IsRelational ? Uri.EscapeDataString(Database)
+            : string.Join('/', Database.Split('/').Select(Uri.EscapeDataString))));
 
-    private static string SchemeOf(string role, string text) =>
-        SchemePart().Match(text).Value.ToLowerInvariant() switch
+    /// <param name="url">A URL, or its scheme.</param>
+    internal static bool HasCatalogOf(string url) => url.Split(':')[0] is "postgresql" or "mysql" or "mariadb";
+
+    private static HostPort? ServerOf(string text, int defaultPort) =>
+        HostPort.Parse(text, defaultPort) is { Host.Length: > 0 } server && server.Port > 0 == defaultPort > 0
+            && !server.Host.AsSpan().ContainsAny("; =") ? server : null;
+
+    private static List<KeyValuePair<string, string>> ParametersOf(string role, string scheme, string query)
+    {
+        var hasTls = Forms[scheme].Tls is not null;
+        var hasOthers = !HasCatalogOf(scheme) && scheme != "sqlserver";
+        var parameters = new List<KeyValuePair<string, string>>();
+        foreach (var pair in query.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(it => it.Split('=', 2)))
         {
-            "postgresql" or "postgres" => "postgresql",
-            ("mysql" or "mariadb") and var scheme => scheme,
-            "" => throw new ConnectorException($"the {role} is not a URL", Form),
-            var other => throw new ConnectorException($"the {role} of a pipeline cannot be {other}://",
-                "use postgresql://, mysql:// or mariadb://. For other systems, create a source and a sink with "
-                + "'millrace connector create'"),
-        };
+            var isKnown = pair switch
+            {
+                ["sslmode", var mode] => hasTls && TlsModes.Contains(mode),
+                ["sslrootcert", _] => hasTls,
+                [var name, _] => hasOthers && ParameterName().IsMatch(name),
+                _ => false,
+            };
+            if (!isKnown)
+                throw new ConnectorException($"the {role}'s URL has a parameter that is not supported",
+                    !hasTls ? $"give each as NAME=VALUE. {scheme}:// takes neither sslmode nor sslrootcert"
+                    : $"give {(hasOthers ? "properties of the sink as NAME=VALUE," : "only")} sslmode "
+                        + $"({string.Join(", ", TlsModes)}) and sslrootcert");
+            parameters.Add(new(pair[0], Uri.UnescapeDataString(pair[1])));
+        }
+        return parameters;
+    }
+
+    private static string SchemeOf(string role, string text)
+    {
+        var given = SchemePart().Match(text).Value.ToLowerInvariant();
+        var scheme = given == "postgres" ? "postgresql" : given;
+        var possible = Forms.Where(form => form.Value.IsSource || role == "target").Select(form => form.Key).ToList();
+        return possible.Contains(scheme) ? scheme : throw new ConnectorException(
+            scheme.Length == 0 ? $"the {role} is not a URL" : $"the {role} of a pipeline cannot be {scheme}://",
+            $"write it as postgresql://{Login}, or begin it with {string.Join("://, ", possible[1..])}://");
+    }
 
     [GeneratedRegex(@"\A[\w+]{1,20}(?=://)")]
     private static partial Regex SchemePart();
 
-    [GeneratedRegex(@"\A\w+://(?<user>[^:/?]*)(:(?<password>[^/?]*))?@(?<server>[^/?@]*)/(?<database>[^/?@]*)"
+    [GeneratedRegex(@"\A[\w.-]+\z")]
+    private static partial Regex ParameterName();
+
+    [GeneratedRegex(@"\A[\w+]+://((?<user>[^:/?]*)(:(?<password>[^/?]*))?@)?(?<server>[^/?@]*)(/(?<database>[^?@]*))?"
         + @"(\?(?<query>.*))?\z")]
     private static partial Regex Parts();
+
+    /// <param name="Text">What follows the scheme, for messages.</param>
+    /// <param name="Port">The default port; 0 if the URL takes none.</param>
+    private sealed record UrlForm(string Text, int Port)
+    {
+        public bool IsSource { get; init; }
+
+        /// <summary>An expression for the path without its first slash.</summary>
+        public string Path { get; init; } = "[^/]+";
+
+        /// <summary>The default of sslmode; null if the scheme does not take it.</summary>
+        public string? Tls { get; init; } = "prefer";
+    }
 }

@@ -1,4 +1,5 @@
 using Millrace.Connect.Config;
+using Millrace.Connect.Runtime;
 
 namespace Millrace.Connect.Pipelines;
 
@@ -9,7 +10,7 @@ public interface IPipelineTarget
 }
 
 /// <summary>
-/// What a pipeline does in its databases besides moving rows. Failures are a <see cref="ConnectorException"/>, or a
+/// What a pipeline does in its target besides writing rows. Failures are a <see cref="ConnectorException"/>, or a
 /// SinkUnavailableException if they may pass. A database is given as the configuration of a sink that writes to it.
 /// </summary>
 public interface ISchemaCopier
@@ -22,9 +23,21 @@ public interface ISchemaCopier
 
     /// <summary>Runs <see cref="SchemaPlan.After"/>, apart from what an earlier attempt has done.</summary>
     Task FinishAsync(ConnectorConfig target, IReadOnlyList<string> statements, CancellationToken cancellation);
+}
 
-    /// <summary>Names the source's tables and columns that the target lacks or has with another type.</summary>
-    Task<IReadOnlyList<string>> DifferencesAsync(DatabasePair pair, CancellationToken cancellation);
+/// <summary>What a pipeline does in relational databases besides that.</summary>
+public interface IRelationalCopier : ISchemaCopier
+{
+    /// <summary>Lists all tables of a source, with the columns of the selected ones.</summary>
+    /// <param name="source">The source.</param>
+    /// <param name="selection">The tables that are copied.</param>
+    /// <param name="listed">The tables of a product whose definitions cannot be read; otherwise null.</param>
+    /// <param name="cancellation">Cancels the queries.</param>
+    Task<IReadOnlyList<SurveyedTable>> SurveyAsync(ConnectorConfig source, TableSelection selection,
+        IReadOnlyList<TableChoice>? listed, CancellationToken cancellation);
+
+    /// <summary>Compares the tables' columns, and their rows by checksums, while both databases change.</summary>
+    Task<Comparison> CompareAsync(DatabasePair pair, IPipelineFlow flow, bool repairs, CancellationToken cancellation);
 
     /// <summary>Moves the target's sequences to the source's values, and returns how many there are.</summary>
     Task<int> AdvanceSequencesAsync(DatabasePair pair, CancellationToken cancellation);
@@ -33,23 +46,33 @@ public interface ISchemaCopier
     Task DropPublicationAsync(ConnectorConfig source, string name, CancellationToken cancellation);
 }
 
-public sealed record DatabasePair(ConnectorConfig Source, ConnectorConfig Target, TableSelection Selection);
+/// <summary>What a comparison needs of the pipeline that runs between its databases.</summary>
+public interface IPipelineFlow
+{
+    /// <summary>Waits until the target has what the source has now. Returns false if the pipeline stands still.
+    /// </summary>
+    Task<bool> CatchUpAsync(CancellationToken cancellation);
+
+    /// <summary>Has the source connector read rows again, in their place among the changes.</summary>
+    /// <param name="table">The table's full name.</param>
+    /// <param name="filter">A condition in the source's SQL; null for all rows.</param>
+    Task CopyAgainAsync(string table, string? filter);
+}
+
+/// <param name="Differences">The rows, columns and tables that differ, or could not be compared.</param>
+/// <param name="Report">Lines for the user.</param>
+/// <param name="IsComplete">False if there are columns that checksums cannot compare.</param>
+public sealed record Comparison(long Differences, IReadOnlyList<string> Report, bool IsComplete);
+
+public sealed record DatabasePair(ConnectorConfig Source, ConnectorConfig Target, TableSelection Selection)
+{
+    /// <summary>A table's name in a target of another product.</summary>
+    public string NameOf(string? schema, string table) =>
+        Target.Given[PipelineProperties.TableFormat] == PipelineProperties.WithSchema ? $"{schema}_{table}" : table;
+}
 
 public sealed class SchemaPlan
 {
-    /// <summary>The full names of all tables of the source, also of those that are not selected.</summary>
-    public List<string> AllTables { get; } = [];
-
-    public List<string> Tables { get; } = [];
-
-    /// <summary>The full names of the selected tables' columns.</summary>
-    public List<string> Columns { get; } = [];
-
-    public long EstimatedRows { get; set; }
-
-    /// <summary>The estimated rows of each selected table, by its full name.</summary>
-    public Dictionary<string, long> TableRows { get; } = [];
-
     /// <summary>The statements that create the tables.</summary>
     public List<string> Before { get; } = [];
 

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using static Millrace.Connect.Pipelines.PipelineProperties;
@@ -38,30 +37,17 @@ public sealed class PipelineControl(IConnectors connectors)
     /// <summary>Has the source read tables again, while it follows their changes.</summary>
     /// <param name="name">The pipeline.</param>
     /// <param name="tables">As in <see cref="PipelineRequest.Tables"/>; empty for all.</param>
-    public async Task ResyncAsync(string name, IReadOnlyList<string> tables)
-    {
-        var data = new Dictionary<string, IEnumerable<string>>
-        {
-            ["data-collections"] = tables.DefaultIfEmpty("*").Select(table => TableSelection.Expression(table, 2)),
-        };
-        PipelineException.ThrowIf(await connectors.SendAsync(
-            Status(name).Capture, JsonSerializer.Serialize(new { type = "execute-snapshot", data })));
-    }
+    public Task ResyncAsync(string name, IReadOnlyList<string> tables) => PipelineVerification.SnapshotAsync(
+        connectors, Status(name).Capture, tables.DefaultIfEmpty("*").Select(it => TableSelection.Expression(it, 2)));
 
     /// <summary>Compares the target's tables and rows with the source's, while both may change.</summary>
-    public async Task<PipelineVerdict> VerifyAsync(string name, CancellationToken cancellation)
-    {
-        var (copier, pair) = await OpenAsync(name, cancellation);
-        List<string> report = [.. await copier.DifferencesAsync(pair, cancellation)];
-        var differences = report.Count + await connectors.VerifyAsync(name, [Status(name).Capture], Add, cancellation);
-        return new PipelineVerdict(differences == 0, report);
+    public Task<PipelineVerdict> VerifyAsync(string name, CancellationToken cancellation) =>
+        new PipelineVerification(connectors, Status(name)).RunAsync(repairs: false, cancellation);
 
-        void Add(string line)
-        {
-            lock (report)
-                report.Add(line);
-        }
-    }
+    /// <summary>Like <see cref="VerifyAsync"/>, and repairs the rows that differ. The verdict is about the result.
+    /// </summary>
+    public Task<PipelineVerdict> RepairAsync(string name, CancellationToken cancellation) =>
+        new PipelineVerification(connectors, Status(name)).RunAsync(repairs: true, cancellation);
 
     /// <summary>If the target can take the source's place, advances its sequences.</summary>
     public async Task<PipelineVerdict> CutoverAsync(string name, CancellationToken cancellation)
@@ -72,23 +58,28 @@ public sealed class PipelineControl(IConnectors connectors)
                 "a cutover needs a pipeline that is following its source");
         var source = await connectors.ConfigAsync(status.Capture, cancellation);
         using var topics = new PipelineTopics(source, connectors.BootstrapServers);
+        var position = new PipelinePosition(connectors, name, status.Capture);
 
-        // The first comparison may see changes arrive that were committed before the request. The second must not.
+        // Changes that were committed before the request reach the topics first, so any later record is a new write.
+        await position.AwaitTopicsAsync(cancellation);
         var (verdict, isQuiet) = await CompareAsync();
-        if (!isQuiet)
+        if (!isQuiet) // The marker of the last transaction can follow its position.
             (verdict, isQuiet) = await CompareAsync();
         if (!isQuiet || !verdict.IsEqual)
             return new PipelineVerdict(false, [.. verdict.Report, isQuiet ? "Do not switch: the target differs."
                 : "Do not switch: the source is still being written. Stop its writers, and run the cutover again."]);
-        var (copier, pair) = await OpenAsync(name, cancellation);
-        var count = await copier.AdvanceSequencesAsync(pair, cancellation);
-        return new PipelineVerdict(true, [.. verdict.Report, $"sequences advanced: {count}",
+        var sink = await connectors.ConfigAsync(name, cancellation);
+        var advanced = !HasCatalogs(sink.Given) ? "sequences are not copied between these databases"
+            : "sequences advanced: " + await RelationalCopierOf(connectors.Plugins, sink)
+                .AdvanceSequencesAsync(PairOf(connectors.Plugins, source, sink), cancellation);
+        return new PipelineVerdict(true, [.. verdict.Report, advanced,
             "It is safe to switch: the target has every row of the source."]);
 
         async Task<(PipelineVerdict, bool)> CompareAsync()
         {
             var before = await topics.EndsAsync(cancellation);
             var compared = await VerifyAsync(name, cancellation);
+            await position.AwaitTopicsAsync(cancellation);
             return (compared, !(await topics.EndsAsync(cancellation)).Except(before).Any());
         }
     }
@@ -108,7 +99,6 @@ public sealed class PipelineControl(IConnectors connectors)
         var isUnused = connectors.Properties(capture)?.ContainsKey(CaptureProperties.UsedBySql.Name) == false;
         var source = keepsCapture || isShared || !isUnused ? null
             : await connectors.ConfigAsync(capture, cancellation);
-        var sink = await connectors.ConfigAsync(name, cancellation);
 
         // The source goes first: if its database is unreachable, the pipeline stays and the request can be repeated.
         if (source is not null)
@@ -117,19 +107,20 @@ public sealed class PipelineControl(IConnectors connectors)
         // A target that is gone must not keep its pipeline alive.
         if (await connectors.DeleteAsync(name, dropSlot: true) is not null)
             PipelineException.ThrowIf(await connectors.DeleteAsync(name, dropSlot: false));
-        if (source is null)
-            return;
-        if (source.Given.TryGetValue("publication.name", out var publication))
-            await CopierOf(connectors.Plugins, sink)
-                .DropPublicationAsync(SessionOf(connectors.Plugins, source), publication, CancellationToken.None);
-        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
-        await topics.DeleteAsync(CancellationToken.None);
+        if (source is not null)
+            await DeleteRemainsAsync(source);
     }
 
-    private async Task<(ISchemaCopier, DatabasePair)> OpenAsync(string name, CancellationToken cancellation)
+    /// <summary>Removes the publication and the topics of a source connector that has been deleted.</summary>
+    internal async Task DeleteRemainsAsync(ConnectorConfig source)
     {
-        var source = await connectors.ConfigAsync(Status(name).Capture, cancellation);
-        var sink = await connectors.ConfigAsync(name, cancellation);
-        return (CopierOf(connectors.Plugins, sink), PairOf(connectors.Plugins, source, sink));
+        if (source.Given.TryGetValue("publication.name", out var publication))
+        {
+            var session = SessionOf(connectors.Plugins, source);
+            await RelationalCopierOf(connectors.Plugins, session)
+                .DropPublicationAsync(session, publication, CancellationToken.None);
+        }
+        using var topics = new PipelineTopics(source, connectors.BootstrapServers);
+        await topics.DeleteAsync(CancellationToken.None);
     }
 }

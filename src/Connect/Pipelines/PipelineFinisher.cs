@@ -1,6 +1,3 @@
-using System.Text.Json.Nodes;
-using Millrace.Client;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Runtime;
 using Millrace.Protocol;
 using static Millrace.Connect.Pipelines.PipelineProperties;
@@ -9,106 +6,111 @@ namespace Millrace.Connect.Pipelines;
 
 /// <summary>
 /// Ends the initial copy of the pipelines whose sinks this node owns: once the target has every row, it creates the
-/// indexes and foreign keys. The stage is in the sink's properties, so a restart or another node continues it.
+/// indexes and foreign keys. The stage is in the sink's properties, so a restart or another node continues it. Each
+/// change of the stage restarts the sink, and that start begins the next stage.
 /// </summary>
 public sealed class PipelineFinisher : IAsyncDisposable
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+    private static readonly ExponentialBackoff Retries = new(1_000, 30_000);
 
     private readonly IConnectors _connectors;
-    private readonly Action<Notice> _log;
+    private readonly ConnectorHost _host;
     private readonly CancellationTokenSource _stop = new();
-    private readonly Dictionary<string, Task> _running = [];
-    private readonly Task _watching;
+    private readonly List<Task> _running = [];
 
-    public PipelineFinisher(IConnectors connectors, Action<Notice> log)
+    public PipelineFinisher(IConnectors connectors, ConnectorHost host)
     {
-        (_connectors, _log) = (connectors, log);
-        _watching = WatchAsync();
+        (_connectors, _host) = (connectors, host);
+        host.Starts.Started += Follow;
     }
 
     public async ValueTask DisposeAsync()
     {
+        _host.Starts.Started -= Follow;
         await _stop.CancelAsync();
-        await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.WhenAll(_running.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task running;
+        lock (_running)
+            running = Task.WhenAll(_running);
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stop.Dispose();
     }
 
-    /// <summary>Whether a source's stored position leaves no rows for a snapshot to read.</summary>
-    internal static bool HasReadAllRows(JsonObject offset) => offset["snapshot_completed"]?.GetValue<bool>() != false
-        && offset["resync"] is null
-        && SnapshotQueue.FromJson(offset["incremental_snapshot"] as JsonObject).Tables.Count == 0;
-
-    private async Task WatchAsync()
+    private void Follow(object? sender, ConnectorStart sink)
     {
-        using var timer = new PeriodicTimer(Interval);
-        while (await timer.WaitForNextTickAsync(_stop.Token))
+        if (!sink.Properties.ContainsKey(Stage) || sink.Properties.ContainsKey(Refused))
+            return;
+        lock (_running)
         {
-            foreach (var sink in _connectors.States)
-            {
-                if (_running.GetValueOrDefault(sink.Name) is not { IsCompleted: false } && IsDue(sink))
-                    _running[sink.Name] = AdvanceAsync(sink.Name, _stop.Token);
-            }
+            if (_stop.IsCancellationRequested)
+                return;
+            _running.RemoveAll(task => task.IsCompleted);
+            _running.Add(RunAsync(sink));
         }
     }
 
-    private bool IsDue(ConnectorReport sink) => sink is { Type: ConnectorType.Sink, IsRemote: false, State: "RUNNING" }
-        && _connectors.Properties(sink.Name) is { } properties
-        && properties.ContainsKey(Stage) && !properties.ContainsKey(Refused);
-
-    private async Task AdvanceAsync(string name, CancellationToken cancellation)
+    private async Task RunAsync(ConnectorStart sink)
     {
-        try
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(sink.Stopped, _stop.Token);
+        var name = sink.Name;
+
+        // In a cluster, the other parts of this node learn of the start a moment later.
+        do
+            await Task.Delay(Interval, ended.Token);
+        while (_connectors.Properties(name)?.GetValueOrDefault(Stage) != sink.Properties[Stage]);
+        for (var failures = 0; ; failures++)
         {
-            var sink = await _connectors.ConfigAsync(name, cancellation);
-            if (sink.Given[Stage] == Copying && !await AwaitRowsAsync(name, sink.Given[Capture], cancellation))
-                return;
-            var statements = StatementsOf(sink);
-            if (statements.Length > 0 && sink.Given[Stage] == Copying)
-                await PatchAsync(name, new() { [Stage] = Indexing });
             try
             {
-                await CopierOf(_connectors.Plugins, sink).FinishAsync(sink, statements, cancellation);
-            }
-            catch (ConnectorException refused)
-            {
-                var problem = refused.Message.Replace("${", "$ {", StringComparison.Ordinal);
-                _log(Notice.Error($"pipeline {name.As("pipeline")} failed: {problem.As("problem")}"));
-                await PatchAsync(name, new() { [Refused] = problem });
+                await (sink.Properties[Stage] == Copying ? AwaitRowsAsync(name, sink.Properties, ended.Token)
+                    : IndexAsync(name, ended.Token));
                 return;
             }
-            await PatchAsync(
-                name, new() { [Stage] = null, [Rows] = null, [PipelineTables.Property] = null, [Statements] = null });
-            _log(Notice.Info($"pipeline {name.As("pipeline")} has finished its initial copy"));
-        }
-        catch (Exception e) when (!cancellation.IsCancellationRequested) // The next attempt follows in a second.
-        {
-            _log($"pipeline {name.As("pipeline")} cannot finish its initial copy yet: {e.Message.As("reason")}");
+            catch (Exception e) when (!ended.IsCancellationRequested) // Each driver has its own exceptions.
+            {
+                _host.Log($"pipeline {name.As("pipeline")} cannot finish its initial copy yet: "
+                    + $"{e.Message.As("reason")}");
+            }
+            await Task.Delay(TimeSpan.FromMilliseconds(Retries.DelayMs(failures)), ended.Token);
         }
     }
 
     /// <summary>
     /// Waits until the sink has passed the ends that the topics had after the snapshot, so that a busy source cannot
-    /// keep the copy from ending. Returns false if the snapshot is not over, or the sink no longer runs here.
+    /// keep the copy from ending.
     /// </summary>
-    private async Task<bool> AwaitRowsAsync(string name, string capture, CancellationToken cancellation)
+    private async Task AwaitRowsAsync(
+        string name, IReadOnlyDictionary<string, string> sink, CancellationToken cancellation)
     {
-        if ((await _connectors.OffsetsAsync(capture)).Value is not [{ Offset: { } offset }] || !HasReadAllRows(offset))
-            return false;
-        var source = await _connectors.ConfigAsync(capture, cancellation);
-        using var topics = new PipelineTopics(source, _connectors.BootstrapServers);
-        var ends = await topics.EndsAsync(cancellation);
-        while (_connectors.States.Any(report => report.Name == name && IsDue(report)))
+        var position = new PipelinePosition(_connectors, name, sink[Capture]);
+        await position.AwaitSnapshotsAsync(cancellation);
+        await position.AwaitTargetAsync(cancellation);
+        await (sink.GetValueOrDefault(Statements) is null or "[]" ? FinishAsync(name)
+            : PatchAsync(name, new() { [Stage] = Indexing }));
+    }
+
+    private async Task IndexAsync(string name, CancellationToken cancellation)
+    {
+        var sink = await _connectors.ConfigAsync(name, cancellation);
+        try
         {
-            var written = ((await _connectors.OffsetsAsync(name)).Value ?? []).ToDictionary(
-                at => new TopicPartition($"{at.Partition["kafka_topic"]}", (int)at.Partition["kafka_partition"]!),
-                at => (long)at.Offset!["kafka_offset"]!);
-            if (ends.All(end => written.GetValueOrDefault(end.Key) >= end.Value))
-                return true;
-            await Task.Delay(Interval / 4, cancellation);
+            await CopierOf(_connectors.Plugins, sink).FinishAsync(sink, StatementsOf(sink), cancellation);
         }
-        return false;
+        catch (ConnectorException refused) when (!cancellation.IsCancellationRequested)
+        {
+            var problem = refused.Message.Replace("${", "$ {", StringComparison.Ordinal);
+            _host.Log(Notice.Error($"pipeline {name.As("pipeline")} failed: {problem.As("problem")}"));
+            await PatchAsync(name, new() { [Refused] = problem });
+            return;
+        }
+        await FinishAsync(name);
+    }
+
+    private async Task FinishAsync(string name)
+    {
+        await PatchAsync(
+            name, new() { [Stage] = null, [Rows] = null, [PipelineTables.Property] = null, [Statements] = null });
+        _host.Log(Notice.Info($"pipeline {name.As("pipeline")} has finished its initial copy"));
     }
 
     private async Task PatchAsync(string name, Dictionary<string, string?> changes) =>

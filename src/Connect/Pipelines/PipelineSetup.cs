@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
-using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
+using Millrace.Connect.Sinks.Tasks;
 using static Millrace.Connect.Pipelines.PipelineProperties;
 
 namespace Millrace.Connect.Pipelines;
@@ -11,63 +11,108 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
 {
     private const int MaxStemLength = 36;
 
-    /// <summary>Findings of the connectors that do not apply to a pipeline, or that its own checks repeat.</summary>
-    internal static readonly string[] Irrelevant =
-    [
-        "topic_missing", "toast", "no_key", "no_table", "no_tables", "pattern_without_table", "pattern_without_column",
-        "not_capturable", "stats_privilege", "foreign_keys_and_triggers", "position_unknown",
-    ];
-
     private readonly DatabaseUrl _source = DatabaseUrl.Parse("source", request.Source, request.SourcePassword);
     private readonly DatabaseUrl _target = DatabaseUrl.Parse("target", request.Target, request.TargetPassword);
 
+    private CaptureSetup Captures => new(connectors, _source, request);
+
+    /// <summary>Whether the target gets the source's own definitions, or else the sink creates the tables.</summary>
+    private bool CopiesSchema => (_source.HasCatalog && _target.HasCatalog) || (_source.IsMongo && _target.IsMongo);
+
     public async Task<PipelinePlan> RunAsync(bool isDryRun, CancellationToken cancellation)
     {
-        if (Existing() is { } existing)
-        {
-            if (!isDryRun)
-                await UpdatePasswordsAsync(existing, cancellation);
-            return new PipelinePlan(existing.Name, Exists: true);
-        }
+        if ($"{_source}" == $"{_target}")
+            throw new ConnectorException("the source and the target are one database", "give another target");
+        if (await ExistingAsync(cancellation) is not { } existing)
+            return await CreateAsync(isDryRun, cancellation);
+        if (!isDryRun)
+            await UpdatePasswordsAsync(existing, cancellation);
+        return new PipelinePlan(existing.Name, Exists: true);
+    }
 
-        var shared = connectors.Sources().FirstOrDefault(source => IsSameCapture(source.Properties, _source, request));
+    private async Task<PipelinePlan> CreateAsync(bool isDryRun, CancellationToken cancellation)
+    {
+        var shared = await Captures.FindSameAsync(cancellation);
         var name = ChooseName(needsCapture: shared is null);
         var prefix = shared?.Properties["topic.prefix"] ?? name;
-        var (source, sink) = (OfSource(prefix, _source, request), OfSink(name, prefix, _source, _target));
-        var (sourceConfig, sinkConfig) = (connectors.Resolve(source).Config, connectors.Resolve(sink).Config);
-        var copier = CopierOf(connectors.Plugins, sinkConfig);
-        var schema = await copier.PlanAsync(PairOf(connectors.Plugins, sourceConfig, sinkConfig), cancellation);
-        var findings = await CheckAsync(schema, shared is null ? sourceConfig : null, sinkConfig, cancellation);
+        var source = OfSource(prefix, _source, request);
+        var sourceConfig = connectors.Resolve(source).Config;
+        var survey = await Captures.SurveyAsync(sourceConfig, cancellation);
+        var sink = SinkOf(name, prefix, survey.Selected);
+        var sinkConfig = connectors.Resolve(sink).Config;
+        var schema = await PlanAsync(sourceConfig, sinkConfig, survey.Selected, cancellation);
+        List<Finding> found =
+        [
+            .. survey.All(), .. schema.Findings,
+            .. shared is null ? await Captures.CheckAsync(sourceConfig, survey.Selected, cancellation) : [],
+        ];
         var plan = new PipelinePlan(name, Exists: false)
         {
-            Findings = findings,
-            Tables = schema.Tables,
+            Findings = found.ConvertAll(
+                it => new PipelineFinding(it.Name, it.Severity != Severity.Hint, it.Problem, it.Cure)),
+            Tables = survey.Selected.ConvertAll(table => table.FullName),
             Before = schema.Before,
             After = schema.After,
             Connectors = [Secrets.Hide(source), Secrets.Hide(sink)],
             SharedCapture = shared?.Name,
         };
-        if (isDryRun || findings.Exists(finding => finding.IsError))
+        if (isDryRun || plan.Findings.Any(finding => finding.IsError))
             return plan;
 
         // Each step can be repeated, and the sink, which makes the pipeline exist, comes last.
-        (sink[Stage], sink[Rows], sink[Statements]) = (Copying, $"{schema.EstimatedRows}", Encode(schema.After));
-        sink[PipelineTables.Property] = PipelineTables.Encode(schema.TableRows);
-        await copier.CreateAsync(sinkConfig, schema.Before, CancellationToken.None);
+        var rows = survey.Selected.ToDictionary(table => table.FullName, table => table.EstimatedRows);
+        (sink[Stage], sink[Rows], sink[Statements]) = (Copying, $"{rows.Values.Sum()}", Encode(schema.After));
+        sink[PipelineTables.Property] = PipelineTables.Encode(rows);
+        if (CopiesSchema)
+            await CopierOf(connectors.Plugins, sinkConfig)
+                .CreateAsync(sinkConfig, schema.Before, CancellationToken.None);
         if (shared is null)
             PipelineException.ThrowIf(await connectors.PutAsync(source["name"], source, TargetState.Started));
         PipelineException.ThrowIf(await connectors.PutAsync(name, sink, TargetState.Started));
         return plan;
     }
 
+    private static bool HasSchemas(List<SurveyedTable> tables) => tables.DistinctBy(table => table.Schema).Count() > 1;
+
+    private Dictionary<string, string> SinkOf(string name, string prefix, List<SurveyedTable> tables)
+    {
+        var sink = OfSink(name, prefix, _source, _target, HasSchemas(tables));
+        if (((SinkPlugin)connectors.Plugins.Of(sink)).Sink.HoldsTransactions(connectors.Resolve(sink).Config))
+            sink["transactions.topic"] = $"{prefix}.transaction";
+        return sink;
+    }
+
+    /// <summary>Plans and checks the target.</summary>
+    private async Task<SchemaPlan> PlanAsync(
+        ConnectorConfig source, ConnectorConfig sink, List<SurveyedTable> tables, CancellationToken cancellation)
+    {
+        var plugin = (SinkPlugin)connectors.Plugins.Of(sink.Given);
+        var plan = !CopiesSchema ? new SchemaPlan() : await CopierOf(connectors.Plugins, sink)
+            .PlanAsync(PairOf(connectors.Plugins, source, sink), cancellation);
+        var own = (await plugin.PreflightAsync(sink, connectors.BootstrapServers, cancellation))
+            .Where(it => it.Name is not ("topic_missing" or "foreign_keys_and_triggers" or "source_not_exact"))
+            .Select(it => it.Name == "target" ? it with { Problem = $"cannot use the target: {it.Problem}" } : it)
+            .ToList();
+        plan.Findings.AddRange(own);
+        if (CopiesSchema)
+            return plan;
+        var checks = new SinkTables(_source, _target, tables);
+        var hasSchemas = HasSchemas(tables);
+        plan.Findings.AddRange(checks.Warnings());
+        if (own.TrueForAll(finding => finding.Severity == Severity.Hint))
+            plan.Findings.AddRange(await checks.CheckEmptyAsync(
+                plugin.Sink, sink, table => RoutedName(_target, table, hasSchemas), cancellation));
+        return plan;
+    }
+
     /// <summary>The pipeline that the request continues; null if the request is for a new one.</summary>
-    private PipelineStatus? Existing()
+    private async Task<PipelineStatus?> ExistingAsync(CancellationToken cancellation)
     {
         var all = new PipelineStates(connectors).All();
         if (all.Find(it => it.Source == $"{_source}" && it.Target == $"{_target}"
             && (request.Name is null || request.Name == it.Name)) is not { } found)
             return null;
-        return connectors.Properties(found.Capture) is { } capture && IsSameCapture(capture, _source, request) ? found
+        return await Captures.IsSameAsync(found.Capture, cancellation) ? found
             : throw new PipelineException(RefusalKind.Conflict,
                 $"pipeline {found.Name} copies between these databases with other tables, masks, user or TLS settings",
                 "give the options that it was created with, or another --name for further tables");
@@ -75,14 +120,17 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
 
     private async Task UpdatePasswordsAsync(PipelineStatus pipeline, CancellationToken cancellation)
     {
-        await UpdateAsync(pipeline.Capture, "database.password", _source.Password);
-        await UpdateAsync(pipeline.Name, "connection.password", _target.Password);
+        var ofTarget = TargetPasswordOf(_target);
+        if (_source.Password.Length > 0)
+            await UpdateAsync(pipeline.Capture, SourcePasswordOf(_source), _source.Password);
+        if (_target.Password.Length > 0)
+            await UpdateAsync(pipeline.Name, ofTarget, OfSession(pipeline.Name, _target)[ofTarget]);
 
         // A working password is never replaced, so that a typing error does not stop a pipeline.
         async Task UpdateAsync(string connector, string property, string password)
         {
             var stored = await connectors.ConfigAsync(connector, cancellation);
-            if (password.Length == 0 || stored.Given.GetValueOrDefault(property) == password)
+            if (stored.Given.GetValueOrDefault(property) == password)
                 return;
             var changed = connectors.Resolve(new Dictionary<string, string>(stored.Given) { [property] = password });
             var found = await connectors.Plugins.Of(stored.Given)
@@ -114,60 +162,6 @@ internal sealed partial class PipelineSetup(IConnectors connectors, PipelineRequ
         bool IsFree(string name) =>
             !taken.Contains(name) && !(needsCapture && (taken.Contains(CaptureName(name)) || prefixes.Contains(name)));
     }
-
-    /// <param name="source">Null if the capture runs already.</param>
-    private async Task<List<PipelineFinding>> CheckAsync(
-        SchemaPlan schema, ConnectorConfig? source, ConnectorConfig sink, CancellationToken cancellation)
-    {
-        List<Finding> found = [.. schema.Findings, .. SelectionFindings(schema)];
-        var lacksKey = found.Exists(finding => finding.Name == "table_without_key");
-        foreach (var config in new[] { source, sink }.OfType<ConnectorConfig>())
-        {
-            var own = await connectors.Plugins.Of(config.Given)
-                .PreflightAsync(config, connectors.BootstrapServers, cancellation);
-            found.AddRange(own
-                .Where(it => !Irrelevant.Contains(it.Name) && !(lacksKey && it.Name == "replica_identity"))
-                .Select(finding => Reworded(finding, config)));
-        }
-
-        if (source is not null)
-        {
-            using var topics = new PipelineTopics(source, connectors.BootstrapServers);
-            if (await topics.NamesAsync(cancellation) is [_, ..] names)
-                found.Add(new Finding("topics_exist", "the target would also get the records that these topics "
-                    + $"have already: {NameList.Of(names)}", "give another --name, or delete the topics"));
-        }
-        return found.ConvertAll(it => new PipelineFinding(it.Name, it.Severity != Severity.Hint, it.Problem, it.Cure));
-    }
-
-    private IEnumerable<Finding> SelectionFindings(SchemaPlan schema)
-    {
-        foreach (var name in TableSelection.Unmatched(request.Tables.Concat(request.Exclude), schema.AllTables, 2))
-            yield return new Finding("unknown_table", $"'{name}' matches no table of the source",
-                $"name a table as TABLE or SCHEMA.TABLE. The source has {NameList.Of(schema.AllTables)}");
-        foreach (var name in TableSelection.Unmatched(request.Mask, schema.Columns, 3))
-            yield return new Finding("unknown_column", $"the mask '{name}' matches no column of the copied tables",
-                "name a column as TABLE.COLUMN or SCHEMA.TABLE.COLUMN");
-        if (schema.Tables.Count == 0)
-            yield return new Finding("no_tables", "the source has no table to copy that its user can see",
-                "check the database's name, --tables and --exclude, and grant SELECT on the tables");
-    }
-
-    private Finding Reworded(Finding finding, ConnectorConfig config) => finding.Name switch
-    {
-        "foreign_key_cascade" when !request.IgnoreCascades => finding with
-        {
-            Severity = Severity.Error,
-            Cure = "if those actions never run, give --ignore-cascades. Otherwise the target would keep those rows "
-                + "unchanged: remove the actions from the foreign keys, or leave the table out with --exclude",
-        },
-        "slot_in_use" or "slot_of_another" or "slot_without_position" => finding with
-        {
-            Cure = "give another --name. If the pipeline that made the slot is gone, run "
-                + $"SELECT pg_drop_replication_slot('{config.Given["slot.name"]}');",
-        },
-        _ => finding,
-    };
 
     [GeneratedRegex(@"\A[a-z0-9][a-z0-9_-]{0,39}\z")]
     private static partial Regex ValidName();

@@ -40,8 +40,8 @@ public sealed class PipelineStates(IConnectors connectors)
             : isPaused ? ("paused", null)
             : Array.Find(both, it => it.State == "RESTARTING") is { } retrying ? ("retrying", retrying.Trace)
             : (stage ?? "following", null);
-        var url = connectors.Properties(capture) is { } given ? $"{SourceUrl(given)}" : "";
-        return new PipelineStatus(sink.Name, state, url, TargetOf(properties), capture)
+        var (from, to) = (properties.GetValueOrDefault(From, ""), properties.GetValueOrDefault(To, ""));
+        return new PipelineStatus(sink.Name, state, from, to, capture)
         {
             Problem = problem,
             LagSeconds = source.LagSeconds is { } lag && stage != Copying

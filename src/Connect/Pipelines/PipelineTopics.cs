@@ -17,11 +17,11 @@ internal sealed class PipelineTopics(ConnectorConfig source, string bootstrapSer
     public async Task<List<string>> NamesAsync(CancellationToken cancellation) =>
         [.. (await PartitionsAsync(cancellation)).Select(partition => partition.Topic).Distinct()];
 
-    /// <summary>The ends of the tables' topics.</summary>
+    /// <summary>The ends of the tables' topics, with the records of a transaction that is being committed.</summary>
     public async Task<Dictionary<TopicPartition, long>> EndsAsync(CancellationToken cancellation) =>
         (await _router.AllOffsetsAsync(
             (await PartitionsAsync(cancellation)).FindAll(id => id.Topic.IndexOf('.', _prefix.Length) > 0),
-            OffsetSpec.LastStable, cancellation)).ToDictionary();
+            OffsetSpec.Latest, cancellation)).ToDictionary();
 
     public async Task DeleteAsync(CancellationToken cancellation)
     {

@@ -11,10 +11,13 @@ public sealed class TableSelection(ConnectorConfig source)
 {
     public const int MaskLength = 3;
     internal const string TablesProperty = "table.include.list";
+    internal const string CollectionsProperty = "collection.include.list";
     internal const string MaskProperty = "column.mask.with.3.chars";
     private const string OffsetsTable = "millrace_sink_offsets";
 
-    private readonly IReadOnlyList<UserPattern> _tables = PatternsOf(source, TablesProperty);
+    private readonly IReadOnlyList<UserPattern> _tables =
+        [.. PatternsOf(source, TablesProperty), .. PatternsOf(source, CollectionsProperty)];
+
     private readonly IReadOnlyList<UserPattern> _masks = PatternsOf(source, MaskProperty);
 
     public bool Includes(string table) => _tables.Any(pattern => pattern.IsMatch(table));

@@ -24,5 +24,7 @@ public sealed record ConnectorHost(ConnectorPlugins Plugins, string BootstrapSer
     /// <summary>Receives the problems that the node reports for its connectors.</summary>
     public Action<Notice> NodeLog { get; init; } = _ => { };
 
+    internal ConnectorStarts Starts { get; } = new();
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }

@@ -110,6 +110,8 @@ internal sealed class HostedConnector(
                 connector.Rest();
             var count = Target == TargetState.Stopped ? 0 : host.Plugins.Of(_config!.Given).TaskCount(_config);
             _tasks = [.. Enumerable.Range(0, count).Select(StartTask)];
+            if (Target == TargetState.Started)
+                host.Starts.Report(Name, Properties, _stop.Token);
         }
         catch (ConfigException wrong)
         {

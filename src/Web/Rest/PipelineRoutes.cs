@@ -31,8 +31,9 @@ internal static class PipelineRoutes
         routes.MapPut("/pipelines/{name}/resume", (string name) => ChangeAsync(() => control.ResumeAsync(name)));
         routes.MapPost("/pipelines/{name}/resync", (string name, HttpRequest request) =>
             ChangeAsync(() => control.ResyncAsync(name, [.. request.Query["table"].OfType<string>()])));
-        routes.MapPost("/pipelines/{name}/verify", (string name, CancellationToken aborted) =>
-            GuardAsync(async () => Json(await control.VerifyAsync(name, aborted))));
+        routes.MapPost("/pipelines/{name}/verify", (string name, HttpRequest request, CancellationToken aborted) =>
+            GuardAsync(async () => Json(await (Flag(request, "repair") ? control.RepairAsync(name, aborted)
+                : control.VerifyAsync(name, aborted)))));
         routes.MapPost("/pipelines/{name}/cutover", (string name, CancellationToken aborted) =>
             GuardAsync(async () => Json(await control.CutoverAsync(name, aborted))));
         routes.MapDelete("/pipelines/{name}", (string name, HttpRequest request, CancellationToken aborted) =>

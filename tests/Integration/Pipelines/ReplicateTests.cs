@@ -1,7 +1,7 @@
-using Millrace.Integration.Commands;
 using Millrace.Integration.Connect;
 using Millrace.Integration.Sinks.Jdbc;
 using Millrace.Shared;
+using static Millrace.Integration.Pipelines.PipelineCommands;
 
 namespace Millrace.Integration.Pipelines;
 
@@ -60,6 +60,9 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
             + "INSERT INTO customers (email) VALUES ('')");
         await using (var second = await FollowAsync(Url(_name), Url(Copy)))
         {
+            await Postgres.SqlAsync(Copy, "UPDATE customers SET p = (NULL, NULL) WHERE id = 30");
+            Assert.Contains("key 30 of table public.customers differs in p\n",
+                await RunAsync(0, "pipeline", "verify", _name, "--repair", "--data", Data));
             Assert.Contains("It is safe to switch", await RunAsync(0, "pipeline", "cutover", _name, "--data", Data));
             Assert.Equal(0, await second.Terminate());
         }
@@ -83,7 +86,7 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
             "public.a.n is integer in the source, but smallint", "public.a.n cannot be masked", "'a.m' matches no"])
             Assert.Contains(expected, errors);
         Assert.Contains("are one database", await RunAsync(2, ["replicate", Url(_name), Url(_name), .. http]));
-        Assert.Contains("cannot be redis://", await RunAsync(2, "replicate", Url(_name), "redis://a:hunter2@b/0"));
+        Assert.Contains("cannot be redis://", await RunAsync(2, "replicate", "redis://a:hunter2@b/0", Url(Copy)));
         Assert.Contains("CREATE TABLE public.b (",
             await RunAsync(0, ["replicate", Url(_name), Url(Copy), "--tables", "b", "--dry-run", .. http]));
         Assert.True(await Postgres.ScalarAsync<bool>(Copy, "SELECT to_regclass('b') IS NULL"));
@@ -155,24 +158,6 @@ public sealed class ReplicateTests(Servers servers) : IDisposable
         await using var second = await FollowAsync(urls);
         await RunAsync(0, "pipeline", "cutover", "shop", "--data", Data);
         Assert.Equal(await mysql.ScriptAsync(State), await mysql.ScriptAsync(State, "copy"));
-    }
-
-    /// <summary>Returns all that a command prints, which never has the password.</summary>
-    private static async Task<string> RunAsync(int code, params string[] arguments)
-    {
-        var (exit, output, errors) =
-            await (arguments.Contains("--data") ? RunProcessAsync(arguments) : InProcess.Try("", arguments));
-        Assert.True(exit == code, output + errors);
-        Assert.DoesNotContain("hunter2", output + errors);
-        return output + errors;
-    }
-
-    private static async Task<(int, string, string)> RunProcessAsync(string[] arguments)
-    {
-        await using var command = MillraceServer.Run(arguments);
-        using var deadline = ChildProcess.Deadline();
-        var output = await command.Output.ReadToEndAsync(deadline.Token);
-        return (await command.Exit(deadline.Token), output, command.Errors);
     }
 
     private async Task<ChildProcess> FollowAsync(params string[] arguments)

@@ -54,6 +54,8 @@ internal sealed class SinkTask(ISink sink, SinkContext context) : IConnectorTask
                 await RetryAsync(async () =>
                 {
                     await confirm(cancellation);
+                    if (_config.Context.Node is { } node)
+                        await member.ReplacePredecessorsAsync(node, cancellation);
                     await RunAssignmentAsync(router, member, starts, guards, cancellation);
                 }, cancellation, cancellation);
                 cancellation.ThrowIfCancellationRequested();

@@ -16,10 +16,10 @@ internal static class PipelineCommand
         List(), Status(),
         Change("pause", "paused", "Stop writing to the target. The changes wait in the topics."),
         Change("resume", "resumed", "Continue after a pause or a failure."),
-        Compare("verify", "Compare the target with the source while both change. The exit code is 1 if they differ."),
-        Resync(),
-        Compare("cutover", "After the source's writers have stopped: wait for the target, verify it and advance its "
-            + "sequences. The exit code is 0 if it is safe to switch."),
+        Verify(), Resync(),
+        Named("cutover", "After the source's writers have stopped: wait for the target, verify it and advance its "
+            + "sequences. The exit code is 0 if it is safe to switch.",
+            (call, path) => CompareAsync(call, $"{path}/cutover")),
         Delete(),
     };
 
@@ -52,13 +52,24 @@ internal static class PipelineCommand
     private static DocumentedCommand Change(string verb, string done, string description) =>
         Named(verb, description, (call, path) => DidAsync(call, HttpMethod.Put, $"{path}/{verb}", done));
 
-    private static DocumentedCommand Compare(string verb, string description) =>
-        Named(verb, description, async (call, path) =>
+    private static DocumentedCommand Verify()
+    {
+        var repair = new Option<bool>("--repair")
         {
-            var verdict = await SendAsync<PipelineVerdict>(call, HttpMethod.Post, $"{path}/{verb}");
-            call.Answer.Show(verdict, text => verdict.Report.ToList().ForEach(text.WriteLine));
-            return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
-        });
+            Description = "Copy the rows that differ again, and delete those that only the target has.",
+        };
+        var command = Named("verify", "Compare the target with the source while both change. The exit code is 1 if "
+            + "they differ.", (call, path) => CompareAsync(call, $"{path}/verify?repair={call.Value(repair)}"));
+        command.Add(repair);
+        return command;
+    }
+
+    private static async Task<int> CompareAsync(RestCall call, string path)
+    {
+        var verdict = await SendAsync<PipelineVerdict>(call, HttpMethod.Post, path);
+        call.Answer.Show(verdict, text => verdict.Report.ToList().ForEach(text.WriteLine));
+        return verdict.IsEqual ? ExitCode.Success : ExitCode.Failure;
+    }
 
     private static DocumentedCommand Resync()
     {

@@ -90,9 +90,9 @@ internal sealed class ReplicateCommand
     private DocumentedCommand Build()
     {
         var command = new DocumentedCommand("replicate",
-            "Copy a PostgreSQL, MySQL or MariaDB database to another of its kind, and keep the copy up to date.",
+            "Copy a database to another database, cache, search index or lake, and keep the copy up to date.",
             "millrace replicate postgresql://app@db1/shop postgresql://loader@db2/shop --data ./data",
-            "millrace replicate mysql://app@db1/shop mysql://loader@db2/shop --exclude 'log_*' --dry-run")
+            "millrace replicate mysql://app@db1/shop postgresql://loader@db2/shop --exclude 'log_*' --dry-run")
         {
             _source, _target, _tables, _exclude, _mask, _name, _dryRun, _sourcePassword, _targetPassword,
             _ignoreCascades,
@@ -178,7 +178,7 @@ internal sealed class ReplicateCommand
                 + $"'millrace pipeline delete {plan.Name} --data {call.Value(_server.Data)}'.");
             Console.Error.WriteLine(DatabaseUrl.Parse("source", request.Source).IsPostgres
                 ? "Until then the source retains its WAL, which takes disk space."
-                : "It can continue only while the source has the binlog from this moment on.");
+                : "It can continue only while the source keeps its log from this moment on.");
         }
     }
 }

@@ -170,7 +170,8 @@ internal static class ServerCommand
         var data = settings.Broker[LogDirConfigs.Directories];
         using var registry = new RegistryHost(node, settings.HttpPort, settings.Registry, Log.Line);
         validation.Use(registry);
-        var (plugins, login) = (Plugins.Of(node, ContextOf(settings.Broker, registry)), node.ClientPropertiesOf(null));
+        var plugins = Plugins.Of(node, ContextOf(node, settings.Broker, registry));
+        var login = node.ClientPropertiesOf(null);
         var host = new ConnectorHost(plugins, $"{node.InProcessAddress}", Log.ConnectorLine) { NodeLog = node.Log };
         var (files, providers) = (settings.Connectors, Plugins.Providers(settings.Given, plugins));
         var secrets = new ServerSecrets(
@@ -186,7 +187,7 @@ internal static class ServerCommand
             : null;
         await using var own = shared is null ? new Connectors(files, host, providers, store) : null;
         var connectors = (IConnectors?)shared ?? own!;
-        await using var pipelines = new PipelineFinisher(connectors, Log.ConnectorLine);
+        await using var pipelines = new PipelineFinisher(connectors, host);
         await using var sql = new SqlHosting(node, settings.HttpPort, connectors, SqlOf(settings), Log.Line);
         var web = await StartWebAsync(node, settings, connectors, registry, sql);
         await using (web)
@@ -220,8 +221,9 @@ internal static class ServerCommand
         return Outcome(node);
     }
 
-    private static ConnectorContext ContextOf(BrokerSettings settings, RegistryHost registry) => new()
+    private static ConnectorContext ContextOf(Node node, BrokerSettings settings, RegistryHost registry) => new()
     {
+        Node = node.ClusterId is { } cluster ? $"{cluster}/{settings[BrokerConfigs.NodeId]}" : null,
         Hosts = new AllowedHosts(settings.Text(AllowedHosts.Setting)),
         Directories = new AllowedDirectories(settings.Text(AllowedDirectories.Setting)),
         MasterKeys = settings.MasterKeys,

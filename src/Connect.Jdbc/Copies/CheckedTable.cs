@@ -1,0 +1,141 @@
+using System.Globalization;
+using System.Text.Json;
+using Millrace.Connect.Jdbc.Config;
+using Millrace.Connect.Jdbc.Sql;
+using Millrace.Connect.Jdbc.Values;
+
+namespace Millrace.Connect.Jdbc.Copies;
+
+/// <summary>How a column is compared. Both databases use the form that the source's column calls for.</summary>
+internal enum ValueForm
+{
+    Text,
+
+    /// <summary>By a hash, because it may be long.</summary>
+    Digest,
+
+    /// <summary>As a number, of which 1.5 and 1.50 are one.</summary>
+    Decimal,
+    Float,
+
+    /// <summary>As a document, whatever its spaces and the order of its members.</summary>
+    Json,
+}
+
+/// <summary>The keys after one and up to another. A missing bound does not apply.</summary>
+internal readonly record struct KeyRange(string[]? After, string[]? UpTo);
+
+/// <summary>A row as its database prints it.</summary>
+/// <param name="Id">The key, in a form that is equal in both databases.</param>
+/// <param name="Values">The compared columns, of which the key's come first.</param>
+internal sealed record CheckedRow(string Id, string[] Key, string?[] Values, string Checksum);
+
+/// <summary>Reads checksums and rows of one table in one of the two databases.</summary>
+internal sealed class CheckedTable
+{
+    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1000 };
+
+    private readonly Database _database;
+    private readonly ChecksumSql _sql;
+    private readonly IReadOnlyList<(Column Column, ValueForm Form)> _columns;
+    private readonly Column[] _key;
+    private readonly string[] _keyNames;
+    private readonly string[] _texts;
+    private readonly string _table;
+    private readonly string _order;
+
+    /// <param name="columns">The compared columns, of which the first <paramref name="keys"/> are the key.</param>
+    public CheckedTable(Database database, TableName name, IReadOnlyList<(Column, ValueForm)> columns, int keys)
+    {
+        (_database, _sql, _columns) = (database, ChecksumSql.Of(database), columns);
+        _table = database.Dialect.Quote(name);
+        _key = [.. _columns.Take(keys).Select(it => it.Column)];
+
+        // In ORDER BY, a name alone would mean the text that is selected under it. MySQL sorts labels by their numbers.
+        _keyNames = Array.ConvertAll(_key, column => database.Dialect.Quote(column.Name));
+        _order = string.Join(", ", _key.Zip(_keyNames, (column, quoted) =>
+            column.Logical.Subtype is "enum" or "set" ? $"CONCAT({_table}.{quoted})" : $"{_table}.{quoted}"));
+        _texts = [.. _columns.Select(it => it.Form == ValueForm.Digest ? _sql.Digest(it.Column)
+            : _sql.Text(it.Column, asJson: it.Form == ValueForm.Json))];
+    }
+
+    /// <summary>The key that ends a range of so many rows; null if there are fewer.</summary>
+    public async Task<string[]?> BoundAsync(string[]? after, int rows, CancellationToken cancellation)
+    {
+        var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts[.._key.Length])} FROM {_table} "
+            + $"WHERE {Within(new KeyRange(after, null))} ORDER BY {_order} LIMIT 1 OFFSET {rows - 1}", cancellation);
+        return found is [var row] ? Array.ConvertAll(row, text => text!) : null;
+    }
+
+    public async Task<(long Rows, string? Sum)> ChecksumAsync(KeyRange range, CancellationToken cancellation)
+    {
+        var found = await _database.QueryAsync(
+            $"SELECT COUNT(*), CONCAT(SUM({_sql.Checksum(_texts)})) FROM {_table} WHERE {Within(range)}", cancellation);
+        var rows = long.Parse(found[0][0]!, CultureInfo.InvariantCulture);
+        return (rows, rows == 0 ? null : found[0][1]);
+    }
+
+    /// <summary>The first rows of a range, in this database's order.</summary>
+    public Task<List<CheckedRow>> PageAsync(KeyRange range, int rows, CancellationToken cancellation) =>
+        ReadAsync($"{Within(range)} ORDER BY {_order} LIMIT {rows}", cancellation);
+
+    /// <summary>The rows of some keys, by their ids.</summary>
+    public async Task<Dictionary<string, CheckedRow>> FindAsync(
+        IReadOnlyList<string[]> keys, CancellationToken cancellation) => keys.Count == 0 ? []
+        : (await ReadAsync(Among(keys), cancellation)).DistinctBy(row => row.Id).ToDictionary(row => row.Id);
+
+    /// <summary>Deletes rows, unless they have changed since they were read.</summary>
+    public Task DeleteAsync(IReadOnlyList<CheckedRow> rows, CancellationToken cancellation) => _database.QueryAsync(
+        $"DELETE FROM {_table} WHERE {Among(rows.Select(row => row.Key))} AND {_sql.Checksum(_texts)} IN "
+        + $"({string.Join(", ", rows.Select(row => row.Checksum))})", cancellation);
+
+    /// <summary>The condition for the rows of some keys.</summary>
+    public string Among(IEnumerable<string[]> keys) => $"({string.Join(", ", _keyNames)}) IN "
+        + $"({string.Join(", ", keys.Select(key => $"({string.Join(", ", Constants(key))})"))})";
+
+    /// <summary>The columns in which two rows of one key differ.</summary>
+    public IEnumerable<string> Differences(CheckedRow one, CheckedRow other) => one.Checksum == other.Checksum ? []
+        : _columns.Where((it, i) => !AreEqual(it.Form, one.Values[i], other.Values[i])).Select(it => it.Column.Name);
+
+    private static bool AreEqual(ValueForm form, string? one, string? other)
+    {
+        if (one is null || other is null || one == other)
+            return one == other;
+        if (form != ValueForm.Json)
+            return Normalized(form, one) == Normalized(form, other);
+        try
+        {
+            return JsonElement.DeepEquals(JsonElement.Parse(one, Deep), JsonElement.Parse(other, Deep));
+        }
+        catch (JsonException)
+        {
+            return false; // MariaDB keeps JSON in a column that takes any text.
+        }
+    }
+
+    private static string Normalized(ValueForm form, string text) => form switch
+    {
+        ValueForm.Decimal when text.Contains('.', StringComparison.Ordinal) => text.TrimEnd('0').TrimEnd('.'),
+        ValueForm.Float when double.TryParse(text, CultureInfo.InvariantCulture, out var number) =>
+            (number == 0 ? 0 : number).ToString("R", CultureInfo.InvariantCulture),
+        _ => text,
+    };
+
+    private string[] Constants(string[] key) => [.. _key.Zip(key, _sql.Constant)];
+
+    private string Within(KeyRange range) =>
+        (range.After is null ? "TRUE" : _sql.Compare(_keyNames, Constants(range.After), isAfter: true))
+        + (range.UpTo is null ? "" : " AND " + _sql.Compare(_keyNames, Constants(range.UpTo), isAfter: false));
+
+    private async Task<List<CheckedRow>> ReadAsync(string condition, CancellationToken cancellation)
+    {
+        var found = await _database.QueryAsync($"SELECT {string.Join(", ", _texts)}, {_sql.Checksum(_texts)} "
+            + $"FROM {_table} WHERE {condition}", cancellation);
+        return found.ConvertAll(row =>
+        {
+            var key = Array.ConvertAll(row[.._key.Length], text => text ?? "");
+            var id = JsonSerializer.Serialize(key.Select((text, i) => Normalized(_columns[i].Form, text)));
+            return new CheckedRow(id, key, row[..^1], row[^1] ?? "NULL");
+        });
+    }
+}

@@ -1,0 +1,148 @@
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Millrace.Integration.Connect;
+using Millrace.Integration.Sinks.Objects;
+using Millrace.Integration.Sinks.Stores;
+using Millrace.Shared;
+using MongoDB.Bson;
+using MongoDB.Driver;
+
+namespace Millrace.Integration.Pipelines;
+
+/// <summary>Pipelines from and to systems that are not relational. Each target's own client reads the copy.</summary>
+public sealed class StorePairTests(Servers servers)
+{
+    private const string Change = "UPDATE orders SET total = 7 WHERE id = 1; DELETE FROM orders WHERE id = 2";
+
+    private readonly string _name = "s" + Guid.NewGuid().ToString("N")[..8];
+
+    private PrivatePostgres Postgres => servers.Postgres;
+
+    private string PostgresUrl => $"postgresql://postgres@127.0.0.1:{Postgres.Port}/{_name}";
+
+    [Fact]
+    public async Task PostgresIsCopiedToRedisAndRepairedByRest()
+    {
+        await CreateOrdersAsync();
+        await using var redis = await StoreTarget.StartAsync(new RedisTarget());
+        await using var server = await MillraceServer.Start();
+        var url = $"redis://127.0.0.1:{redis.Port}";
+        await redis.Database.StringSetAsync("orders:9", "in the way");
+        Assert.Contains("table orders has rows", await server.RunAsync(2, "replicate", PostgresUrl, url));
+        await redis.Database.KeyDeleteAsync("orders:9");
+
+        await CopyAndChangeAsync(server, url);
+        Assert.False(await redis.Database.KeyExistsAsync("orders:2"));
+        await redis.Database.HashSetAsync("orders:1", "total", "0");
+        using var http = new HttpClient();
+        using var repair =
+            await http.PostAsync(new Uri($"http://{server.Http}/pipelines/{_name}/verify?repair=true"), null);
+        Assert.True((bool)(await repair.Content.ReadFromJsonAsync<JsonNode>())!["is_equal"]!);
+        Assert.Equal("7.00", await redis.Database.HashGetAsync("orders:1", "total"));
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task MongoIsCopiedToMongoAndToPostgresFromOneCapture()
+    {
+        servers.Require();
+        await Postgres.CreateDatabaseAsync(_name);
+        await using var mongo = await StoreTarget.StartAsync(new MongoTarget());
+        await using var server = await MillraceServer.Start();
+        var orders = mongo.Database.Client.GetDatabase("shop").GetCollection<BsonDocument>("orders");
+        await orders.InsertManyAsync([.. Enumerable.Range(1, 3).Select(
+            id => BsonDocument.Parse($"{{_id: {id}, total: {id}.5, address: {{city: 'Ulm'}}}}"))]);
+        await orders.Indexes.CreateOneAsync(new CreateIndexModel<BsonDocument>("{total: -1}"));
+        var url = $"mongodb://127.0.0.1:{mongo.Port}";
+        Assert.Contains("cannot be masked",
+            await server.RunAsync(2, "replicate", $"{url}/shop", $"{url}/copy", "--mask", "orders.total"));
+
+        await server.RunAsync(0, "replicate", $"{url}/shop", $"{url}/copy");
+        Assert.Contains("from the topics of connector shop-source",
+            await server.RunAsync(0, "replicate", $"{url}/shop", PostgresUrl));
+        await orders.UpdateOneAsync("{_id: 1}", "{$set: {total: 7.25}}");
+        using (var session = await mongo.Database.Client.StartSessionAsync())
+        {
+            session.StartTransaction();
+            await orders.DeleteOneAsync(session, "{_id: 2}");
+            await orders.InsertOneAsync(session, BsonDocument.Parse("{_id: 4, total: 4.5}"));
+            await session.CommitTransactionAsync();
+        }
+        await server.RunAsync(0, "pipeline", "cutover", "shop");
+        await server.RunAsync(0, "pipeline", "cutover", "shop-2");
+
+        Assert.Equal(await AllAsync(orders), await AllAsync(mongo.Collection("orders")));
+        Assert.Contains(await (await mongo.Collection("orders").Indexes.ListAsync()).ToListAsync(),
+            index => index["name"] == "total_-1");
+        Assert.Equal("1 7.25 Ulm,3 3.5 Ulm,4 4.5", await Postgres.ScalarAsync<string>(_name,
+            "SELECT string_agg(concat_ws(' ', _id, total, address ->> 'city'), ',' ORDER BY _id) FROM orders"));
+        await server.RunAsync(0, "pipeline", "delete", "shop");
+        await server.RunAsync(0, "pipeline", "delete", "shop-2");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task PostgresIsCopiedToMongo()
+    {
+        await CreateOrdersAsync();
+        await using var mongo = await StoreTarget.StartAsync(new MongoTarget());
+        await using var server = await MillraceServer.Start();
+
+        await CopyAndChangeAsync(server, $"mongodb://127.0.0.1:{mongo.Port}/copy?replicaSet=rs0");
+        Assert.Equal([BsonDocument.Parse("{_id: {id: 1}, id: 1, total: NumberDecimal('7.00')}")],
+            await AllAsync(mongo.Collection("orders")));
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task PostgresIsCopiedToOpenSearch()
+    {
+        await CreateOrdersAsync();
+        await using var search = await StoreTarget.StartAsync(new SearchTarget());
+        await using var server = await MillraceServer.Start();
+
+        await CopyAndChangeAsync(server, $"opensearch://127.0.0.1:{search.Port}/shop?sslmode=disable");
+        await search.SendAsync(HttpMethod.Post, "shop_orders/_refresh");
+        var found = await search.SendAsync(HttpMethod.Get, "shop_orders/_search");
+        var hit = Assert.Single(found["hits"]!["hits"]!.AsArray());
+        Assert.Equal(7, (decimal)hit!["_source"]!["total"]!);
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task PostgresIsCopiedToIceberg()
+    {
+        await CreateOrdersAsync();
+        await using var lake = await PrivateSeaweed.StartAsync();
+        await using var server = await MillraceServer.Start();
+        var store = lake.Properties.Where(it => it.Key.StartsWith("iceberg.catalog.s3.", StringComparison.Ordinal));
+        var url = $"iceberg://{new Uri(lake.Properties["iceberg.catalog.uri"]).Authority}/lake?sslmode=disable"
+            + string.Concat(store.Select(it => $"&{it.Key}={it.Value}")) + "&iceberg.control.commit.interval-ms=500";
+
+        await CopyAndChangeAsync(server, url);
+        var row = Assert.Single(await lake.PythonAsync("""
+            for row in catalog.load_table('lake.orders').scan().to_arrow().to_pylist():
+                print('{"total": "%s"}' % row['total'])
+            """));
+        Assert.Equal("7.00", (string?)row["total"]);
+        await server.RunAsync(0, "pipeline", "delete", _name);
+    }
+
+    private static Task<List<BsonDocument>> AllAsync(IMongoCollection<BsonDocument> collection) =>
+        collection.Find(new BsonDocument()).Sort("{_id: 1}").ToListAsync();
+
+    private async Task CopyAndChangeAsync(MillraceServer server, string target)
+    {
+        Assert.Contains("infinite decimals: public.orders (total)",
+            await server.RunAsync(0, "replicate", PostgresUrl, target));
+        await Postgres.SqlAsync(_name, Change);
+        Assert.Contains("1 rows of the source, 0 differ", await server.RunAsync(0, "pipeline", "verify", _name));
+    }
+
+    private async Task CreateOrdersAsync()
+    {
+        servers.Require();
+        await Postgres.CreateDatabaseAsync(_name);
+        await Postgres.SqlAsync(_name, "CREATE TABLE orders (id int PRIMARY KEY, total numeric(8,2)); "
+            + "INSERT INTO orders VALUES (1, 6.50), (2, NULL)");
+    }
+}
