@@ -37,15 +37,19 @@ public enum QuorumPhase
 /// <param name="Topics">The number of its topics.</param>
 public sealed record MetadataOfNode(int Node, int Epoch, long EndOffset, long ChangedAtMs, int Topics)
 {
-    /// <summary>The most names in <see cref="TopicNames"/>.</summary>
-    public const int MaxNames = 1000;
+    /// <summary>The most entries of <see cref="FirstTopics"/>.</summary>
+    public const int MaxTopics = 1000;
 
-    /// <summary>The first names in order; empty if the node has only announced their number.</summary>
-    public IReadOnlyList<string> TopicNames { get; init; } = [];
+    /// <summary>The first topics by name; empty if the node has only announced their number.</summary>
+    public IReadOnlyList<TopicIdentity> FirstTopics { get; init; } = [];
 
     /// <summary>Whether the node has what the quorum lacks, and waits for an operator's choice.</summary>
     public bool Objects { get; init; }
 }
+
+/// <summary>A topic of one history. A client may have created the same name in another history, with another id.
+/// </summary>
+public sealed record TopicIdentity(string Name, string Id);
 
 /// <summary>What a voter knows about the quorum. A response carries it as JSON in a tagged field.</summary>
 /// <param name="Own">The voter's own copy.</param>

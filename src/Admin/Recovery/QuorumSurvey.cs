@@ -58,7 +58,8 @@ public sealed record QuorumSurvey(string ClusterId, IReadOnlyList<SurveyedVoter>
 
     private static string LossOf(IReadOnlyList<MetadataOfNode> givenUp, MetadataOfNode kept)
     {
-        var topics = givenUp.SelectMany(copy => copy.TopicNames).Except(kept.TopicNames).ToList();
+        var topics = givenUp.SelectMany(copy => copy.FirstTopics).Except(kept.FirstTopics)
+            .Select(topic => topic.Name).Distinct().ToList();
         var named = string.Join(", ", topics.Take(MaxNamesShown))
             + (topics.Count > MaxNamesShown ? $" and {topics.Count - MaxNamesShown} more" : "");
         return $"the changes to topics, settings, users and ACLs that node {kept.Node} lacks"

@@ -163,7 +163,7 @@ internal sealed class ClusterFormation(
             else if (history is not null)
             {
                 var objection = new Objection(
-                    directory.Announcement, sharesEpochs, history.Served, directory.TopicNames());
+                    directory.Announcement, sharesEpochs, history.Served, directory.FirstTopics());
                 var write = new StoreWrite
                 {
                     Conditions = [.. state.Unchanged(QuorumKeys.Cluster)],

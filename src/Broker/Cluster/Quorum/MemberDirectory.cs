@@ -68,8 +68,7 @@ internal sealed class MemberDirectory(
         : Image.Topics.Values.Any() ? DirectoryKind.Single
         : DirectoryKind.WithoutTopics;
 
-    public List<string> TopicNames() =>
-        [.. Image.Topics.InOrder().Select(topic => topic.Name).Take(MetadataOfNode.MaxNames)];
+    public List<TopicIdentity> FirstTopics() => Objection.FirstOf(Image.Topics);
 
     /// <exception cref="IOException">The directory has partitions, and has never had metadata.</exception>
     public void RefusePartitionsWithoutMetadata()

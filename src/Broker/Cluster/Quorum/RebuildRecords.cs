@@ -1,3 +1,6 @@
+using Millrace.Core.Controller;
+using Millrace.Protocol;
+
 namespace Millrace.Broker.Cluster.Quorum;
 
 /// <summary>Abandons the cluster that the store holds, so that it is formed again from the nodes' copies.</summary>
@@ -68,21 +71,29 @@ internal sealed record RebuiltRecord(
 /// <param name="Copy">What the node has.</param>
 /// <param name="SharesEpochs">Whether both histories may have given out the same leader epochs.</param>
 /// <param name="Served">The brokers that have served in the store's history.</param>
-/// <param name="Topics">The names of the node's first topics.</param>
+/// <param name="Topics">The node's first topics.</param>
 internal sealed record Objection(
-    Announcement Copy, bool SharesEpochs, IReadOnlyList<int> Served, IReadOnlyList<string> Topics)
+    Announcement Copy, bool SharesEpochs, IReadOnlyList<int> Served, IReadOnlyList<TopicIdentity> Topics)
 {
     public byte[] Bytes =>
     [
         .. Copy.Bytes,
-        .. QuorumKeys.Encode("", SharesEpochs ? 1 : 0, string.Join(',', Served), string.Join(',', Topics)),
+        .. QuorumKeys.Encode(
+            "", SharesEpochs ? 1 : 0, string.Join(',', Served),
+            string.Join(',', Topics.Select(topic => $"{topic.Name}:{topic.Id}"))),
     ];
 
     public static Objection Of(byte[] value)
     {
         var it = QuorumKeys.Decode(value, Announcement.Words + 3)[Announcement.Words..];
-        return new(
-            Announcement.Of(value), it[0] == "1", QuorumKeys.Ids(it[1]),
-            it[2].Split(',', StringSplitOptions.RemoveEmptyEntries));
+        var topics = it[2].Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Select(entry => entry.Split(':')).Select(parts => new TopicIdentity(parts[0], parts[^1]));
+        return new(Announcement.Of(value), it[0] == "1", QuorumKeys.Ids(it[1]), [.. topics]);
     }
+
+    public static List<TopicIdentity> FirstOf(TopicsImage topics) =>
+    [
+        .. topics.InOrder().Take(MetadataOfNode.MaxTopics)
+            .Select(topic => new TopicIdentity(topic.Name, topic.Id.ToString())),
+    ];
 }

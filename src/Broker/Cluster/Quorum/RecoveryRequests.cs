@@ -90,7 +90,7 @@ internal sealed class RecoveryRequests(
             settings.NodeId, copy.End.Epoch.Value, copy.End.EndOffset.Value, copy.ChangedAt.Milliseconds,
             topics.ByName.Count)
         {
-            TopicNames = [.. topics.InOrder().Select(topic => topic.Name).Take(MetadataOfNode.MaxNames)],
+            FirstTopics = Objection.FirstOf(topics),
         };
         var report = new VoterReport(own, QuorumPhase.NoQuorum, RunsEtcd: settings.EtcdEndpoints.Count == 0);
         if (state is null)
@@ -98,7 +98,7 @@ internal sealed class RecoveryRequests(
         if (state.Cluster is not null)
         {
             var objections = state.ByNode(QuorumKeys.Objections, Objection.Of).Select(it =>
-                Describe(it.Key, it.Value.Copy) with { TopicNames = it.Value.Topics, Objects = true });
+                Describe(it.Key, it.Value.Copy) with { FirstTopics = it.Value.Topics, Objects = true });
             return report with { Phase = QuorumPhase.Formed, Waiting = [.. objections] };
         }
 

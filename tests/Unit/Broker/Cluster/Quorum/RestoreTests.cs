@@ -298,7 +298,7 @@ public sealed class RestoreTests
         RunUntil(() => WaitsFor(node, "an operator"), node);
         var waiting = Assert.Single(Recover(RecoveryAction.Inspect).Waiting);
         Assert.Equal((node, true), (waiting.Node, waiting.Objects));
-        Assert.Equal(["early", "later"], waiting.TopicNames);
+        Assert.Equal(["early", "later"], waiting.FirstTopics.Select(topic => topic.Name));
         Assert.True(_cluster[2].IsReady);
     }
 
