@@ -41,7 +41,7 @@ public sealed partial class Binder
                 : throw SqlException.Unsupported("a delimiter that is not a constant text"),
             ("stddev" or "stddev_samp" or "stddev_pop" or "variance" or "var_samp" or "var_pop", 1)
                 when value.Type.IsNumber && !term.IsDistinct =>
-                Functions.Variance(name, value, (of, arg) => Make(of, arg)),
+                Functions.Variance(name, value, (of, arg) => Make(of, arg), _context.HasReleasedFunctions),
             ("sum" or "avg", 1) when value.Type.Kind == TypeKind.Interval => _context.HasReleasedFunctions
                 ? Make(name, Functions.AsReleasedInterval(value))
                 : Functions.IntervalTotal(name, value, term.IsDistinct, (of, arg) => Make(of, arg)),

@@ -62,7 +62,7 @@ public sealed partial class Binder
         TermKind.Name or TermKind.Member => term.Text,
         TermKind.Call when char.IsLetter(term.Text[0]) && !term.Text.Contains(' ')
             && term.Text is not ("and" or "or" or "not" or "in" or "like" or "ilike" or "any") => term.Text,
-        TermKind.Call when term.Text == "[]" => NameOf(term.Args[0]),
+        TermKind.Call when term.Text is "[]" or "[:]" => NameOf(term.Args[0]),
         TermKind.Cast => NameOf(term.Args[0]) is not "?column?" and var name ? name
             : term.Type!.Kind.ToString().ToLowerInvariant(),
         TermKind.Subquery when term.Text != "scalar" => term.Text == "exists" ? term.Text : "?column?",

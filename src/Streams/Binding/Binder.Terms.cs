@@ -73,6 +73,9 @@ public sealed partial class Binder
             return outer;
         if (table is not null && !scope.HasTable(table))
             throw UnknownTable(table, scope, at);
+        if (table is null && name is "user" or "current_role"
+            && _context.Function?.Invoke("current_user", []) is { } user)
+            return user;
         if (Remedies.ForColumn(name) is { } remedy)
             throw new SqlException(SqlState.UndefinedColumn, $"column \"{name}\" does not exist", at) { Hint = remedy };
         var known = scope.Columns.Where(it => table is null || it.Table == table).Select(it => it.Name);
@@ -101,24 +104,11 @@ public sealed partial class Binder
         : term.Kind == TermKind.Name && !scope.HasTable(term.Text)
             && (term.Text == "public" || scope.Find(null, term.Text, term.At) is null);
 
-    /// <summary>In PostgreSQL, text[] takes a literal of any number of dimensions.</summary>
-    private static SqlType WithDimensionsOf(Expr value, SqlType type)
-    {
-        const int MaxDimensions = 6;
-        if (value is not { Kind: ExprKind.Literal, Type.Kind: TypeKind.Unknown, Value.IsNull: false }
-            || type is not { Kind: TypeKind.Array, Element.Kind: not TypeKind.Array })
-            return type;
-        var dimensions = value.Value.Text.TakeWhile(c => c is '{' or ' ').Count(c => c == '{');
-        for (var i = 1; i < Math.Min(dimensions, MaxDimensions); i++)
-            type = SqlType.ArrayOf(type);
-        return type;
-    }
-
     private Expr BindCast(Term term, SqlType type, Scope scope)
     {
         var value = BindTerm(term.Args[0], scope);
         if (term.Text == "cast")
-            return _context.Cast?.Invoke(value, type) ?? value.Cast(WithDimensionsOf(value, type));
+            return _context.Cast?.Invoke(value, type) ?? value.Cast(Coercions.WithDimensionsOf(value, type));
         value = value.Typed();
         var cast = Expr.Column(0, value.Type, "").Cast(type).Compile();
         return Expr.Call(term.Text, type, [value], Functions.Strict(it =>
@@ -143,6 +133,9 @@ public sealed partial class Binder
                 : BindName(null, $"window_{edge}", term.At, scope);
         if (term.Text is "jsonb_agg" or "json_agg")
             return Functions.Call("to_jsonb", BindCall(term with { Text = "array_agg" }, scope));
+        if (term is { Text: "jsonb_object_agg" or "json_object_agg", Args.Length: 2 })
+            return Functions.ObjectOfPairs(BindCall(
+                term with { Text = "array_agg", Args = [Term.Call("row", term.At, term.Args)] }, scope));
         if (term.OrderBy.Count > 0 && term.Text is not ("array_agg" or "string_agg"))
             throw SqlException.Unsupported($"ORDER BY in a call of {term.Text}");
         var args = Array.ConvertAll(term.Args, arg => BindTerm(arg, scope));
@@ -164,7 +157,8 @@ public sealed partial class Binder
             "predict" => BindPredict(term, args),
             "unnest" =>
                 throw SqlException.Unsupported("UNNEST in the select list", hint: "Write FROM t, UNNEST(array)."),
-            _ => Functions.Call(term.Text, args),
+            _ => (_context.HasReleasedFunctions ? null : Functions.Revised(term.Text, args))
+                ?? Functions.Call(term.Text, args),
         };
     }
 }

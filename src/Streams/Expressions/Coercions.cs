@@ -63,6 +63,19 @@ public static class Coercions
                 all => Datum.Of(Array.ConvertAll(all.Items, label => label.IsNull ? label : position(label)))));
     }
 
+    /// <summary>In PostgreSQL, text[] takes a literal of any number of dimensions.</summary>
+    internal static SqlType WithDimensionsOf(Expr value, SqlType type)
+    {
+        const int MaxDimensions = 6;
+        if (value is not { Kind: ExprKind.Literal, Type.Kind: TypeKind.Unknown, Value.IsNull: false }
+            || type is not { Kind: TypeKind.Array, Element.Kind: not TypeKind.Array })
+            return type;
+        var dimensions = value.Value.Text.TakeWhile(c => c is '{' or ' ').Count(c => c == '{');
+        for (var i = 1; i < Math.Min(dimensions, MaxDimensions); i++)
+            type = SqlType.ArrayOf(type);
+        return type;
+    }
+
     /// <summary>Makes character(n) text with its padding, for the few functions that see it.</summary>
     internal static Expr WithPadding(this Expr value) =>
         value.Type.IsPadded ? Expr.Call("padded", SqlType.Text, [value], all => all[0]) : value;

@@ -6,8 +6,8 @@ public static partial class Functions
 {
     private static IEnumerable<string> GenericNames =>
     [
-        "coalesce", "nullif", "greatest", "least", "concat", "concat_ws", "cardinality", "array_length", "to_jsonb",
-        "jsonb_build_object", "jsonb_build_array", "array_to_string", "string_to_array",
+        "coalesce", "nullif", "greatest", "least", "concat", "concat_ws", "num_nulls", "num_nonnulls", "pg_typeof",
+        "format", "quote_ident", "quote_literal", "quote_nullable",
     ];
 
     /// <summary>Binds the calls that accept any type or do not return NULL for NULL; null if it is none.</summary>
@@ -23,6 +23,10 @@ public static partial class Functions
             all => row => Datum.Of(Datum.Compare(all[0](row), all[1](row)) != 0)),
         ("in", _) => Expr.Call(name, SqlType.Boolean, Comparable("=", args), In),
         ("any", 2) => Any(args[0], args[1]),
+        (_, 2) when name.Split(' ') is ["any" or "all", _] => Quantified(name, args[0], args[1]),
+        _ when name.Split(' ') is ["variadic", var function] => Variadic(function, args),
+        ("~~" or "~~*", 2) => Call(name == "~~" ? "like" : "ilike", args),
+        ("!~~" or "!~~*", 2) => Call("not", Call(name[1..], args)),
         ("case", _) => Case(args),
         ("coalesce" or "ifnull", > 0) => Expr.Call(
             "coalesce", args: Coercions.Unify(args, "COALESCE", out var type), type: type, compiler: Coalesce),
@@ -32,27 +36,54 @@ public static partial class Functions
             compiler: all => row => Datum.Of(Array.ConvertAll(all, item => item(row)))),
         ("row", > 0) => Row(Array.ConvertAll(args, arg => arg.Typed())),
         ("[]", 2) => Subscript(args[0], args[1]),
-        ("cardinality", 1) or ("array_length", 2) when args[0].Type.Kind == TypeKind.Array => Length(name, args),
-        ("string_to_array", 2) => Expr.Call(name, SqlType.ArrayOf(SqlType.Text),
-            Array.ConvertAll(args, arg => arg.Type.Kind == TypeKind.Text ? arg.Widen(SqlType.Text)
-                : arg.Expect(SqlType.Text, $"argument of {name}")),
-            all => row => StringToArray(all[0](row), all[1](row))),
-        ("array_to_string", 2) when args[0].Type.Kind == TypeKind.Array => Expr.Call(name, SqlType.Text,
-            [args[0].Cast(SqlType.ArrayOf(SqlType.Text)), args[1].Expect(SqlType.Text, "the delimiter")],
-            all => Strict(all, a => Join(a[1], a[0].Items))),
+        ("num_nulls" or "num_nonnulls", > 0) => Expr.Call(name, SqlType.Integer, [.. args.Select(Coercions.Typed)],
+            all => Lax(all, a => Datum.Of(a.Count(value => value.IsNull == (name == "num_nulls"))))),
+        ("pg_typeof", 1) => Expr.Literal(Datum.Of(TypeName(args[0].Type)), SqlType.Text),
+        ("substring", 3) when args[2].Type.Kind is TypeKind.Text or TypeKind.Unknown && !IsNumeral(args[2])
+            && args[1].Type.Kind is TypeKind.Text or TypeKind.Unknown =>
+            Call(name, args[0], Call("similar_to_escape", args[1], args[2])),
         ("||", 2) when args.Any(arg => arg.Type.Kind is TypeKind.Text or TypeKind.Unknown)
             && args.All(arg => arg.Type.Kind is not (TypeKind.Bytea or TypeKind.Json or TypeKind.Array)) =>
             Expr.Call(name, SqlType.Text, AsText(args), all => Strict(all, a => Join(Datum.Of(""u8), a))),
         ("concat", > 0) => Call("concat_ws", [Expr.Literal(Datum.Of(""u8), SqlType.Text), .. args]),
         ("concat_ws", > 1) => Expr.Call(name, SqlType.Text, Array.ConvertAll(args, AsOutput), all => row =>
             Array.ConvertAll(all, arg => arg(row)) is [{ IsNull: false }, ..] a ? Join(a[0], a.AsSpan(1)) : default),
-        ("to_jsonb" or "to_json", 1) when args[0].Typed() is var value =>
-            Expr.Call("to_jsonb", SqlType.Json, [value], Strict(a => ToJsonb(a, value.Type))),
-        ("jsonb_build_array" or "json_build_array", _) =>
-            Call("to_jsonb", Call("array", Array.ConvertAll(args, arg => Call("to_jsonb", arg)))),
-        ("jsonb_build_object" or "json_build_object", _) when args.Length % 2 == 0 => BuildObject(args),
         _ => null,
     };
+
+    /// <summary>Whether an argument without a type is a number, which substring takes for a length.</summary>
+    private static bool IsNumeral(Expr arg) => arg.Type.Kind == TypeKind.Unknown
+        && (arg.Kind != ExprKind.Literal || (!arg.Value.IsNull && int.TryParse(arg.Value.Bytes, out _)));
+
+    private static string TypeName(SqlType type) => type switch
+    {
+        { Kind: TypeKind.Array } => $"{TypeName(LeafType(type))}[]",
+        { IsPadded: true } => "character",
+        { Kind: TypeKind.Text, Precision: not null } => "character varying",
+        _ => $"{type.Plain}",
+    };
+
+    /// <summary>Binds a call whose last argument is an array of its remaining arguments.</summary>
+    private static Expr Variadic(string name, Expr[] args)
+    {
+        var array = IsArray(args[^1]) ? Flattened(args[^1])
+            : throw new SqlException(SqlState.DatatypeMismatch, "VARIADIC argument must be an array");
+        var type = array.Type.Element!;
+        return array switch
+        {
+            { Kind: ExprKind.Literal, Value.IsNull: true } => name == "format" ? Call(name, args[..^1])
+                : Expr.Literal(default, Call(name, [.. args[..^1], Sample(), Sample()]).Type),
+            { Kind: ExprKind.Literal } =>
+                Call(name, [.. args[..^1], .. array.Value.Items.Select(item => Expr.Literal(item, type))]),
+            _ when array.Is("array") => Call(name, [.. args[..^1], .. array.Args]),
+            _ => throw SqlException.Unsupported("VARIADIC with an array of varying length", hint: "List the values."),
+        };
+
+        Expr Sample() => Expr.Column(0, type, "");
+    }
+
+    private static Expr TextArgument(Expr arg, string name) => arg.Type.Kind == TypeKind.Text ? arg.Widen(SqlType.Text)
+        : arg.Expect(SqlType.Text, $"argument of {name}");
 
     private static Expr Condition(Expr arg, string name) =>
         arg.Expect(SqlType.Boolean, $"argument of {name.ToUpperInvariant()}");
@@ -147,6 +178,7 @@ public static partial class Functions
     {
         if (array.Type.Kind is not (TypeKind.Array or TypeKind.Unknown))
             throw new SqlException(SqlState.WrongObjectType, "ANY requires an array or a subquery");
+        array = IsArray(value) ? array : Flattened(array);
         var type = Coercions.CommonType([value.Type, array.Type.Element ?? SqlType.Unknown], "ANY").Plain;
         if (type.IsPadded)
             return Any(value.Cast(SqlType.Text), array.Cast(SqlType.ArrayOf(type)).Cast(SqlType.ArrayOf(SqlType.Text)));
@@ -201,32 +233,6 @@ public static partial class Functions
         "row", SqlType.StructOf(args.Select((arg, i) => new SqlField($"f{i + 1}", arg.Type))), args,
         all => row => Datum.Of(Array.ConvertAll(all, item => item(row))));
 
-    private static Expr Length(string name, Expr[] args) => Expr.Call(
-        name, SqlType.Integer, [args[0], .. args.Skip(1).Select(arg => arg.Expect(SqlType.Integer, "the dimension"))],
-        all => Strict(all,
-            a => a.Length > 1 ? LengthOf(a[0], args[0].Type, a[1].Long) : Datum.Of(Cardinality(a[0], args[0].Type))));
-
-    private static Datum LengthOf(Datum array, SqlType type, long dimension)
-    {
-        if (dimension < 1 || type.Kind != TypeKind.Array || array.IsNull || array.Items.Length == 0)
-            return default;
-        return dimension == 1 ? Datum.Of(array.Items.Length) : LengthOf(array.Items[0], type.Element!, dimension - 1);
-    }
-
-    /// <summary>Counts the elements of all dimensions.</summary>
-    private static int Cardinality(Datum array, SqlType type) => type.Element!.Kind != TypeKind.Array
-        ? array.Items.Length : array.Items.Sum(inner => inner.IsNull ? 0 : Cardinality(inner, type.Element));
-
-    /// <summary>Without a delimiter, each character is an element.</summary>
-    private static Datum StringToArray(Datum text, Datum delimiter)
-    {
-        if (text.IsNull)
-            return default;
-        if (text.Bytes.IsEmpty || delimiter.IsNull)
-            return Datum.Of([.. text.Text.EnumerateRunes().Select(character => Datum.Of(character.ToString()))]);
-        return Datum.Of(Split(text, delimiter));
-    }
-
     private static Expr Subscript(Expr container, Expr index) => container.Type.Kind switch
     {
         TypeKind.Array =>
@@ -239,16 +245,6 @@ public static partial class Functions
         TypeKind.Json => Call("->", container, index),
         _ => throw new SqlException(SqlState.DatatypeMismatch, $"cannot subscript type {container.Type}"),
     };
-
-    private static Expr BuildObject(Expr[] args)
-    {
-        var type = SqlType.MapOf(SqlType.Json);
-        return Expr.Call("jsonb_build_object", SqlType.Json,
-            [.. args.Select((arg, i) => i % 2 == 0 ? arg.Widen(SqlType.Text) : Call("to_jsonb", arg))],
-            all => row => Array.ConvertAll(all, arg => arg(row)) is var a && a.Chunk(2).Any(entry => entry[0].IsNull)
-                ? throw Invalid("a key must not be null")
-                : JsonValues.Normalize(JsonValues.ToJson(Datum.Of(a), type).Bytes));
-    }
 
     /// <summary>Joins the values that are not NULL.</summary>
     internal static Datum Join(Datum separator, ReadOnlySpan<Datum> values)
@@ -269,6 +265,7 @@ public static partial class Functions
         return Datum.Of(text[..Math.Max(0, at - separator.Bytes.Length)]);
     }
 
-    private static int Limited(long length) => (_textBytes += length) <= MaxTextBytes ? (int)length
-        : throw new SqlException(SqlState.LimitExceeded, $"a row's computed text exceeds {MaxTextBytes >> 20} MiB");
+    private static int Limited(long length) => length <= MaxTextBytes && (_textBytes += length) <= MaxTextBytes
+        ? (int)length : throw new SqlException(
+            SqlState.LimitExceeded, $"a row's computed text and arrays exceed {MaxTextBytes >> 20} MiB");
 }

@@ -1,10 +1,112 @@
 using System.Text.Json;
 using Millrace.Streams.Values;
+using Edit = Millrace.Streams.Expressions.JsonEdits.Edit;
 
 namespace Millrace.Streams.Expressions;
 
 public static partial class Functions
 {
+    private static IEnumerable<string> JsonNames =>
+    [
+        "to_jsonb", "jsonb_build_array", "jsonb_build_object", "jsonb_extract_path", "jsonb_extract_path_text",
+        "jsonb_object", "jsonb_set_lax",
+    ];
+
+    /// <summary>The result of jsonb_object_agg, given the array of its keys and values.</summary>
+    internal static Expr ObjectOfPairs(Expr pairs)
+    {
+        var (key, value) = (pairs.Type.Element!.Fields[0].Type, pairs.Type.Element.Fields[1].Type);
+        return Expr.Call("jsonb_object_agg", SqlType.Json, [pairs], Strict(all => Jsonb.ObjectOf(all.Items.Select(
+            it => (KeyOf(it.Items[0], key), it.Items[1].IsNull ? default : ToJsonb(it.Items[1], value))))));
+    }
+
+    /// <summary>Binds a function of jsonb that an overload cannot describe; null for any other.</summary>
+    private static Expr? JsonCall(string name, Expr[] args) => (name, args) switch
+    {
+        ("to_jsonb" or "to_json" or "array_to_json" or "row_to_json", [var arg]) when arg.Typed() is var value =>
+            Expr.Call("to_jsonb", SqlType.Json, [value], Strict(a => ToJsonb(a, value.Type))),
+        ("jsonb_build_array" or "json_build_array", _) =>
+            Call("to_jsonb", Call("array", Array.ConvertAll(args, arg => Call("to_jsonb", arg)))),
+        ("jsonb_build_object" or "json_build_object", _) => BuildObject(args),
+        ("jsonb_extract_path" or "json_extract_path", [var json, _, ..]) => Call("#>", json, Call("array", args[1..])),
+        ("jsonb_extract_path_text" or "json_extract_path_text", [var json, _, ..]) =>
+            Call("#>>", json, Call("array", args[1..])),
+        ("jsonb_object" or "json_object", [_] or [_, _]) => Expr.Call("jsonb_object", SqlType.Json,
+            Array.ConvertAll(args, TextsOfObject), all => Strict(all, ObjectOfTexts)),
+        ("jsonb_set_lax", { Length: 3 }) => Call(name, [.. args, Expr.True]),
+        ("jsonb_set_lax", { Length: 4 }) =>
+            Call(name, [.. args, Expr.Literal(Datum.Of("use_json_null"), SqlType.Text)]),
+        ("jsonb_set_lax", { Length: 5 }) => Expr.Call(name, SqlType.Json,
+            [.. args.Zip([SqlType.Json, SqlType.ArrayOf(SqlType.Text), SqlType.Json, SqlType.Boolean, SqlType.Text],
+                (arg, type) => arg.Expect(type, $"argument of {name}"))], all => Lax(all, SetLax)),
+        _ => null,
+    };
+
+    private static Overload[] JsonEditFunctions(SqlType json, SqlType path, SqlType flag) =>
+    [
+        Of("|| jsonb_concat", json, json, json, JsonEdits.Concat),
+        Of("- jsonb_delete", json, SqlType.Text, json, (a, key) => JsonEdits.Without(a, [key])),
+        Of("- jsonb_delete", json, path, json, (a, keys) => JsonEdits.Without(a, keys.Items)),
+        Of("- jsonb_delete", json, SqlType.Integer, json, (a, index) => JsonEdits.WithoutElement(a, index.Long)),
+        Of("#- jsonb_delete_path", json, path, json,
+            (a, keys) => JsonEdits.AtPath(a, keys.Items, Edit.Delete, default)),
+        Of("jsonb_set", [json, path, json], json, a => Edited(a, Edit.ReplaceOrCreate)),
+        Of("jsonb_set", [json, path, json, flag], json,
+            a => Edited(a, a[3].IsTrue ? Edit.ReplaceOrCreate : Edit.Replace)),
+        Of("jsonb_insert", [json, path, json], json, a => Edited(a, Edit.InsertBefore)),
+        Of("jsonb_insert", [json, path, json, flag], json,
+            a => Edited(a, a[3].IsTrue ? Edit.InsertAfter : Edit.InsertBefore)),
+        Of("jsonb_strip_nulls json_strip_nulls", json, json, JsonEdits.StripNulls),
+        Of("jsonb_pretty", json, SqlType.Text, a => Datum.Of(JsonEdits.Pretty(a))),
+    ];
+
+    private static Datum Edited(Datum[] a, Edit edit) => JsonEdits.AtPath(a[0], a[1].Items, edit, a[2]);
+
+    private static Datum SetLax(Datum[] a)
+    {
+        if (a[0].IsNull || a[1].IsNull || a[3].IsNull)
+            return default;
+        var edit = a[3].IsTrue ? Edit.ReplaceOrCreate : Edit.Replace;
+        return (a[4].IsNull ? "" : a[2].IsNull ? a[4].Text : "use_json_null") switch
+        {
+            "use_json_null" => Edited(a, edit),
+            "delete_key" => Edited(a, Edit.Delete),
+            "return_target" => a[0],
+            "raise_exception" => throw Invalid("JSON value must not be null"),
+            _ => throw Invalid("the treatment must be delete_key, return_target, use_json_null or raise_exception"),
+        };
+    }
+
+    private static Expr BuildObject(Expr[] args)
+    {
+        if (args.Length % 2 != 0)
+            throw Invalid("jsonb_build_object needs an even number of arguments");
+        if (args.Where((_, i) => i % 2 == 0).Any(key => key.Type.Kind is TypeKind.Json or >= TypeKind.Array))
+            throw Invalid("a key must be a scalar");
+        return Expr.Call("jsonb_build_object", SqlType.Json,
+            [.. args.Select((arg, i) => i % 2 == 0 ? arg.Widen(SqlType.Text) : Call("to_jsonb", arg))],
+            all => Lax(all, a => Jsonb.ObjectOf(a.Chunk(2).Select(pair => (pair[0], pair[1])))));
+    }
+
+    private static Datum KeyOf(Datum key, SqlType type) => key.IsNull ? key : Jsonb.AsText(ToJsonb(key, type));
+
+    private static Expr TextsOfObject(Expr array) =>
+        array.Expect(Coercions.WithDimensionsOf(array, IsArray(array) ? array.Type : SqlType.ArrayOf(SqlType.Text)),
+            "argument of jsonb_object") is var texts && LeafType(texts.Type).Kind == TypeKind.Text ? texts
+            : throw Undefined("jsonb_object", [array]);
+
+    /// <param name="a">The keys and the values; or one array that has them in turn, or in pairs.</param>
+    private static Datum ObjectOfTexts(Datum[] a)
+    {
+        var isPaired = a[0].Items is [{ Kind: DatumKind.List }, ..];
+        var pairs = a.Length == 2 ? [.. a[0].Items.Zip(a[1].Items, (key, value) => new[] { key, value })]
+            : isPaired ? Array.ConvertAll(a[0].Items, pair => pair.IsNull ? [] : pair.Items) : [.. a[0].Items.Chunk(2)];
+        if (a[0].Items.Length != a[^1].Items.Length
+            || pairs.Any(pair => pair.Length != 2 || pair.Any(it => it.Kind == DatumKind.List)))
+            throw Invalid("jsonb_object needs one value for each key");
+        return Jsonb.ObjectOf(pairs.Select(it => (it[0], it[1].IsNull ? default : ToJsonb(it[1], SqlType.Text))));
+    }
+
     private static Overload[] JsonFunctions()
     {
         var json = SqlType.Json;
@@ -14,14 +116,18 @@ public static partial class Functions
         [
             Of("->", json, text, json, Member),
             Of("->", json, SqlType.Integer, json, Member),
-            Of("->>", json, text, text, (a, key) => Unquoted(Member(a, key))),
-            Of("->>", json, SqlType.Integer, text, (a, index) => Unquoted(Member(a, index))),
+            Of("->>", json, text, text, (a, key) => Jsonb.AsText(Member(a, key))),
+            Of("->>", json, SqlType.Integer, text, (a, index) => Jsonb.AsText(Member(a, index))),
             Of("#>", json, path, json, (a, keys) => keys.Items.Aggregate(a, Step)),
-            Of("#>>", json, path, text, (a, keys) => Unquoted(keys.Items.Aggregate(a, Step))),
-            Of("@>", json, json, SqlType.Boolean, Contains),
-            Of("<@", json, json, SqlType.Boolean, (a, b) => Contains(b, a)),
-            Of("?", json, text, SqlType.Boolean, (a, key) => a.Bytes[0] == '{'
-                ? Datum.Of(!Member(a, key).IsNull) : Contains(a, JsonValues.ToJson(key, text))),
+            Of("#>>", json, path, text, (a, keys) => Jsonb.AsText(keys.Items.Aggregate(a, Step))),
+            Of("@> jsonb_contains", json, json, SqlType.Boolean, Contains),
+            Of("<@ jsonb_contained", json, json, SqlType.Boolean, (a, b) => Contains(b, a)),
+            Of("? jsonb_exists", json, text, SqlType.Boolean, (a, key) => Datum.Of(Exists(a, key))),
+            Of("?| jsonb_exists_any", json, path, SqlType.Boolean,
+                (a, keys) => Datum.Of(keys.Items.Any(key => !key.IsNull && Exists(a, key)))),
+            Of("?& jsonb_exists_all", json, path, SqlType.Boolean,
+                (a, keys) => Datum.Of(keys.Items.All(key => key.IsNull || Exists(a, key)))),
+            .. JsonEditFunctions(json, path, SqlType.Boolean),
             Of("jsonb_array_length json_array_length", json, SqlType.Integer, a => a.Bytes[0] == '['
                 ? Datum.Of(Length(a)) : throw Invalid("cannot get array length of a non-array")),
             Of("jsonb_typeof json_typeof", json, text, a => Datum.Of((char)a.Bytes[0] switch
@@ -38,7 +144,8 @@ public static partial class Functions
         static Datum Step(Datum value, Datum key) => value.IsNull || key.IsNull ? default
             : Member(value, value.Bytes[0] == '[' && int.TryParse(key.Bytes, out var index) ? Datum.Of(index) : key);
 
-        static Datum Unquoted(Datum value) => value.IsNull ? value : JsonValues.Read(value.Bytes, SqlType.Text);
+        static bool Exists(Datum value, Datum key) => Jsonb.IsObject(value) ? !Member(value, key).IsNull
+            : Contains(value, JsonValues.ToJson(key, SqlType.Text)).IsTrue;
     }
 
     /// <summary>Writes timestamps in ISO 8601, as PostgreSQL does. In a topic they have Flink's form.</summary>

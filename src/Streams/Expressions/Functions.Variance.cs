@@ -11,7 +11,8 @@ public static partial class Functions
     private static Datum NonFiniteSquare => Datum.Of(new Numeric(-Numeric.Power(700), 0));
 
     /// <summary>Computes a variance from exact sums, which allow retractions and lose no digits.</summary>
-    internal static Expr Variance(string name, Expr value, Func<string, Expr, Expr> aggregate)
+    /// <param name="isReleased">Whether a root has only the digits of a double, as in release 0.2.0.</param>
+    internal static Expr Variance(string name, Expr value, Func<string, Expr, Expr> aggregate, bool isReleased)
     {
         var x = value.Type.IsFloat ? FinitePart(value) : value.Cast(SqlType.Numeric);
         var square = Call("*", x, x);
@@ -26,7 +27,12 @@ public static partial class Functions
             : Call("-", count, Expr.Literal(Datum.Of(1), SqlType.Integer));
         var divisor = Call("nullif", Call("*", count, degrees), zero);
         var variance = Call("/", Call("-", Call("*", count, squares), Call("*", sum, sum)), divisor);
-        var result = name.StartsWith("std", StringComparison.Ordinal) ? Call("sqrt", variance) : variance;
+        var isRoot = name.StartsWith("std", StringComparison.Ordinal);
+        if (!value.Type.IsFloat && !isReleased)
+            return Expr.Call(isRoot ? "stddev_of" : "variance_of", SqlType.Numeric, [variance], Strict(a =>
+                a.Numeric.Unscaled.IsZero ? Datum.OfScaled(0, 0)
+                : isRoot ? NumericMath.Sqrt(a.Numeric, a.Numeric.Scale) : a));
+        var result = isRoot ? Call("sqrt", variance) : variance;
         if (!value.Type.IsFloat)
             return result.Cast(SqlType.Numeric);
         var isNaN = Call("and", Call("<", squares, zero), Call(">", degrees, zero));

@@ -18,29 +18,25 @@ public static partial class Functions
     [ThreadStatic]
     private static long _textBytes;
 
-    private static readonly ILookup<string, Overload> Table =
-        NumberFunctions().Concat(TextFunctions()).Concat(TimeFunctions()).Concat(IntervalFunctions())
-            .Concat(JsonFunctions())
-            .SelectMany(overload => overload.Names.Split(' '), (overload, name) => (name, overload))
-            .ToLookup(pair => pair.name, pair => pair.overload);
+    private static readonly ILookup<string, Overload> Table = Indexed(
+    [
+        .. NumberFunctions(), .. TextFunctions(), .. PatternFunctions(SqlType.Text, SqlType.Boolean, SqlType.Integer),
+        .. ByteFunctions(), .. TimeFunctions(), .. IntervalFunctions(), .. JsonFunctions(),
+    ]);
 
-    public static IEnumerable<string> Names => Table.Select(group => group.Key).Concat(GenericNames);
+    public static IEnumerable<string> Names =>
+        Table.Select(group => group.Key).Concat(GenericNames).Concat(ArrayNames).Concat(JsonNames).Concat(SetNames);
 
     /// <exception cref="SqlException">There is no such function for these types.</exception>
     public static Expr Call(string name, params Expr[] args)
     {
-        if ((Generic(name, args) ?? TimeCall(name, args)) is { } special)
+        var special = ArrayCall(name, args) ?? Generic(name, args) ?? QuotingCall(name, args) ?? JsonCall(name, args)
+            ?? TimeCall(name, args);
+        if (special is not null)
             return special;
         if (args.Length > 0 && name is "like" or "ilike" or "~" or "~*" or "!~" or "!~*" or "octet_length")
             args = [args[0].WithPadding(), .. args[1..]];
-        var best = Table[name].Where(overload => overload.Parameters.Length == args.Length)
-            .Select(overload => (Overload: overload, Cost: Cost(overload, args)))
-            .Where(it => it.Cost < NoMatch).OrderBy(it => it.Cost).FirstOrDefault().Overload;
-        args = best is null ? throw Undefined(name, args) : [.. args.Zip(best.Parameters, Coercions.Widen)];
-        if (best.Subject is { } subject
-            && args.Index().All(it => it.Index == subject || it.Item.Kind == ExprKind.Literal))
-            CheckConstants(best, args, subject);
-        return Expr.Call(best.Names.Split(' ')[0], best.Result, args, best.Compiler);
+        return Overloaded(Table, name, args) ?? throw Undefined(name, args);
     }
 
     public static Expr And(IEnumerable<Expr> conditions) => conditions.ToArray() switch
@@ -77,9 +73,29 @@ public static partial class Functions
         };
     }
 
+    private static ILookup<string, Overload> Indexed(IEnumerable<Overload> overloads) =>
+        overloads.SelectMany(overload => overload.Names.Split(' '), (overload, name) => (name, overload))
+            .ToLookup(pair => pair.name, pair => pair.overload);
+
+    /// <summary>Calls the overload that fits the arguments best; null if none fits.</summary>
+    private static Expr? Overloaded(ILookup<string, Overload> table, string name, Expr[] args)
+    {
+        var best = table[name].Where(overload => overload.Parameters.Length == args.Length)
+            .Select(overload => (Overload: overload, Cost: Cost(overload, args)))
+            .Where(it => it.Cost < NoMatch).OrderBy(it => it.Cost).FirstOrDefault().Overload;
+        if (best is null)
+            return null;
+        args = [.. args.Zip(best.Parameters, Coercions.Widen)];
+        if (best.Subject is { } subject
+            && args.Index().All(it => it.Index == subject || it.Item.Kind == ExprKind.Literal))
+            CheckConstants(best, args, subject);
+        return Expr.Call(best.Names.Split(' ')[0], best.Result, args, best.Compiler);
+    }
+
     private static string? HintFor(string name)
     {
-        var forms = Table[name].Select(it => $"{name}({string.Join<SqlType>(", ", it.Parameters)})").ToList();
+        var forms = Table[name].Concat(Sets[name])
+            .Select(it => $"{name}({string.Join<SqlType>(", ", it.Parameters)})").ToList();
         if (forms.Count > 0)
             return $"There is {string.Join(", ", forms)}.";
         List<string> known =
@@ -143,6 +159,7 @@ public static partial class Functions
     private static int Cost(Overload overload, Expr[] args) => args.Zip(overload.Parameters, (arg, to) =>
         arg.Type.Kind switch
         {
+            TypeKind.Array when !Casts.IsImplicit(arg.Type, to) => NoMatch,
             var kind when kind == to.Kind => 0,
             TypeKind.Unknown when args.Any(other => other.Type.Kind == to.Kind) => 0,
             TypeKind.Unknown => to.Kind is TypeKind.Text or TypeKind.Double ? 1 : 2,
@@ -176,6 +193,18 @@ public static partial class Functions
                 if ((values[i] = args[i](row)).IsNull)
                     return default;
             }
+            return function(values);
+        };
+    }
+
+    /// <summary>Calls a function also if some arguments are NULL.</summary>
+    private static Eval Lax(Eval[] args, Func<Datum[], Datum> function)
+    {
+        var values = new Datum[args.Length];
+        return row =>
+        {
+            for (var i = 0; i < args.Length; i++)
+                values[i] = args[i](row);
             return function(values);
         };
     }

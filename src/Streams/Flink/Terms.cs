@@ -25,6 +25,9 @@ internal static class Terms
             throw Refused("a scalar subquery that can return several rows", "Use an aggregate, or add LIMIT 1.");
         if (expr.Name == "copies")
             throw Refused("INTERSECT ALL or EXCEPT ALL");
+        if (expr.Name is "stddev_of" or "variance_of")
+            return Of(expr.Name == "variance_of" ? expr.Args[0]
+                : Functions.Call("sqrt", expr.Args[0]).Cast(SqlType.Numeric), column);
         if (expr.Name == "enum_position")
             throw Refused("the order of an enum");
         if (TimeTerms.EpochMillis(expr) is { } millis)
@@ -131,7 +134,7 @@ internal static class Terms
         Combined => $"JSON_ARRAY({List(call.Args)} NULL ON NULL)",
         "cardinality" when call.TypeOf(0).Element!.Kind != TypeKind.Array => $"CARDINALITY({call[0]})",
         "array_length" when call.Long(1) == 1 => $"NULLIF(CARDINALITY({call[0]}), 0)",
-        "array_to_string" => $"ARRAY_JOIN({call[0]}, {call[1]})",
+        "array_to_string" when call.Args.Length == 2 => $"ARRAY_JOIN({call[0]}, {call[1]})",
         "any" when IsComparable(call.TypeOf(0)) && Type(call.TypeOf(1).Element!, null) is var type =>
             $"CASE WHEN CARDINALITY({call[1]}) = 0 THEN FALSE WHEN {call[0]} IS NULL THEN NULL"
             + $" WHEN ARRAY_CONTAINS({call[1]}, CAST({call[0]} AS {type})) THEN TRUE"

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Unicode;
 using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Syntax;
@@ -22,7 +23,10 @@ internal readonly record struct Token(TokenKind Kind, string Text, Position At, 
 internal sealed class Lexer(string text)
 {
     private static readonly string[] LongSymbols =
-        ["->>", "#>>", "!~*", "::", "<=", ">=", "<>", "!=", "||", "->", "#>", "=>", "!~", "~*", "@>", "<@"];
+    [
+        "!~~*", "->>", "#>>", "!~*", "!~~", "~~*", "||/", "::", "<=", ">=", "<>", "!=", "||", "->", "#>", "=>", "!~",
+        "~*", "@>", "<@", "~~", "?|", "?&", "#-", "&&", "<<", ">>", "^@", "|/", ":=", "@?", "@@",
+    ];
 
     private int _at = text.StartsWith('\uFEFF') ? 1 : 0;
     private (int Offset, int Line, int Start) _counted = (0, 1, 0);
@@ -35,9 +39,11 @@ internal sealed class Lexer(string text)
         {
             '\'' => (TokenKind.String, Quoted(at, hasEscapes: false)),
             'e' or 'E' when Peek(1) == '\'' && ++_at > 0 => (TokenKind.String, Quoted(at, hasEscapes: true)),
+            'u' or 'U' when Peek(1) == '&' && Peek(2) is '\'' or '"' =>
+                (Peek(2) == '"' ? TokenKind.QuotedName : TokenKind.String, UnicodeQuoted(at)),
             '"' or '`' => (TokenKind.QuotedName, Quoted(at, hasEscapes: false)),
             '$' when char.IsAsciiDigit(Peek(1)) && ++_at > 0 => (TokenKind.Parameter, While(char.IsAsciiDigit)),
-            '$' when Peek(1) == '$' => (TokenKind.String, DollarQuoted(at)),
+            '$' when DollarTag() is { } tag => (TokenKind.String, DollarQuoted(tag, at)),
             var c when char.IsAsciiDigit(c) || (c == '.' && char.IsAsciiDigit(Peek(1))) =>
                 (TokenKind.Number, Number(at)),
             var c when char.IsLetter(c) || c == '_' => (TokenKind.Word, While(IsInName).ToLowerInvariant()),
@@ -52,6 +58,9 @@ internal sealed class Lexer(string text)
 
     private static SqlException Unterminated(string what, Position at) =>
         new(SqlState.SyntaxError, $"unterminated {what}", at);
+
+    private static SqlException BadEscape(Position at) =>
+        new(SqlState.SyntaxError, "an escape in the string is no character", at);
 
     private char Peek(int ahead = 0) => _at + ahead < text.Length ? text[_at + ahead] : '\0';
 
@@ -124,11 +133,39 @@ internal sealed class Lexer(string text)
             : text[at.Offset.._at];
     }
 
-    private string DollarQuoted(Position at)
+    /// <summary>The $$ or $tag$ at the current place; null if there is none.</summary>
+    private string? DollarTag()
     {
-        var end = text.IndexOf("$$", _at + 2, StringComparison.Ordinal);
-        _at = end < 0 ? throw Unterminated("dollar-quoted string", at) : end + 2;
-        return text[(at.Offset + 2)..end];
+        var length = 1;
+        while (char.IsLetterOrDigit(Peek(length)) || Peek(length) == '_')
+            length++;
+        return Peek(length) == '$' ? text.Substring(_at, length + 1) : null;
+    }
+
+    private string DollarQuoted(string tag, Position at)
+    {
+        var end = text.IndexOf(tag, _at + tag.Length, StringComparison.Ordinal);
+        _at = end < 0 ? throw Unterminated("dollar-quoted string", at) : end + tag.Length;
+        return text[(at.Offset + tag.Length)..end];
+    }
+
+    /// <summary>Reads U&amp;'...' with an optional UESCAPE.</summary>
+    private string UnicodeQuoted(Position at)
+    {
+        _at += 2;
+        var value = Quoted(at, hasEscapes: false);
+        var end = _at;
+        var escape = "\\";
+        SkipSpace();
+        if (While(IsInName).Equals("uescape", StringComparison.OrdinalIgnoreCase))
+        {
+            SkipSpace();
+            escape = Peek() == '\'' ? Quoted(at, hasEscapes: false) : "";
+            end = _at;
+        }
+        _at = end;
+        var isValid = escape is [not ('+' or '\'' or '"' or ' ') and var only] && !char.IsAsciiHexDigit(only);
+        return (isValid ? UnicodeEscapes.Decode(value, escape[0], hasLetters: false) : null) ?? throw BadEscape(at);
     }
 
     private string Quoted(Position at, bool hasEscapes)
@@ -138,22 +175,62 @@ internal sealed class Lexer(string text)
         while (_at < text.Length)
         {
             var c = text[_at++];
-            if (c == quote && Peek() != quote)
-                return value.ToString();
-            if (_at < text.Length && (c == quote || (c == '\\' && hasEscapes)))
-                c = text[_at++] switch
-                {
-                    'n' => '\n',
-                    't' => '\t',
-                    'r' => '\r',
-                    'b' => '\b',
-                    'f' => '\f',
-                    'u' or 'U' or 'x' or (>= '0' and <= '7') =>
-                        throw SqlException.Unsupported("a numeric escape in a string", at, "Use chr(code)."),
-                    var other => other,
-                };
-            value.Append(c);
+            if (c == '\\' && hasEscapes && _at < text.Length)
+                value.Append(Escaped(at));
+            else if (c != quote || Peek() == quote)
+                value.Append(c == quote ? text[_at++] : c);
+            else if (quote != '\'' || !Continues())
+                return !hasEscapes || UnicodeEscapes.IsWellFormed($"{value}") ? $"{value}" : throw BadEscape(at);
         }
         throw Unterminated(quote == '\'' ? "quoted string" : "quoted identifier", at);
+    }
+
+    /// <summary>Moves into the next string if only spaces with a line break precede it, which joins the two.</summary>
+    private bool Continues()
+    {
+        var end = _at;
+        var continues = While(char.IsWhiteSpace).Contains('\n') && Peek() == '\'';
+        _at = continues ? _at + 1 : end;
+        return continues;
+    }
+
+    /// <summary>Reads what follows a backslash.</summary>
+    private string Escaped(Position at)
+    {
+        if (Peek() is 'u' or 'U' && (Peek() == 'u' ? 4 : 8) is var digits)
+        {
+            var character = UnicodeEscapes.Character(text.AsSpan(_at + 1), digits) ?? throw BadEscape(at);
+            _at += digits + 1;
+            return character;
+        }
+        if (!IsEscapedByte(0))
+            return text[_at++] switch
+            {
+                'n' => "\n",
+                't' => "\t",
+                'r' => "\r",
+                'b' => "\b",
+                'f' => "\f",
+                var other => $"{other}",
+            };
+
+        // Bytes in a row can form one character.
+        List<byte> bytes = [EscapedByte()];
+        while (Peek() == '\\' && IsEscapedByte(1) && ++_at > 0)
+            bytes.Add(EscapedByte());
+        return Utf8.IsValid([.. bytes]) && !bytes.Contains(0) ? Encoding.UTF8.GetString([.. bytes])
+            : throw BadEscape(at);
+    }
+
+    private bool IsEscapedByte(int ahead) =>
+        Peek(ahead) is >= '0' and <= '7' || (Peek(ahead) == 'x' && char.IsAsciiHexDigit(Peek(ahead + 1)));
+
+    private byte EscapedByte()
+    {
+        var isHex = Peek() == 'x';
+        var end = _at + 3;
+        _at += isHex ? 1 : 0;
+        var digits = While(c => _at < end && (isHex ? char.IsAsciiHexDigit(c) : c is >= '0' and <= '7'));
+        return (byte)Convert.ToInt32(digits, isHex ? 16 : 8);
     }
 }

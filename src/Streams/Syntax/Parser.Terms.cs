@@ -26,6 +26,8 @@ public sealed partial class Parser
             return Term.Call("not", at, ParseTerm(And));
         if (Accept("+"))
             return ParseTerm(Sign);
+        if (Is("~") || Is("@") || Is("|/") || Is("||/"))
+            return Term.Call(Advance().Text, at, ParseTerm(Other));
         if (!Accept("-"))
             return ParsePrimary();
         var operand = ParseTerm(Sign);
@@ -40,11 +42,14 @@ public sealed partial class Parser
         "is" or "isnull" or "notnull" => IsTest,
         "=" or "<" or ">" or "<=" or ">=" or "<>" or "!=" => Comparison,
         "between" or "in" or "like" or "ilike" => Range,
-        "not" when Is("between", 1) || Is("in", 1) || Is("like", 1) || Is("ilike", 1) => Range,
-        "similar" when Is("to", 1) => throw SqlException.Unsupported("SIMILAR TO", Current.At, "Use LIKE or ~."),
-        "collate" => throw SqlException.Unsupported("COLLATE", Current.At, "Text is ordered by its UTF-8 bytes."),
-        "||" or "->" or "->>" or "#>" or "#>>" or "~" or "~*" or "!~" or "!~*" or "&" or "|" => Other,
-        "@>" or "<@" or "?" => Other,
+        "not" when Is("between", 1) || Is("in", 1) || Is("like", 1) || Is("ilike", 1) || Is("similar", 1) => Range,
+        "similar" when Is("to", 1) => Range,
+        "overlaps" when Is("(", 1) || Is("row", 1) => Range,
+        "collate" => Zone,
+        "operator" when Is("(", 1) => Other,
+        "||" or "->" or "->>" or "#>" or "#>>" or "~" or "~*" or "!~" or "!~*" or "&" or "|" or "#" => Other,
+        "@>" or "<@" or "?" or "?|" or "?&" or "#-" or "&&" or "<<" or ">>" or "^@" or "@?" or "@@" => Other,
+        "~~" or "~~*" or "!~~" or "!~~*" => Other,
         "+" or "-" => Sum,
         "*" or "/" or "%" => Product,
         "^" => Power,
@@ -56,6 +61,7 @@ public sealed partial class Parser
     private Term ParseInfix(Term left, int precedence)
     {
         var (_, name, at, _) = Advance();
+        name = name == "operator" ? ParseQualifiedOperator() : name;
         switch (name)
         {
             case "and" or "or":
@@ -64,6 +70,8 @@ public sealed partial class Parser
                     terms.Add(ParseTerm(precedence));
                 while (Accept(name));
                 return Term.Call(name, at, [.. terms]);
+            case "not" when (Is("like") || Is("ilike")) && Is("(", 2) && (Is("any", 1) || Is("all", 1)):
+                return ParseQuantifier(Advance().Text == "like" ? "!~~" : "!~~*", left, at);
             case "not":
                 return Term.Call("not", at, ParseInfix(left, precedence));
             case "is":
@@ -72,10 +80,7 @@ public sealed partial class Parser
             case "isnull" or "notnull":
                 return Shorthands.IsNull(at, left, isNegated: name == "notnull");
             case "between":
-                var low = ParseTerm(Range);
-                Expect("and");
-                return Term.Call("and", at, Term.Call(">=", at, left, low),
-                    Term.Call("<=", at, left, ParseTerm(Range)));
+                return ParseBetween(left, at);
             case "in":
                 return InParentheses(() => IsQuery()
                     ? new Term(TermKind.Subquery, "in", at, left) { Query = ParseQuery() }
@@ -83,16 +88,20 @@ public sealed partial class Parser
             case "like" or "ilike" when !IsQuantifier():
                 var pattern = ParseTerm(Range);
                 return Term.Call(name, at, Accept("escape") ? [left, pattern, ParseTerm(Range)] : [left, pattern]);
+            case "similar":
+                Expect("to");
+                return Term.Call("~", at, left, Term.Call("similar_to_escape", at, ParseTerm(Range),
+                    Accept("escape") ? ParseTerm(Range) : new Term(TermKind.String, @"\", at)));
+            case "collate":
+                ParseCollation();
+                return left;
             case "at":
                 Expect("time", "zone");
                 return Term.Call("timezone", at, ParseTerm(Zone), left);
             case "::":
                 return new Term(TermKind.Cast, "cast", at, left) { Type = ParseType() };
             case "[":
-                var index = ParseTerm();
-                Refuse(":", "an array slice");
-                Expect("]");
-                return Term.Call("[]", at, left, index);
+                return ParseSubscripts(left, at);
             case ".":
                 return left.Kind == TermKind.Name && Accept("*") ? new Term(TermKind.Star, left.Text, left.At)
                     : new Term(TermKind.Member, ParseLabel().Text, left.At, left);
@@ -101,11 +110,32 @@ public sealed partial class Parser
             case "<>" or "!=" when Accept("all"):
                 return Term.Call("not", at, ParseAny(left, at));
             default:
-                if (IsQuantifier())
-                    throw SqlException.Unsupported($"{name} {Current.Text}".ToUpperInvariant(), at,
-                        "Compare with min or max, or use EXISTS.");
-                return Shorthands.Operator(name == "!=" ? "<>" : name, at, left, ParseTerm(precedence));
+                name = name == "!=" ? "<>" : name;
+                return IsQuantifier() ? ParseQuantifier(name, left, at)
+                    : Shorthands.Operator(name, at, left, ParseTerm(precedence));
         }
+    }
+
+    private Term ParseBetween(Term value, Position at)
+    {
+        var isSymmetric = !Accept("asymmetric") && Accept("symmetric");
+        var low = ParseTerm(Range);
+        Expect("and");
+        var high = ParseTerm(Range);
+        return isSymmetric ? Term.Call("or", at, Within(low, high), Within(high, low)) : Within(low, high);
+
+        Term Within(Term a, Term b) =>
+            Term.Call("and", at, Term.Call(">=", at, value, a), Term.Call("<=", at, value, b));
+    }
+
+    /// <summary>Parses ANY or ALL after an operator.</summary>
+    private Term ParseQuantifier(string name, Term left, Position at)
+    {
+        var quantifier = Advance().Text == "all" ? "all" : "any";
+        return InParentheses(() => IsQuery()
+            ? throw SqlException.Unsupported($"{name} {quantifier}".ToUpperInvariant(), at,
+                "Compare with min or max, or use EXISTS.")
+            : Term.Call($"{quantifier} {name}", at, left, ParseTerm()));
     }
 
     private bool IsQuantifier() => (Is("any") || Is("all") || Is("some")) && Is("(", 1);
@@ -145,6 +175,8 @@ public sealed partial class Parser
         }
         if (kind == TokenKind.Word && ParseSpecialForm(text, at) is { } special)
             return special;
+        if (Is("(", 3) && Is(".", 1) && (Is("pg_catalog") || Is("information_schema")))
+            _index += 2;
         Accept("pg_catalog", ".");
         if (Is("(", 1) && (IsName || Is("left") || Is("right")))
             return ParseCall(ParseLabel());
@@ -167,13 +199,12 @@ public sealed partial class Parser
                 Expect("as");
                 return new Term(TermKind.Cast, word, at, value) { Type = ParseType() };
             }),
-            "date" when Is("(") =>
-                new Term(TermKind.Cast, "cast", at, InParentheses(ParseTerm)) { Type = SqlType.Date },
+            "date" or "bool" or "int2" or "int4" or "int8" or "float4" or "float8" or "text" or "timestamptz"
+                when Is("(") && !IsTypedLiteral() =>
+                new Term(TermKind.Cast, "cast", at, InParentheses(ParseTerm)) { Type = TypeNames[word] },
             "exists" when Is("(") => new Term(TermKind.Subquery, word, at) { Query = InParentheses(ParseExists) },
             "array" => ParseArray(at),
             "interval" when Current.Kind is TokenKind.String or TokenKind.Number => ParseInterval(at),
-            "interval" when Is("(") && Is(")", 2) && _tokens[_index + 3].Kind == TokenKind.String =>
-                ParseTypedLiteral(at),
             "extract" when Is("(") => InParentheses(() =>
             {
                 var field = new Term(TermKind.String, Advance().Text, at);
@@ -189,8 +220,8 @@ public sealed partial class Parser
             "trim" when Is("(") => InParentheses(() => ParseTrim(at)),
             "current_timestamp" or "current_date" or "localtimestamp" or "current_user" or "session_user"
                 or "current_schema" or "current_catalog" when !Is("(") => Term.Call(word, at),
-            _ when TypeNames.ContainsKey(word) && (Current.Kind == TokenKind.String
-                || (word == "timestamp" && (Is("with") || Is("without")) && Is("time", 1))) => ParseTypedLiteral(at),
+            _ when (TypeNames.ContainsKey(word) || word is "char" or "bpchar") && IsTypedLiteral() =>
+                ParseTypedLiteral(at),
             _ => null,
         };
         _index = term is null ? start : _index;
@@ -205,7 +236,11 @@ public sealed partial class Parser
     private Term ParseTypedLiteral(Position at)
     {
         _index--;
+        var isBareChar = (Is("char") || Is("character")) && !Is("(", 1);
         var type = ParseType();
+
+        // Unlike a cast to char, such a constant is not cut to one character.
+        type = isBareChar ? type.Plain : type;
         return Current.Kind != TokenKind.String ? throw Unexpected("a string")
             : new Term(TermKind.Cast, "cast", at, new Term(TermKind.String, Advance().Text, at)) { Type = type };
     }
@@ -213,7 +248,7 @@ public sealed partial class Parser
     private Term ParseArray(Position at)
     {
         Expect("[");
-        var items = Is("]") ? [] : Separated(ParseTerm);
+        var items = Is("]") ? [] : Separated(() => Is("[") ? Nested(() => ParseArray(at)) : ParseTerm());
         Expect("]");
         return Term.Call("array", at, [.. items]);
     }
@@ -252,13 +287,11 @@ public sealed partial class Parser
             throw SqlException.Unsupported(name.Text, name.At, "Subtract the times, or add an INTERVAL.");
         Expect("(");
         var isDistinct = !Accept("all") && Accept("distinct");
-        var args = Is(")") || (name.Text == "count" && Accept("*")) ? [] : Separated(ParseTerm);
-        if (name.Text == "substring" && args.Count == 1 && Accept("from"))
-            args.AddRange(ParseTerm() is var start && Accept("for") ? [start, ParseTerm()] : [start]);
+        var (function, args) = ParseArguments(name);
         var order = ParseOrderBy();
         Expect(")");
         Refuse("within", "WITHIN GROUP");
-        return Term.Call(name.Text, name.At, [.. args]) with
+        return Term.Call(function, name.At, [.. args]) with
         {
             IsDistinct = isDistinct,
             OrderBy = order,

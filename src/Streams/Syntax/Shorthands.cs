@@ -10,6 +10,8 @@ internal static class Shorthands
         "=" or "<>" or "<" or "<=" or ">" or ">=" when IsRow(left) && IsRow(right) =>
             left.Args.Length == right.Args.Length ? CompareRows(name, at, left.Args, right.Args)
                 : throw new SqlException(SqlState.SyntaxError, "unequal number of entries in row expressions", at),
+        "overlaps" when IsRow(left) && IsRow(right) && left.Args.Length == 2 =>
+            Term.Call(name, at, [.. left.Args, .. right.Args]),
         _ => Term.Call(name, at, left, right),
     };
 

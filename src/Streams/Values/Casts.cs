@@ -103,6 +103,8 @@ public static class Casts
         (TypeKind.Date, _) when to.IsTimestamp => value => Datum.Of(value.Long * Times.Day),
         (_, TypeKind.Date) when from.IsTimestamp => value => Datum.Of(Times.Floor(value.Long, Times.Day) / Times.Day),
         (_, TypeKind.Time) when from.IsTimestamp => value => Datum.Of(value.Long - Times.Floor(value.Long, Times.Day)),
+        (TypeKind.Json, _) when to.IsInteger && Find(SqlType.Numeric, to) is { } round => value =>
+            Numeric.TryParse(value.Text, out var number) ? round(Datum.Of(number)) : JsonValues.Read(value.Bytes, to),
         (TypeKind.Json, _) => value => JsonValues.Read(value.Bytes, to),
         _ => null,
     };

@@ -163,7 +163,7 @@ public static class JsonValues
     }
 
     /// <summary>Unlike Kafka Connect, jsonb does not escape the characters that take four bytes.</summary>
-    private static void WriteNormal(string text, JsonOutput output)
+    internal static void WriteNormal(string text, JsonOutput output)
     {
         ReadOnlySpan<byte> rest = Encoding.UTF8.GetBytes(text);
         output.Raw((byte)'"');

@@ -128,7 +128,7 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
         return (Unscaled.Sign < 0 ? "-" : "") + (Scale == 0 ? digits : digits.Insert(digits.Length - Scale, "."));
     }
 
-    private static Datum Checked(Numeric value)
+    internal static Datum Checked(Numeric value)
     {
         value = value.Scale > MaxDigits ? value.Round(MaxDigits) : value;
         return value.Unscaled.GetBitLength() <= MaxBits ? Datum.Of(value)
@@ -144,7 +144,7 @@ public readonly record struct Numeric(BigInteger Unscaled, int Scale)
         return BigInteger.Abs(rest) * 2 >= BigInteger.Abs(bottom) ? quotient + (top.Sign * bottom.Sign) : quotient;
     }
 
-    private (int Weight, int Value) LeadingGroup()
+    internal (int Weight, int Value) LeadingGroup()
     {
         if (Unscaled.IsZero)
             return (0, 0);

@@ -51,6 +51,7 @@ public static class SqlState
     public const string InvalidDateTime = "22007";
     public const string DateTimeOverflow = "22008";
     public const string InvalidZoneOffset = "22009";
+    public const string SubstringError = "22011";
     public const string DivisionByZero = "22012";
     public const string InvalidRegex = "2201B";
     public const string InvalidParameter = "22023";

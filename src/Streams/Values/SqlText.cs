@@ -35,7 +35,7 @@ public static class SqlText
         TypeKind.Text or TypeKind.Unknown => Datum.Of(utf8),
         TypeKind.Json => JsonValues.Normalize(utf8),
         TypeKind.Map or TypeKind.Struct => JsonValues.Read(utf8, type),
-        TypeKind.Bytea => ParseBytes(utf8),
+        TypeKind.Bytea => ByteaText.Parse(utf8),
         _ => ParseTrimmed(utf8.Trim(" \t\r\n"u8), type),
     } is { IsNull: false } value ? value : throw Invalid(utf8, type), type);
 
@@ -80,64 +80,34 @@ public static class SqlText
         {
             TypeKind.Boolean => text.ToLowerInvariant() switch
             {
-                "t" or "true" or "y" or "yes" or "on" or "1" => Datum.Of(true),
-                "f" or "false" or "n" or "no" or "off" or "0" => Datum.Of(false),
+                "t" or "tr" or "tru" or "true" or "y" or "ye" or "yes" or "on" or "1" => Datum.Of(true),
+                "f" or "fa" or "fal" or "fals" or "false" or "n" or "no" or "of" or "off" or "0" => Datum.Of(false),
                 _ => default,
             },
             _ when type.IsInteger && text.TrimStart('-') is [_, ..] digits && digits.All(char.IsAsciiDigit) =>
                 throw Casts.OutOfRange(type),
             TypeKind.Numeric when Numeric.TryParse(text, out var number) => Datum.Of(number),
-            _ when type.IsFloat && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var x) =>
-                double.IsInfinity(x) && text.Any(char.IsAsciiDigit) ? throw Casts.OutOfRange(type) : Datum.Of(x),
+            _ when type.IsFloat => ParseFloat(text, type),
             TypeKind.Uuid when Guid.TryParse(text, out var id) => Datum.Of(id.ToString()),
             TypeKind.Time => Times.TryParseTime(utf8, out var time) ? Datum.Of(time) : DateTimeText.Parse(text, type),
             TypeKind.Interval when IntervalText.Parse(text) is { } span => Datum.Of(span),
-            TypeKind.Array when text is ['{', .., '}'] => ParseArray(text[1..^1], type.Element!),
+            TypeKind.Array when text is ['{', ..] => ArrayText.Parse(text, type.Element!),
             TypeKind.Array when text is ['[', ..] => JsonValues.Read(utf8, type),
             _ => default,
         };
     }
 
-    private static Datum ParseBytes(ReadOnlySpan<byte> utf8)
+    private static Datum ParseFloat(string text, SqlType type)
     {
-        if (!utf8.StartsWith(@"\x"u8))
-            return utf8.Contains((byte)'\\') ? default : Datum.Of(utf8);
-        var bytes = new byte[(utf8.Length - 1) / 2];
-        return Convert.FromHexString(utf8[2..], bytes, out _, out _) == System.Buffers.OperationStatus.Done
-            ? Datum.Of(bytes.AsSpan()) : default;
-    }
+        if (text.EndsWith("inf", StringComparison.OrdinalIgnoreCase))
+            text += "inity";
+        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value))
+            return default;
 
-    private static Datum ParseArray(string text, SqlType element)
-    {
-        var items = new List<Datum>();
-        var item = new StringBuilder();
-        var isQuoted = false;
-        var wasQuoted = false;
-        var depth = 0;
-        for (var i = 0; i <= text.Length && text.Trim().Length > 0; i++)
-        {
-            if (i == text.Length || (text[i] == ',' && !isQuoted && depth == 0))
-            {
-                var one = wasQuoted ? item.ToString() : item.ToString().Trim();
-                if (!wasQuoted && one.StartsWith('{') && element.Kind != TypeKind.Array)
-                    throw SqlException.Unsupported($"an array of several dimensions as {element}[]",
-                        hint: $"Use the type {element}[][].");
-                items.Add(!wasQuoted && one.ToUpperInvariant() == "NULL" ? default : Parse(one, element));
-                item.Length = 0;
-                wasQuoted = false;
-                continue;
-            }
-            if (!isQuoted && text[i] is '{' or '}')
-                depth += text[i] == '{' ? 1 : -1;
-            isQuoted ^= text[i] == '"';
-            if (text[i] == '\\' && i + 1 < text.Length)
-                item.Append(depth > 0 ? "\\" : "").Append(text[++i]);
-            else if (text[i] == '"' && depth == 0)
-                wasQuoted = true;
-            else if (text[i] != ' ' || isQuoted || (item.Length > 0 && !wasQuoted))
-                item.Append(text[i]);
-        }
-        return isQuoted || depth != 0 ? default : Datum.Of(items.ToArray());
+        // Rounding to a double first can change a real's last bit.
+        if (type.Kind == TypeKind.Real)
+            value = float.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        return double.IsInfinity(value) && text.Any(char.IsAsciiDigit) ? throw Casts.OutOfRange(type) : Datum.Of(value);
     }
 
     private static string Element(Datum item, SqlType type) => Format(item, type) switch

@@ -1,0 +1,112 @@
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Syntax;
+
+/// <summary>The calls and subscripts whose arguments are more than a list of expressions.</summary>
+public sealed partial class Parser
+{
+    private static readonly string[] IntervalParameters = ["years", "months", "weeks", "days", "hours", "mins", "secs"];
+
+    /// <summary>Parses a call's arguments, and returns the name of the function that they select.</summary>
+    private (string Name, List<Term> Args) ParseArguments(Name name)
+    {
+        if (Is(")") || (name.Text == "count" && Accept("*")))
+            return (name.Text, []);
+        if (name.Text == "make_interval")
+            return (name.Text, ParseIntervalParts());
+        var isVariadic = false;
+        var args = Separated(() =>
+        {
+            // Before an operator or a comma, the word is a column's name.
+            isVariadic = Is("variadic") && _tokens[_index + 1].Kind != TokenKind.Symbol && Accept("variadic");
+            return ParseTerm();
+        });
+        if (name.Text == "substring" && args.Count == 1)
+            args.AddRange(ParseSubstring(name.At));
+        if (name.Text == "overlay" && args.Count == 1 && Accept("placing"))
+        {
+            args.Add(ParseTerm());
+            Expect("from");
+            args.AddRange(ParseTerm() is var start && Accept("for") ? [start, ParseTerm()] : [start]);
+        }
+        return (isVariadic ? $"variadic {name.Text}" : name.Text, args);
+    }
+
+    private List<Term> ParseSubstring(Position at)
+    {
+        if (Accept("similar"))
+        {
+            var pattern = ParseTerm();
+            Expect("escape");
+            return [pattern, ParseTerm()];
+        }
+        if (Accept("from"))
+            return ParseTerm() is var start && Accept("for") ? [start, ParseTerm()] : [start];
+        if (!Accept("for"))
+            return [];
+        var length = ParseTerm();
+        return [Accept("from") ? ParseTerm() : new Term(TermKind.Number, "1", at), length];
+    }
+
+    /// <summary>Parses the arguments of make_interval, which can be given by name.</summary>
+    private List<Term> ParseIntervalParts()
+    {
+        var parts = new Term?[IntervalParameters.Length];
+        var at = Current.At;
+        var position = 0;
+        do
+        {
+            var isNamed = Is("=>", 1) || Is(":=", 1);
+            var index = isNamed ? Array.IndexOf(IntervalParameters, Current.Text) : position++;
+            if (index < 0 || index >= parts.Length || parts[index] is not null)
+                throw new SqlException(SqlState.UndefinedFunction,
+                    $"make_interval takes each of these once: {string.Join(", ", IntervalParameters)}", Current.At);
+            _index += isNamed ? 2 : 0;
+            parts[index] = ParseTerm();
+        }
+        while (Accept(","));
+        return [.. parts.Select(part => part ?? new Term(TermKind.Number, "0", at))];
+    }
+
+    /// <summary>Parses the subscripts after the first bracket. If one is a slice, all are, and start at 1.</summary>
+    private Term ParseSubscripts(Term array, Position at)
+    {
+        var bounds = new List<(Term? Low, Term High)>();
+        do
+        {
+            var first = Is(":") ? Number(1) : ParseTerm();
+            bounds.Add(Accept(":") ? (first, Is("]") ? Number(int.MaxValue) : ParseTerm()) : (null, first));
+            Expect("]");
+        }
+        while (Accept("["));
+        return bounds.Exists(it => it.Low is not null)
+            ? Term.Call("[:]", at, [array, .. bounds.SelectMany(it => new[] { it.Low ?? Number(1), it.High })])
+            : bounds.Aggregate(array, (outer, it) => Term.Call("[]", at, outer, it.High));
+
+        Term Number(int value) => new(TermKind.Number, $"{value}", at);
+    }
+
+    /// <summary>Parses what follows OPERATOR, and returns the operator.</summary>
+    private string ParseQualifiedOperator() => InParentheses(() =>
+    {
+        Accept("pg_catalog", ".");
+        return Current.Kind == TokenKind.Symbol ? Advance().Text : throw Unexpected("an operator");
+    });
+
+    private void ParseCollation()
+    {
+        Accept("pg_catalog", ".");
+        if (ParseLabel() is { Text: not ("C" or "POSIX" or "default" or "ucs_basic" or "C.UTF-8" or "C.utf8") } name)
+            throw SqlException.Unsupported($"the collation \"{name}\"", name.At, "Text is ordered by its UTF-8 bytes.");
+    }
+
+    /// <summary>Whether the name of a type, which is the last token, goes on to a string, as in char(2) 'a'.</summary>
+    private bool IsTypedLiteral()
+    {
+        var ahead = Is("precision") || Is("varying") ? 1 : 0;
+        if (Is("(", ahead) && _tokens[_index + ahead + 1].Kind == TokenKind.Number)
+            ahead += Is(")", ahead + 2) ? 3 : Is(")", ahead + 4) ? 5 : 0;
+        return _tokens[_index + ahead].Kind == TokenKind.String
+            || ((Is("with", ahead) || Is("without", ahead)) && Is("time", ahead + 1));
+    }
+}
