@@ -4,112 +4,159 @@ using Millrace.Streams.Values;
 
 namespace Millrace.Streams.Expressions;
 
-/// <summary>A pattern of to_char, to_timestamp and to_date. A letter that starts no known field is refused.</summary>
+/// <summary>A pattern of to_char, to_timestamp and to_date. A character that starts no field is a literal.</summary>
 internal sealed class DatePattern
 {
     /// <summary>PostgreSQL pads the names of months and days to the longest.</summary>
     private const int NameWidth = 9;
 
-    /// <summary>A field comes before those that are a prefix of it.</summary>
-    private static readonly Field[] Fields =
+    /// <summary>The fields and their digits. A field comes before those that are a prefix of it.</summary>
+    private static readonly (string Name, int Digits)[] Fields =
     [
-        new("YYYY", "yyyy", 4, it => it.Year), new("YY", null, 2, it => it.Year % 100),
-        new("IYYY", null, 4, ISOWeek.GetYear), new("IW", null, 2, ISOWeek.GetWeekOfYear),
-        new("ID", null, 1, it => (((int)it.DayOfWeek + 6) % 7) + 1), new("Q", null, 1, it => (it.Month + 2) / 3),
-        new("Month", "MMMM", NameWidth), new("Mon", "MMM"), new("MM", "M", 2, it => it.Month),
-        new("WW", null, 2, it => (it.DayOfYear + 6) / 7), new("Day", "dddd", NameWidth), new("Dy", "ddd"),
-        new("DDD", null, 3, it => it.DayOfYear), new("DD", "d", 2, it => it.Day),
-        new("D", null, 1, it => (int)it.DayOfWeek + 1), new("HH24", "H", 2, it => it.Hour),
-        new("HH12", "h", 2, HourOf12), new("HH", "h", 2, HourOf12), new("MI", "m", 2, it => it.Minute),
-        new("SSSSS", null, 1, SecondOfDay), new("SSSS", null, 1, SecondOfDay), new("SS", "s", 2, it => it.Second),
-        new("MS", "FFF", 3, it => it.Millisecond),
-        new("US", "FFFFFF", 6, it => (it.Millisecond * 1000) + it.Microsecond), new("AM", "tt"), new("PM", "tt"),
+        ("A.D.", 0), ("A.M.", 0), ("AD", 0), ("AM", 0), ("B.C.", 0), ("BC", 0), ("CC", 2), ("Day", 0), ("DDD", 3),
+        ("DD", 2), ("Dy", 0), ("D", 1), ("FF1", 1), ("FF2", 2), ("FF3", 3), ("FF4", 4), ("FF5", 5), ("FF6", 6),
+        ("FX", 0), ("HH24", 2), ("HH12", 2), ("HH", 2), ("IDDD", 3), ("ID", 1), ("IW", 2), ("IYYY", 4), ("IYY", 3),
+        ("IY", 2), ("I", 1), ("J", 1), ("MI", 2), ("MM", 2), ("Month", 0), ("Mon", 0), ("MS", 3), ("OF", 0),
+        ("P.M.", 0), ("PM", 0), ("Q", 1), ("RM", 0), ("SSSSS", 1), ("SSSS", 1), ("SS", 2), ("TZH", 0), ("TZM", 2),
+        ("TZ", 0), ("US", 6), ("WW", 2), ("W", 1), ("Y,YYY", 4), ("YYYY", 4), ("YYY", 3), ("YY", 2), ("Y", 1),
     ];
 
-    /// <summary>Each field as it is spelt, or a literal. FM before a field turns its padding off.</summary>
-    private readonly List<(Field? Field, string Text, bool IsPadded)> _parts = [];
-    private readonly string _text;
-    private string? _parser;
-
-    /// <exception cref="SqlException">The pattern has an unknown field.</exception>
     public DatePattern(string pattern)
     {
-        _text = pattern;
         for (var (at, isQuoted) = (0, false); at < pattern.Length;)
         {
-            if (pattern[at] == '"')
+            var hasPrefix = !isQuoted && (Has(at, "FM") || Has(at, "TM"));
+            var start = hasPrefix ? at + 2 : at;
+            if (!isQuoted && Array.Find(Fields, it => Has(start, it.Name)) is { Name: not null } field)
+            {
+                at = start + field.Name.Length;
+                var suffix = Has(at, "TH") || Has(at, "SP") ? pattern.Substring(at, 2) : "";
+                Parts.Add(new(pattern[start..at], field.Name, field.Digits, !hasPrefix, suffix));
+                at += suffix.Length;
+                continue;
+            }
+            at = start;
+            if (pattern.AsSpan(at) is ['"', ..])
             {
                 isQuoted = !isQuoted;
                 at++;
-                continue;
             }
-            var isLiteral = isQuoted || !char.IsAsciiLetter(pattern[at]);
-            var isPadded = isLiteral || !Has(at, "FM");
-            var start = isPadded ? at : at + 2;
-            var field = isLiteral ? null : Array.Find(Fields, it => Has(start, it.Name))
-                ?? throw Refused($"The fields are {string.Join(", ", Fields.Select(it => it.Name))}. "
-                    + "Put other letters in double quotes.");
-            at = start + (field?.Name.Length ?? 1);
-            _parts.Add((field, pattern[start..at], isPadded));
+            else if (at < pattern.Length)
+            {
+                at += pattern.AsSpan(at) is ['\\', var next, ..] && (isQuoted || next == '"') ? 1 : 0;
+                Parts.Add(new($"{pattern[at++]}") { IsQuoted = isQuoted });
+            }
         }
 
         bool Has(int at, string name) => pattern.AsSpan(at).StartsWith(name.ToUpperInvariant())
             || pattern.AsSpan(at).StartsWith(name.ToLowerInvariant()) || pattern.AsSpan(at).StartsWith(name);
     }
 
-    public string Format(DateTime time)
+    public static string[] RomanMonths { get; } = [.. Enumerable.Range(1, 12).Select(NumberPattern.Roman)];
+
+    public List<Part> Parts { get; } = [];
+
+    public string Format(long micros, bool hasZone)
+    {
+        var time = Times.ToDateTime(micros);
+        return Format(new Moment(time.Year, time.Month, time.Day, time.TimeOfDay.Ticks / 10, time, hasZone));
+    }
+
+    public string Format(SqlInterval span) =>
+        Format(new Moment(span.Months / 12, span.Months % 12, span.Days, span.Micros, null, false));
+
+    private static long? NumberOf(string field, Moment at) => field switch
+    {
+        "HH24" => at.Micros / Times.Hour,
+        "HH" or "HH12" => at.Micros / Times.Hour % 12 is not 0 and var hour ? hour : 12,
+        "MI" => at.Micros % Times.Hour / Times.Minute,
+        "SS" => at.Micros % Times.Minute / Times.Second,
+        "SSSS" or "SSSSS" => at.Micros / Times.Second,
+        "MS" => at.Micros % Times.Second / 1000,
+        "US" => at.Micros % Times.Second,
+        ['F', 'F', var digits] => at.Micros % Times.Second / (long)Numeric.Power('6' - digits),
+        "YYYY" or "Y,YYY" => at.Year,
+        ['Y', ..] => at.Year % (long)Numeric.Power(field.Length),
+        "MM" => at.Month,
+        "DD" => at.Day,
+        "DDD" => at.Time?.DayOfYear ?? ((((at.Year * 12L) + at.Month) * SqlInterval.DaysPerMonth) + at.Day),
+        "D" => (int)at.Date.DayOfWeek + 1,
+        "W" => (at.Date.Day + 6) / 7,
+        "WW" => (at.Date.DayOfYear + 6) / 7,
+        "Q" => (at.Date.Month + 2) / 3,
+        "CC" => (at.Date.Year + 99) / 100,
+        "J" => (Times.Of(at.Date.Date) / Times.Day) + Times.JulianDayOfEpoch,
+        "ID" => TimeFields.IsoDayOfWeek(at.Date),
+        "IW" => ISOWeek.GetWeekOfYear(at.Date),
+        "IDDD" => ((ISOWeek.GetWeekOfYear(at.Date) - 1) * 7) + TimeFields.IsoDayOfWeek(at.Date),
+        ['I', ..] => ISOWeek.GetYear(at.Date) % (long)Numeric.Power(field.Length),
+        "TZM" => 0,
+        _ => null,
+    };
+
+    private static string NameOf(Part part, Moment at)
+    {
+        var names = DateTimeFormatInfo.InvariantInfo;
+        var isAfternoon = at.Micros / Times.Hour % 24 >= 12;
+        return part.Field switch
+        {
+            "AM" or "PM" => isAfternoon ? "PM" : "AM",
+            "A.M." or "P.M." => isAfternoon ? "P.M." : "A.M.",
+            "AD" or "BC" => "AD",
+            "A.D." or "B.C." => "A.D.",
+            "Month" => names.GetMonthName(at.Date.Month).PadRight(part.IsPadded ? NameWidth : 0),
+            "Mon" => names.GetAbbreviatedMonthName(at.Date.Month),
+            "Day" => names.GetDayName(at.Date.DayOfWeek).PadRight(part.IsPadded ? NameWidth : 0),
+            "Dy" => names.GetAbbreviatedDayName(at.Date.DayOfWeek),
+            "RM" => RomanMonths[at.Date.Month - 1].PadRight(part.IsPadded ? 4 : 0),
+            "TZ" => at.HasZone ? "UTC" : "",
+            "OF" => part.IsPadded ? "+00" : "+0",
+            "TZH" => "+00",
+            _ => "",
+        };
+    }
+
+    private string Format(Moment at)
     {
         var result = new StringBuilder();
-        foreach (var (field, text, isPadded) in _parts)
+        foreach (var part in Parts)
         {
-            if (field?.Number is { } number)
+            if (part.Field is null)
             {
-                var width = isPadded || field.Name is "MS" or "US" ? field.Width : 0;
-                result.Append(number(time).ToString(CultureInfo.InvariantCulture).PadLeft(width, '0'));
-                continue;
+                result.Append(part.Text);
             }
-            var name = field is null ? text
-                : time.ToString(field.DotNet, CultureInfo.InvariantCulture).PadRight(isPadded ? field.Width : 0);
-            if (field is not null && char.IsLower(text[0]))
-                result.Append(name.ToLowerInvariant());
-            else if (field is not null && char.IsUpper(text[1]))
-                result.Append(name.ToUpperInvariant());
+            else if (NumberOf(part.Field, at) is { } number)
+            {
+                var isPadded = part.IsPadded || part.Field is "MS" or "US" or "TZM" or ['F', ..];
+                var digits = number.ToString(
+                    part.Field == "Y,YYY" ? "0,000" : $"D{(isPadded ? part.Digits : 1)}", CultureInfo.InvariantCulture);
+                result.Append(digits).Append(NumberPattern.Ordinal(digits, part.Suffix));
+            }
             else
-                result.Append(name);
+            {
+                var name = NameOf(part, at);
+                result.Append(char.IsLower(part.Text[0]) ? name.ToLowerInvariant()
+                    : char.IsUpper(part.Text[1]) ? name.ToUpperInvariant() : name);
+            }
         }
         return result.ToString();
     }
 
-    /// <summary>Returns the microseconds since 1970. The text must have the pattern's separators.</summary>
-    public long Parse(string text) => DateTime.TryParseExact(text, _parser ??= Parser(), CultureInfo.InvariantCulture,
-        DateTimeStyles.AllowWhiteSpaces, out var time) ? Times.Of(time)
-        : throw new SqlException(SqlState.InvalidDateTime, $"the text does not match the date pattern \"{_text}\"");
-
-    private static int HourOf12(DateTime time) => ((time.Hour + 11) % 12) + 1;
-
-    private static int SecondOfDay(DateTime time) => (int)time.TimeOfDay.TotalSeconds;
-
-    /// <summary>Without a year .NET would use the clock's. A repeated field is a Java pattern, whose mm is minutes.
-    /// </summary>
-    private string Parser()
+    /// <param name="Text">The field as it is spelt, or one character.</param>
+    /// <param name="Field">Null for a literal.</param>
+    /// <param name="Digits">0 unless the field is a number.</param>
+    /// <param name="IsPadded">False after FM.</param>
+    /// <param name="Suffix">TH for an ordinal number.</param>
+    public sealed record Part(
+        string Text, string? Field = null, int Digits = 0, bool IsPadded = true, string Suffix = "")
     {
-        var fields = _parts.Select(part => part.Field).OfType<Field>().ToList();
-        var isParsable = fields.Contains(Fields[0]) && fields.Distinct().Count() == fields.Count
-            && fields.All(field => field.DotNet is not null);
-        var parts = _parts.Select(part => part switch
-        {
-            { Field: { } field } => field.DotNet + "''",
-            { Text: " " } => " ",
-            _ => $@"\{part.Text}",
-        });
-        return isParsable ? string.Concat(parts)
-            : throw Refused("To parse a time, it needs YYYY, and can have each of these once: "
-                + $"{string.Join(", ", Fields.Skip(1).Where(it => it.DotNet is not null).Select(it => it.Name))}.");
+        public bool IsQuoted { get; init; }
     }
 
-    private SqlException Refused(string hint) => SqlException.Unsupported($"the date pattern \"{_text}\"", hint: hint);
-
-    /// <param name="DotNet">The field in a format of .NET; null if it cannot be parsed.</param>
-    /// <param name="Number">Null for a name.</param>
-    private sealed record Field(string Name, string? DotNet, int Width = 0, Func<DateTime, int>? Number = null);
+    /// <param name="Time">Null for an interval.</param>
+    private readonly record struct Moment(int Year, int Month, int Day, long Micros, DateTime? Time, bool HasZone)
+    {
+        public DateTime Date => Time ?? throw new SqlException(
+            SqlState.InvalidDateTime, "the pattern has a field of the calendar, which an interval lacks");
+    }
 }

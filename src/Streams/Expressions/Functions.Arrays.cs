@@ -38,7 +38,7 @@ public static partial class Functions
 
     private static Expr? ElementCall(string name, Expr[] args) => (name, args) switch
     {
-        ("array_to_string", [var array, _] or [var array, _, _]) => Expr.Call(name, SqlType.Text,
+        ("array_to_string", [var array, _, .. { Length: <= 1 }]) => Expr.Call(name, SqlType.Text,
             [ElementTexts(array), .. args[1..].Select(arg => TextArgument(arg, name))],
             all => Lax(all, a => a[0].IsNull || a[1].IsNull ? default
                 : Join(a[1], a.Length == 2 ? a[0].Items : Array.ConvertAll(a[0].Items, it => it.IsNull ? a[2] : it)))),

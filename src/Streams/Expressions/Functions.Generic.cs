@@ -38,6 +38,7 @@ public static partial class Functions
         ("[]", 2) => Subscript(args[0], args[1]),
         ("num_nulls" or "num_nonnulls", > 0) => Expr.Call(name, SqlType.Integer, [.. args.Select(Coercions.Typed)],
             all => Lax(all, a => Datum.Of(a.Count(value => value.IsNull == (name == "num_nulls"))))),
+        ("to_char", 2) when args[0].Type.IsFloat => Call(name, args[0].Cast(SqlType.Numeric), args[1]),
         ("pg_typeof", 1) => Expr.Literal(Datum.Of(TypeName(args[0].Type)), SqlType.Text),
         ("substring", 3) when args[2].Type.Kind is TypeKind.Text or TypeKind.Unknown && !IsNumeral(args[2])
             && args[1].Type.Kind is TypeKind.Text or TypeKind.Unknown =>
@@ -265,7 +266,7 @@ public static partial class Functions
         return Datum.Of(text[..Math.Max(0, at - separator.Bytes.Length)]);
     }
 
-    private static int Limited(long length) => length <= MaxTextBytes && (_textBytes += length) <= MaxTextBytes
+    internal static int Limited(long length) => length <= MaxTextBytes && (_textBytes += length) <= MaxTextBytes
         ? (int)length : throw new SqlException(
             SqlState.LimitExceeded, $"a row's computed text and arrays exceed {MaxTextBytes >> 20} MiB");
 }

@@ -58,6 +58,8 @@ public static partial class Functions
             Of("justify_interval", span, span, a => Datum.Of(a.Interval.Justify())),
             Of("isfinite", span, SqlType.Boolean, _ => Datum.Of(true)),
             ByName("date_trunc", span, span, TimeUnits.Parse, (unit, a) => Datum.Of(a.Interval.Truncate(unit))),
+            Prepared("to_char", span, SqlType.Text, text => new DatePattern(text),
+                (pattern, a) => Datum.Of(pattern.Format(a.Interval))),
             .. Extracting(span, (unit, a) => TimeFields.OfInterval(unit, a.Interval)),
             .. Enumerable.Range(0, IntervalParts + 1)
                 .Select(count => Of("make_interval", parts[..count], span, MakeInterval)),

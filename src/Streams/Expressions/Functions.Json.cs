@@ -33,9 +33,6 @@ public static partial class Functions
             Call("#>>", json, Call("array", args[1..])),
         ("jsonb_object" or "json_object", [_] or [_, _]) => Expr.Call("jsonb_object", SqlType.Json,
             Array.ConvertAll(args, TextsOfObject), all => Strict(all, ObjectOfTexts)),
-        ("jsonb_set_lax", { Length: 3 }) => Call(name, [.. args, Expr.True]),
-        ("jsonb_set_lax", { Length: 4 }) =>
-            Call(name, [.. args, Expr.Literal(Datum.Of("use_json_null"), SqlType.Text)]),
         ("jsonb_set_lax", { Length: 5 }) => Expr.Call(name, SqlType.Json,
             [.. args.Zip([SqlType.Json, SqlType.ArrayOf(SqlType.Text), SqlType.Json, SqlType.Boolean, SqlType.Text],
                 (arg, type) => arg.Expect(type, $"argument of {name}"))], all => Lax(all, SetLax)),
@@ -130,15 +127,7 @@ public static partial class Functions
             .. JsonEditFunctions(json, path, SqlType.Boolean),
             Of("jsonb_array_length json_array_length", json, SqlType.Integer, a => a.Bytes[0] == '['
                 ? Datum.Of(Length(a)) : throw Invalid("cannot get array length of a non-array")),
-            Of("jsonb_typeof json_typeof", json, text, a => Datum.Of((char)a.Bytes[0] switch
-            {
-                '{' => "object",
-                '[' => "array",
-                '"' => "string",
-                't' or 'f' => "boolean",
-                'n' => "null",
-                _ => "number",
-            })),
+            Of("jsonb_typeof json_typeof", json, text, a => Datum.Of(Jsonb.TypeOf(a))),
         ];
 
         static Datum Step(Datum value, Datum key) => value.IsNull || key.IsNull ? default

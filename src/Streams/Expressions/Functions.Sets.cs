@@ -6,8 +6,8 @@ namespace Millrace.Streams.Expressions;
 /// <summary>The functions that return a set. Each is computed as an array of its rows, and NULL has none.</summary>
 public static partial class Functions
 {
-    private static ILookup<string, Overload> Sets =>
-        field ??= Indexed([.. SeriesFunctions(), .. JsonSetFunctions(SqlType.Json, SqlType.Text), .. MatchSets()]);
+    private static ILookup<string, Overload> Sets => field ??= Indexed(
+        [.. SeriesFunctions(), .. JsonSetFunctions(SqlType.Json, SqlType.Text), .. JsonPathSets(), .. MatchSets()]);
 
     private static IEnumerable<string> SetNames => Sets.Select(group => group.Key)
         .Concat(["unnest", "generate_subscripts", "string_to_table", "regexp_split_to_table"]);

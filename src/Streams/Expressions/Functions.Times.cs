@@ -38,10 +38,12 @@ public static partial class Functions
             Of("-", clock, span, clock, (a, b) => TimeOfDay(a.Long - (b.Interval.Micros % Times.Day))),
             Of("-", clock, clock, span, (a, b) => Datum.Of(new SqlInterval(0, 0, a.Long - b.Long))),
             .. Extracting(clock, (unit, a) => TimeFields.OfTime(unit, a.Long)),
-            Prepared("to_timestamp", SqlType.Text, SqlType.TimestampTz, text => new DatePattern(text),
-                (pattern, a) => Datum.Of(pattern.Parse(a.Text))),
-            Prepared("to_date", SqlType.Text, date, text => new DatePattern(text),
-                (pattern, a) => Datum.Of(Times.Floor(pattern.Parse(a.Text), Times.Day) / Times.Day)),
+            Prepared("to_timestamp", SqlType.Text, SqlType.TimestampTz, DateScanner.Prepare, (pattern, a) =>
+                new DateScanner(a.Text).Read(pattern) is var (local, offset) ? Moment(local - offset) : default),
+            Prepared("to_date", SqlType.Text, date, DateScanner.Prepare, (pattern, a) =>
+                Datum.Of(Times.Floor(new DateScanner(a.Text).Read(pattern).Local, Times.Day) / Times.Day)),
+            Prepared("to_char", clock, SqlType.Text, text => new DatePattern(text),
+                (pattern, a) => Datum.Of(pattern.Format(new SqlInterval(0, 0, a.Long)))),
 
             // PostgreSQL converts a date to timestamptz, where the nearest type would be timestamp.
             ByName("timezone", date, SqlType.Timestamp, SqlTimeZone.Parse,
@@ -72,7 +74,7 @@ public static partial class Functions
             Of(unit.ToString().ToLowerInvariant(), time, SqlType.BigInt, a => Datum.Of(
                 TimeFields.OfTimestamp(unit, a.Long, time).Long / (unit == TimeUnit.Second ? Times.Second : 1)))),
         Prepared("to_char", time, SqlType.Text, text => new DatePattern(text),
-            (pattern, a) => Datum.Of(pattern.Format(Times.ToDateTime(a.Long)))),
+            (pattern, a) => Datum.Of(pattern.Format(a.Long, time.Kind == TypeKind.TimestampTz))),
         Prepared("date_format", time, SqlType.Text, DateFormat, FormatDate),
     ];
 

@@ -21,7 +21,7 @@ public static partial class Functions
     private static readonly ILookup<string, Overload> Table = Indexed(
     [
         .. NumberFunctions(), .. TextFunctions(), .. PatternFunctions(SqlType.Text, SqlType.Boolean, SqlType.Integer),
-        .. ByteFunctions(), .. TimeFunctions(), .. IntervalFunctions(), .. JsonFunctions(),
+        .. ByteFunctions(), .. TimeFunctions(), .. IntervalFunctions(), .. JsonFunctions(), .. JsonPathFunctions(),
     ]);
 
     public static IEnumerable<string> Names =>
@@ -112,15 +112,23 @@ public static partial class Functions
     private static void CheckConstants(Overload overload, Expr[] args, int subject)
     {
         var evals = Array.ConvertAll(args, arg => arg.Compile());
-        evals[subject] = _ => overload.Parameters[subject] == SqlType.Text ? Datum.Of(""u8)
-            : overload.Parameters[subject] == SqlType.Numeric ? Datum.OfScaled(0, 0) : Datum.Of(0);
+        var type = overload.Parameters[subject];
+        evals[subject] = _ => type.Kind switch
+        {
+            TypeKind.Text => Datum.Of(""u8),
+            TypeKind.Json => Jsonb.Null,
+            TypeKind.Numeric => Datum.OfScaled(0, 0),
+            _ => Datum.Of(0),
+        };
         try
         {
             overload.Compiler(evals)([]);
         }
-        catch (SqlException e) when (e.State == SqlState.InvalidDateTime)
+        catch (SqlException e) when (type.Kind == TypeKind.Json
+            ? JsonPaths.IsOfData(e) && e.State != SqlState.InvalidRegex
+            : type.Kind == TypeKind.Text && e.State is SqlState.InvalidDateTime or SqlState.InvalidText)
         {
-            // The empty text is no time, which says nothing about the pattern.
+            // The sample does not fit the pattern or the path, which says nothing about those.
         }
     }
 

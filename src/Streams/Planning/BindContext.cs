@@ -47,7 +47,7 @@ public sealed record BindContext(Func<Name, Relation?> Find, Func<IEnumerable<st
         { Kind: TypeKind.Unknown, Name: { } name } => FindType(name) ?? name switch
         {
             "oid" => SqlType.BigInt,
-            "name" => SqlType.Text,
+            "name" or "jsonpath" => SqlType.Text,
             "char" => SqlType.Text with { IsPadded = true, Precision = 1 },
             _ => throw SqlException.Unknown(SqlState.UndefinedObject, "type", name, Parser.KnownTypes, type.At),
         },

@@ -5,15 +5,13 @@ namespace Millrace.Streams.Syntax;
 /// <summary>The calls and subscripts whose arguments are more than a list of expressions.</summary>
 public sealed partial class Parser
 {
-    private static readonly string[] IntervalParameters = ["years", "months", "weeks", "days", "hours", "mins", "secs"];
-
     /// <summary>Parses a call's arguments, and returns the name of the function that they select.</summary>
     private (string Name, List<Term> Args) ParseArguments(Name name)
     {
         if (Is(")") || (name.Text == "count" && Accept("*")))
             return (name.Text, []);
-        if (name.Text == "make_interval")
-            return (name.Text, ParseIntervalParts());
+        if (NamedParameters(name.Text) is { } parameters)
+            return (name.Text, ParseNamedArguments(name, parameters));
         var isVariadic = false;
         var args = Separated(() =>
         {
@@ -48,24 +46,36 @@ public sealed partial class Parser
         return [Accept("from") ? ParseTerm() : new Term(TermKind.Number, "1", at), length];
     }
 
-    /// <summary>Parses the arguments of make_interval, which can be given by name.</summary>
-    private List<Term> ParseIntervalParts()
+    /// <summary>The functions whose arguments can be given by name, and the text of their defaults.</summary>
+    private static (string Name, string? Default)[]? NamedParameters(string function) => function switch
     {
-        var parts = new Term?[IntervalParameters.Length];
-        var at = Current.At;
+        "make_interval" => [.. "years months weeks days hours mins secs".Split(' ').Select(it => (it, (string?)"0"))],
+        _ when function.StartsWith("jsonb_path_", StringComparison.Ordinal) =>
+            [("target", null), ("path", null), ("vars", "{}"), ("silent", "false")],
+        "jsonb_set_lax" => [("jsonb_in", null), ("path", null), ("replacement", null), ("create_if_missing", "true"),
+            ("null_value_treatment", "use_json_null")],
+        _ => null,
+    };
+
+    private List<Term> ParseNamedArguments(Name function, (string Name, string? Default)[] parameters)
+    {
+        var args = new Term?[parameters.Length];
         var position = 0;
         do
         {
             var isNamed = Is("=>", 1) || Is(":=", 1);
-            var index = isNamed ? Array.IndexOf(IntervalParameters, Current.Text) : position++;
-            if (index < 0 || index >= parts.Length || parts[index] is not null)
-                throw new SqlException(SqlState.UndefinedFunction,
-                    $"make_interval takes each of these once: {string.Join(", ", IntervalParameters)}", Current.At);
+            var index = isNamed ? Array.FindIndex(parameters, it => it.Name == Current.Text) : position++;
+            if (index < 0 || index >= args.Length || args[index] is not null)
+                throw Wrong();
             _index += isNamed ? 2 : 0;
-            parts[index] = ParseTerm();
+            args[index] = ParseTerm();
         }
         while (Accept(","));
-        return [.. parts.Select(part => part ?? new Term(TermKind.Number, "0", at))];
+        return [.. args.Zip(parameters,
+            (arg, it) => arg ?? new(TermKind.String, it.Default ?? throw Wrong(), function.At))];
+
+        SqlException Wrong() => new(SqlState.UndefinedFunction,
+            $"{function} takes each of these once: {string.Join(", ", parameters.Select(it => it.Name))}", Current.At);
     }
 
     /// <summary>Parses the subscripts after the first bracket. If one is a slice, all are, and start at 1.</summary>

@@ -23,6 +23,16 @@ internal static class Jsonb
 
     public static bool IsNull(Datum json) => json.Bytes[0] == 'n';
 
+    public static string TypeOf(Datum json) => (char)json.Bytes[0] switch
+    {
+        '{' => "object",
+        '[' => "array",
+        '"' => "string",
+        't' or 'f' => "boolean",
+        'n' => "null",
+        _ => "number",
+    };
+
     /// <summary>A string without its quotes, NULL for null, and any other value as it is.</summary>
     public static Datum AsText(Datum json) => json.IsNull || IsNull(json) ? default
         : json.Bytes[0] == '"' ? JsonValues.Read(json.Bytes, SqlType.Text) : json;

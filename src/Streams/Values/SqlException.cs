@@ -55,6 +55,7 @@ public static class SqlState
     public const string DivisionByZero = "22012";
     public const string InvalidRegex = "2201B";
     public const string InvalidParameter = "22023";
+    public const string JsonPathError = "2203A";
     public const string InvalidText = "22P02";
     public const string NotNullViolation = "23502";
     public const string DependentObjects = "2BP01";
