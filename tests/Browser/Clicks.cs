@@ -13,6 +13,15 @@ internal static class Clicks
     /// </summary>
     public static Task AutoFocusAsync(this ILocator field) => Expect(field).ToBeFocusedAsync();
 
+    /// <summary>Replaces the text of the SQL page's editor.</summary>
+    public static async Task WriteSqlAsync(this IPage page, string text)
+    {
+        await page.Locator(".sql-editor .view-lines").ClickAsync();
+        await page.Keyboard.PressAsync("Control+A");
+        await page.Keyboard.PressAsync("Delete");
+        await page.Keyboard.InsertTextAsync(text);
+    }
+
     /// <summary>Ends on the topic's page.</summary>
     public static async Task CreateTopicAsync(this IPage page, string name)
     {

@@ -12,9 +12,9 @@ public sealed class SqlPageTests(Chromium chromium)
         await using var server = await MillraceServer.Start();
         using var http = SecuredHttp.Client($"http://{server.Http}");
         var page = await chromium.OpenAsync($"http://{server.Http}/ui/sql");
-        var (editor, result) = (page.GetByLabel("Statements"), page.GetByLabel("Result").Locator("td"));
+        var result = page.GetByLabel("Result").Locator("td");
         await Expect(page.GetByText("No streams, tables or views yet")).ToBeVisibleAsync();
-        await editor.FillAsync("""
+        await page.WriteSqlAsync("""
             CREATE STREAM sales (shop text, cents int, sold timestamp);
             INSERT INTO sales VALUES ('<b>north', 100, '2026-01-01'), ('south', 250, '2026-01-01');
             CREATE MATERIALIZED VIEW takings AS SELECT shop, sum(cents) AS cents FROM sales GROUP BY shop;
@@ -29,13 +29,28 @@ public sealed class SqlPageTests(Chromium chromium)
         await Expect(page.GetByRole(AriaRole.Row, new() { Name = "takings" }))
             .ToContainTextAsync(new System.Text.RegularExpressions.Regex(@"running\s*0\s*[1-9][\d.]* (Ki)?B\s*4"));
 
-        await editor.FillAsync("SELECT cent FROM sales");
-        await editor.PressAsync("Control+Enter");
-        await Expect(page.GetByRole(AriaRole.Alert))
+        await page.WriteSqlAsync("SELECT cent FROM sales");
+        await page.Keyboard.PressAsync("Control+Enter");
+        await Expect(page.Locator("main .alert"))
             .ToContainTextAsync("line 1, column 8: column \"cent\" does not exist");
+        await Expect(page.Locator(".squiggly-error")).ToBeVisibleAsync();
         await page.ButtonAsync("sales");
-        await Expect(editor).ToHaveValueAsync("SELECT cent FROM sales\nSELECT * FROM \"sales\";");
+        await Expect(page.Locator(".view-line"))
+            .ToHaveTextAsync(["SELECT cent FROM sales", "SELECT * FROM \"sales\";"]);
         await page.ButtonAsync("Run");
         await Expect(page.GetByLabel("cents by sold").Locator("polyline")).ToHaveCountAsync(2);
+        await CheckEditorAsync(page);
+    }
+
+    private static async Task CheckEditorAsync(IPage page)
+    {
+        var (line, offers) = (page.Locator(".view-line"), page.Locator(".suggest-widget.visible .label-name"));
+        await page.WriteSqlAsync("SELECT 'north' FROM sales s WHERE s");
+        await Expect(line.GetByText("SELECT")).ToHaveCSSAsync("color", "rgb(31, 111, 235)");
+        await Expect(line.GetByText("'north'")).ToHaveCSSAsync("color", "rgb(26, 127, 75)");
+        await page.Keyboard.TypeAsync(".");
+        await Expect(offers).ToHaveTextAsync(["cents", "shop", "sold"]);
+        await page.Keyboard.PressAsync("Tab");
+        await Expect(line).ToHaveTextAsync("SELECT 'north' FROM sales s WHERE s.cents");
     }
 }

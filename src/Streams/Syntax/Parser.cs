@@ -68,6 +68,9 @@ public sealed partial class Parser
         return statements;
     }
 
+    /// <summary>Whether a word in lower case needs quotes to be a name.</summary>
+    public static bool IsReserved(string word) => Reserved.Contains(word);
+
     /// <exception cref="SqlException">The text is no type.</exception>
     public static SqlType ParseType(string text) => new Parser(text).ParseType();
 

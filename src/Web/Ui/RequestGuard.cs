@@ -10,7 +10,7 @@ namespace Millrace.Web.Ui;
 internal static class RequestGuard
 {
     private const string Policy = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; "
-        + "img-src 'self' data:; font-src 'self'; connect-src 'self'; base-uri 'self'; form-action 'self'; "
+        + "img-src 'self' data:; font-src 'self' data:; connect-src 'self'; base-uri 'self'; form-action 'self'; "
         + "frame-ancestors 'none'";
 
     /// <summary>Returns the reason to reject a request; null if it is allowed.</summary>

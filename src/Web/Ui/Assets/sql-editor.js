@@ -92,7 +92,6 @@ async function load() {
   });
   monaco.languages.registerCompletionItemProvider(Language, { triggerCharacters: ['.'], provideCompletionItems });
   model = monaco.editor.createModel('', Language);
-  model.updateOptions({ bracketColorizationOptions: { enabled: false } });
   model.onDidChangeContent(clearError);
   applyTheme();
   new MutationObserver(applyTheme).observe(document.documentElement, { attributeFilter: ['data-theme'] });
