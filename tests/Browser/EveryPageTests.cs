@@ -29,11 +29,13 @@ public sealed class EveryPageTests(Chromium chromium, ThousandTopics server) : I
         await page.EmulateMediaAsync(new() { ColorScheme = scheme });
         await page.GotoAsync($"http://{server.Http}/ui");
         await Expect(page.Locator($"html[data-theme={scheme.ToString().ToLowerInvariant()}]")).ToBeVisibleAsync();
-        foreach (var name in "Overview Topics Groups Connectors Schemas SQL Brokers Access Log".Split(' '))
+        foreach (var name in "Overview Flow Topics Groups Connectors Schemas SQL Brokers Access Log".Split(' '))
         {
             await page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).ClickAsync();
             await Expect(page.GetByRole(AriaRole.Heading, new() { Name = name, Exact = true })).ToBeVisibleAsync();
-            await Expect(page.Locator("main td, main .empty").First).ToBeVisibleAsync();
+            await Expect(page.Locator("main td, main .empty, main .node").First).ToBeVisibleAsync();
+            if (name == "SQL")
+                await Expect(page.GetByLabel("Statements")).ToBeAttachedAsync();
         }
 
         Assert.Empty(offences);

@@ -44,6 +44,28 @@ public sealed class RecordAdmin
         }
     }
 
+    /// <summary>Returns the earliest time of the ranges' first committed records; null if they have none.</summary>
+    public async Task<DateTimeOffset?> OldestAsync(
+        IReadOnlyDictionary<TopicPartition, OffsetRange> ranges, CancellationToken cancellation = default)
+    {
+        using var fetches = new PartitionFetches(_router, IsolationLevel.ReadCommitted) { MaxPartitionBytes = 1024 };
+        foreach (var (id, range) in ranges.Where(it => it.Value.Next < it.Value.End))
+            fetches.Add(id.Topic, new() { [id.Partition] = range });
+        var times = new List<DateTimeOffset?>();
+        while (await fetches.NextAsync(cancellation) is { } fetched)
+        {
+            foreach (var data in fetched)
+            {
+                if (data.Records.FirstOrDefault() is not { } first)
+                    continue;
+                times.Add(first.Timestamp);
+                fetches.Remove([new TopicPartition(data.Topic, data.Partition)]);
+            }
+        }
+
+        return times.Min();
+    }
+
     /// <summary>
     /// Reads several topics over one connection to each broker. A query that follows also reads the topics that appear
     /// later, from their first record, and drops those that a pattern matched and that are deleted.

@@ -2,6 +2,7 @@ using Millrace.Admin;
 using Millrace.Admin.Topics;
 using Millrace.Client;
 using Millrace.Client.Consuming;
+using Millrace.Connect.Runtime;
 using Millrace.Core.Authorization;
 using Millrace.Web.Access;
 
@@ -113,6 +114,17 @@ public sealed record TopicView(Topic Topic, IReadOnlyList<PartitionView> Partiti
     public long? Bytes => Partitions.All(p => p.Bytes is null) ? null : Partitions.Sum(p => p.Bytes);
 
     public double RecordsPerSecond { get; init; }
+
+    /// <summary>Whether the server keeps its own state there: that of groups, connectors, schemas or views.</summary>
+    public bool IsInternal => Topic.IsInternal || IConnectors.HasSecrets(Topic.Name)
+        || Topic.Name is "_schemas" or "connect-offsets" or "millrace-sink-topics"
+        || Topic.Name.StartsWith("__", StringComparison.Ordinal)
+        || Topic.Name.StartsWith("millrace-sql-", StringComparison.Ordinal);
+
+    /// <summary>What is wrong with its replicas, and the style of that tag; null if nothing is.</summary>
+    public (string Text, string Tone)? Trouble =>
+        Topic.Partitions.Any(partition => partition.Leader < 0) ? ("no leader", "bad")
+        : Topic.Partitions.Any(it => it.InSync.Count < it.Replicas.Count) ? ("under-replicated", "warn") : null;
 
     internal double RateSince(TopicView old, long ticks) => Math.Max(0, Partitions.Sum(p => p.End)
         - old.Partitions.Sum(p => p.End)) / TimeProvider.System.GetElapsedTime(0, ticks).TotalSeconds;

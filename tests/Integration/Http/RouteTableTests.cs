@@ -28,7 +28,8 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "* /subjects/{**rest}", "* /schemas/{**rest}", "* /compatibility/{**rest}", "* /config/{**rest}",
             "* /mode/{**rest}", "* /contexts/{**rest}", "* /v1/{**rest}", "GET /ui/schemas",
             "GET /ui/schemas/{*Subject}", "GET /ui/sql", "GET /views/{name}/rows", "GET /views/{name}/events",
-            "POST /sql", "* /associations/{**rest}", "GET /pipelines", "POST /pipelines",
+            "POST /sql", "* /associations/{**rest}", "GET /pipelines", "POST /pipelines", "GET /ui/flow",
+            "GET /ui/flow/new",
         ],
         ["-+++-"] =
         [
@@ -36,7 +37,7 @@ public sealed class RouteTableTests(SecuredServer fixture)
             "GET /connectors/{name}/tasks", "GET /connectors/{name}/tasks/{task:int}/status",
             "GET /connectors/{name}/topics", "GET /connectors/{name}/offsets", "GET /ui/topics/{Name}/{Tab?}",
             "GET /ui/connectors/{Name}", "GET /topics/{name}/records", "GET /topics/{name}/events",
-            "GET /pipelines/{name}",
+            "GET /pipelines/{name}", "GET /ui/flow/pipelines/{Name}",
         ],
         ["--++-"] =
         [

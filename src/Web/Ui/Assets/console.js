@@ -23,27 +23,32 @@
       document.execCommand('copy');
       field.remove();
     },
-    // The SQL editor runs its selection, or else all its text.
-    statements(editor) {
-      const selected = editor.value.slice(editor.selectionStart, editor.selectionEnd);
-      editor.dataset.start = selected ? editor.selectionStart : 0;
-      return selected || editor.value;
-    },
-    placeCaret(editor, offset) {
-      editor.focus();
-      editor.selectionStart = editor.selectionEnd = Number(editor.dataset.start) + offset;
-    },
-    append(editor, statement) {
-      editor.value += (/(^|\n)$/.test(editor.value) ? '' : '\n') + statement;
-      editor.focus();
-      editor.setSelectionRange(editor.value.length - statement.length, editor.value.length);
-    },
   };
 
   document.addEventListener('keydown', event => {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey))
       document.getElementById(event.shiftKey ? 'sql-follow' : 'sql-run')?.click();
   });
+
+  // A password in a database's URL moves to the masked field as soon as the URL reaches its host. A password may
+  // contain an @, so one that is typed waits for the / after the host, or until the field is left.
+  const movePassword = ({ target: field, type }) => {
+    const [, start, password, end] = field.dataset?.password
+      && field.value.match(/^(\s*[\w+]+:\/\/[^:/?]*):([^/?]*)(@[^@]*)$/) || [];
+    if (!start || (type === 'input' && !end.includes('/')))
+      return;
+    const masked = document.getElementById(field.dataset.password);
+    try {
+      masked.value = decodeURIComponent(password);
+    } catch {
+      masked.value = password; // Its % is no escape.
+    }
+    field.value = start + end;
+    for (const changed of [masked, field])
+      changed.dispatchEvent(new Event('change', { bubbles: true }));
+  };
+  for (const type of ['input', 'change'])
+    document.addEventListener(type, movePassword, { capture: true });
 
   // Focus a page's heading when it appears. Focus set by the server would arrive late and interrupt typing.
   let heading;

@@ -39,6 +39,10 @@ internal static class Units
             .Select(part => $"{part.Count} {part.Unit}"));
     }
 
+    /// <summary>Formats a lag: "0 s", "0.4 s", "12 s", "4 min 5 s".</summary>
+    public static string Seconds(double seconds) =>
+        seconds < 10 ? $"{Math.Max(0, seconds):0.#} s" : Duration(TimeSpan.FromSeconds(seconds));
+
     public static string Time(DateTimeOffset time) =>
         time.ToString("yyyy-MM-dd HH:mm:ss.fff", CultureInfo.InvariantCulture);
 

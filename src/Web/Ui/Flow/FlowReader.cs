@@ -1,0 +1,212 @@
+using Millrace.Admin;
+using Millrace.Admin.Checks;
+using Millrace.Admin.Groups;
+using Millrace.Client;
+using Millrace.Client.Consuming;
+using Millrace.Connect.Runtime;
+using Millrace.Core.Authorization;
+using Millrace.Streams.Queries;
+using Millrace.Streams.Sessions;
+using Millrace.Web.Access;
+using Millrace.Web.Ui.Connectors;
+using Millrace.Web.Ui.Groups;
+using Millrace.Web.Ui.Parts;
+using Millrace.Web.Ui.Topics;
+
+namespace Millrace.Web.Ui.Flow;
+
+/// <summary>
+/// Reads the graph of what a user may see. A materialized view and its topic are one node, and so are a sink and its
+/// group. Owned by one page.
+/// </summary>
+internal sealed class FlowReader(KafkaCluster cluster, IConnectors connectors, GroupHistory history, Caller caller)
+{
+    /// <summary>The groups and views of one refresh whose oldest unread record is fetched for its time.</summary>
+    private const int MaxFetches = 8;
+
+    private readonly RateMeter<FlowId> _rates = new();
+    private readonly List<FlowNode> _nodes = [];
+    private readonly List<FlowEdge> _edges = [];
+    private readonly Dictionary<string, FlowId> _viewsByTopic = [];
+    private ClusterView _view = null!;
+    private int _fetches;
+
+    /// <param name="view">The topics.</param>
+    /// <param name="sql">Null if the server has no views.</param>
+    /// <param name="withInternal">Whether to include the server's topics and the sources' transaction topics.</param>
+    /// <param name="cancellation">Cancels the requests.</param>
+    public async Task<FlowGraph> ReadAsync(
+        ClusterView view, SqlSession? sql, bool withInternal, CancellationToken cancellation)
+    {
+        (_view, _fetches) = (view, 0);
+        _nodes.Clear();
+        _edges.Clear();
+        _viewsByTopic.Clear();
+        var reports = connectors.States;
+        var hidden = view.Topics.Values.Where(topic => topic.IsInternal).Select(topic => topic.Topic.Name)
+            .Concat(reports.Select(TransactionTopicOf).OfType<string>()).Where(_ => !withInternal).ToHashSet();
+        if (sql is not null)
+            await AddViewsAsync(sql, cancellation);
+        foreach (var report in reports)
+            AddConnector(report, hidden);
+        await AddGroupsAsync(reports, cancellation);
+        _nodes.AddRange(view.Topics.Values
+            .Where(it => !hidden.Contains(it.Topic.Name) && !_viewsByTopic.ContainsKey(it.Topic.Name)).Select(NodeOf));
+        return new FlowGraph(_nodes, _edges.Select(edge => new FlowEdge(Merged(edge.From), Merged(edge.To))));
+    }
+
+    private static FlowId Topic(string name) => new(FlowKind.Topic, name);
+
+    private static FlowNode NodeOf(TopicView topic)
+    {
+        var (state, tone) = topic.Trouble ?? (null!, "");
+        return new FlowNode(Topic(topic.Topic.Name), TopicList.Address(topic.Topic.Name))
+        {
+            State = state,
+            Tone = tone,
+            RecordsPerSecond = topic.RecordsPerSecond,
+        };
+    }
+
+    private FlowId Merged(FlowId id) => id.Kind == FlowKind.Topic ? _viewsByTopic.GetValueOrDefault(id.Name, id) : id;
+
+    private double RateOf(string topic) => _view.Topics.GetValueOrDefault(topic)?.RecordsPerSecond ?? 0;
+
+    private string? TransactionTopicOf(ConnectorReport report) =>
+        connectors.Properties(report.Name) is { } given && given.TryGetValue("topic.prefix", out var prefix)
+            ? prefix + given.GetValueOrDefault("topic.delimiter", ".")
+                + given.GetValueOrDefault("topic.transaction", "transaction")
+            : null;
+
+    private void AddConnector(ConnectorReport report, HashSet<string> hidden)
+    {
+        var id = new FlowId(report.Sink is null ? FlowKind.Source : FlowKind.Sink, report.Name);
+        var topics = TopicsOf(report).Where(topic => !hidden.Contains(topic)).ToList();
+        _edges.AddRange(topics.Select(it => report.Sink is null ? new FlowEdge(id, Topic(it)) : new(Topic(it), id)));
+        var (state, tone) = report switch
+        {
+            { State: not "RUNNING" } or { Snapshot: not null } => ConnectorTag.Describe(report),
+            { Sink.DeadLetters: > 0 } => (Units.Count(report.Sink.DeadLetters, "dead letter"), "warn"),
+            { Findings.Count: > 0 } => (Units.Count(report.Findings.Count, "warning"), "warn"),
+            _ => (null!, ""),
+        };
+        _nodes.Add(new FlowNode(id, ConnectorList.Address(report.Name))
+        {
+            State = state,
+            Tone = tone,
+            Problem = report.Trace,
+            RecordsPerSecond = report.Sink is { } sink ? _rates.Measure(id, sink.Written) : topics.Sum(RateOf),
+            LagSeconds = report.Topics.Count > 0 ? report.LagSeconds : null,
+        });
+    }
+
+    /// <summary>A connector that is not running reports no topics, but its properties name them.</summary>
+    private IEnumerable<string> TopicsOf(ConnectorReport report)
+    {
+        if (report.Topics.Count > 0 || connectors.Properties(report.Name) is not { } properties)
+            return report.ActiveTopics;
+        return report.Sink is null
+            ? _view.Topics.Keys.Where(new Connect.Config.NearbySource(report.Name, properties).Writes)
+            : properties.GetValueOrDefault("topics", "").Split(',', StringSplitOptions.TrimEntries);
+    }
+
+    private async Task AddViewsAsync(SqlSession sql, CancellationToken cancellation)
+    {
+        var objects = await sql.ObjectsAsync(cancellation);
+        var queries = await sql.QueriesAsync(cancellation);
+        foreach (var (entry, relation) in objects)
+        {
+            if (relation is not { Plan: { } plan, OutputTopic: { } output })
+                continue;
+            var id = new FlowId(FlowKind.View, entry.Name);
+            var inputs = plan.Inputs.Where(input => input.Topic is not null).ToList();
+            _edges.AddRange(inputs.Select(input => new FlowEdge(Topic(input.Topic!), id)));
+            _edges.Add(new FlowEdge(id, Topic(output)));
+            if (relation.Topic == output)
+                _viewsByTopic[output] = id;
+            var query = queries.FirstOrDefault(it => it.Name == entry.Name)
+                ?? new QueryStatus(entry.Name, entry.Id, QueryState.Starting);
+            var positions = from input in inputs
+                            from offset in query.Offsets.GetValueOrDefault(input.Name) ?? []
+                            select (new TopicPartition(input.Topic!, offset.Key), offset.Value);
+            _nodes.Add(new FlowNode(id, $"sql?open={Uri.EscapeDataString(entry.Name)}")
+            {
+                State = query.State == QueryState.Running ? null : $"{query.State}".ToLowerInvariant(),
+                Tone = query.State == QueryState.Running ? "" : Queries.SqlPage.ToneOf(query.State),
+                Problem = query.Message ?? query.Warning,
+                RecordsPerSecond = RateOf(output),
+                LagRecords = query.Offsets.Count > 0 ? query.Lag : null,
+                LagSeconds = query is { State: QueryState.Running, Lag: 0 } ? 0
+                    : await AgeAsync(positions, cancellation),
+            });
+        }
+    }
+
+    private async Task AddGroupsAsync(IReadOnlyList<ConnectorReport> reports, CancellationToken cancellation)
+    {
+        var ofSinks = reports.Where(report => report.Sink is not null).Select(sink => connectors.Properties(sink.Name)
+            ?.GetValueOrDefault("consumer.override.group.id") ?? $"connect-{sink.Name}");
+        var ids = (await cluster.Groups.ListAsync(cancellation)).Select(group => group.Id).Except(ofSinks).ToList();
+        foreach (var (group, offsets) in await cluster.Groups.WithOffsetsAsync(ids, cancellation))
+        {
+            var id = new FlowId(FlowKind.Group, group.Id);
+            _edges.AddRange(offsets.Select(offset => new FlowEdge(Topic(offset.Partition.Topic), id)));
+            var stuck = StuckMembers.Run(group.Id, offsets, history.Standstills(group.Id)).FirstOrDefault();
+            var (state, tone) = group.State switch
+            {
+                "Stable" => stuck is null ? (null!, "") : ("stuck", "warn"),
+                "Empty" or "Dead" => ("no members", ""),
+                _ => ("rebalancing", "info"),
+            };
+            _nodes.Add(new FlowNode(id, GroupList.Address(group.Id))
+            {
+                State = state,
+                Tone = tone,
+                Problem = stuck?.Problem,
+                RecordsPerSecond = _rates.Measure(id, offsets.Sum(offset => offset.Committed ?? 0)),
+                LagRecords = offsets.Sum(offset => offset.Lag),
+                LagSeconds = await AgeAsync(group.Id, offsets, cancellation),
+            });
+        }
+    }
+
+    /// <summary>This node samples only the partitions that it has.</summary>
+    private async Task<double?> AgeAsync(
+        string group, IReadOnlyList<GroupOffset> offsets, CancellationToken cancellation)
+    {
+        var behind = offsets.Where(offset => offset is { Lag: > 0, Committed: not null }).ToList();
+        if (behind.Count == 0)
+            return offsets.Any(offset => offset.Lag is not null) ? 0 : null;
+        var sampled = history.Latest(group).Where(lag => lag.Seconds is not null)
+            .ToDictionary(lag => new TopicPartition(lag.Partition.Topic, lag.Partition.Partition), lag => lag.Seconds);
+        return behind.TrueForAll(offset => sampled.ContainsKey(offset.Partition))
+            ? behind.Max(offset => sampled[offset.Partition])
+            : await AgeAsync(behind.Select(offset => (offset.Partition, offset.Committed!.Value)), cancellation);
+    }
+
+    /// <summary>The age of the oldest record at these positions; null if it cannot be found out.</summary>
+    private async Task<double?> AgeAsync(
+        IEnumerable<(TopicPartition Partition, long Offset)> positions, CancellationToken cancellation)
+    {
+        var ranges = new Dictionary<TopicPartition, OffsetRange>();
+        foreach (var (id, offset) in positions)
+        {
+            if (_view.Topics.GetValueOrDefault(id.Topic)?.Partitions.ElementAtOrDefault(id.Partition) is not { } log
+                || !caller.May(new Permission(AclOperation.Read, ResourceType.Topic, id.Topic)))
+                return null;
+            ranges[id] = new OffsetRange(Math.Max(offset, log.Start), log.End);
+        }
+
+        if (ranges.Count == 0 || ++_fetches > MaxFetches)
+            return null;
+        try
+        {
+            return await cluster.Records.OldestAsync(ranges, cancellation) is { } oldest
+                ? Math.Max(0, (DateTimeOffset.UtcNow - oldest).TotalSeconds) : 0;
+        }
+        catch (ClusterException gone) when (gone is not ClusterUnreachableException)
+        {
+            return null; // Retention has removed the record meanwhile.
+        }
+    }
+}
