@@ -66,6 +66,9 @@ internal sealed class Feed : IDisposable
     /// <summary>The record that is being processed.</summary>
     public (InputPartition Partition, long Offset)? Current { get; set; }
 
+    public RecordPlace? Place => Current is var (partition, offset)
+        ? new RecordPlace(partition.Input.Relation.Topic!, partition.Index, offset) : null;
+
     public Dictionary<string, long> Watermarks { get; }
 
     /// <summary>Whether an epoch may end here: no transaction is processed in part.</summary>

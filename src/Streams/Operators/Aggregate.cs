@@ -49,6 +49,7 @@ internal sealed class Aggregate : Operator
         var values = context.NewTable(node, DeclareValues);
         _accumulators = new Accumulators(calls, node.Input.IsAppendOnly, values, reserved: 1);
         _cursor = new Cursor(_groups);
+        context.FailedRows.Declare(node, _keyColumns);
         _bound = node.Window < 0 ? null : node.Columns[node.Window].Time;
         _closed = context.Now(_bound);
     }
@@ -145,7 +146,7 @@ internal sealed class Aggregate : Operator
         {
             var row = new Datum[_output.Length];
             new RowReader(key).Columns(row, _keyColumns);
-            _context.Fail(e, _node.Columns, row, isNew ? 1 : -1);
+            _context.Fail(e, _node, row, isNew ? 1 : -1);
             return null;
         }
     }

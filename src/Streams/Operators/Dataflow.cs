@@ -25,11 +25,16 @@ internal sealed class Dataflow
     public IReadOnlyCollection<Source> Sources => _sources.Values;
 
     /// <summary>Ends an epoch: afterwards the output reflects all rows that were pushed, and the watermarks.</summary>
-    public void Flush() => _flushes.ForEach(flush => flush());
+    public void Flush()
+    {
+        _flushes.ForEach(flush => flush());
+        _context.EndEpoch();
+    }
 
     private void Build(PlanNode node, IEnumerable<int> columns, Push next)
     {
         int[] needed = [.. columns.Distinct().Order()];
+        _context.FailedRows.Declare(node, needed);
         switch (node)
         {
             case ScanNode { Relation: var relation }:

@@ -56,7 +56,8 @@ internal sealed class Join : Operator
                 Life = interval?.RightLife ?? 0,
                 Reach = (interval?.Lower ?? 0, interval?.Upper ?? 0),
             };
-        _bothColumns = new ValuesNode([.. node.Left.Columns, .. node.Right.Columns], []);
+        _bothColumns = new JoinNode(JoinKind.Inner, node.Left, node.Right, Expr.True);
+        context.FailedRows.Declare(_bothColumns, stored);
         _both = new Datum[_bothColumns.Columns.Count];
         _alone = new Datum[_bothColumns.Columns.Count];
         _defers = node.IsAppendOnly && kind is not (JoinKind.Inner or JoinKind.Semi);
@@ -141,11 +142,12 @@ internal sealed class Join : Operator
             var value = new RowReader(cursor.Value);
             var copies = value.Long();
             var before = other.IsTracked ? value.Long() : 0;
-            if (!_context.Evaluate(_residual, _both, _holds, _bothColumns, count) || !_holds[0].IsTrue)
+            var pairs = checked(count * copies);
+            if (!_context.Evaluate(_residual, _both, _holds, _bothColumns, pairs) || !_holds[0].IsTrue)
                 continue;
             matches += copies;
             if (_node.HasRight)
-                _next(_both, checked(count * copies));
+                _next(_both, pairs);
             if (!other.IsTracked)
                 continue;
             other.Rows.Put(cursor.Key, _other.Reset().Long(copies).Long(before + count).Span);

@@ -60,7 +60,7 @@ internal sealed class ModelCalls(ModelNode node, int[] needed, OperatorContext c
                 _kept.Add(instance.Bytes, count, _entry.Reset().Long(isRefused ? 1 : 0).Value(value).Span);
             row[^1] = value;
             if (isRefused)
-                context.Fail(new SqlException(SqlState.InvalidParameter, value.Text), node.Input.Columns, row, count);
+                context.Fail(new SqlException(SqlState.InvalidParameter, value.Text), node.Input, row, count);
             else
                 next(row, count);
         }

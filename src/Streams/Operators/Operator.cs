@@ -13,7 +13,11 @@ internal delegate void Push(Datum[] row, long count);
 
 /// <summary>A row that an operator could not use.</summary>
 /// <param name="Reason">"late", "null_time" or "error".</param>
-internal sealed record DroppedRow(string Reason, string Message, IReadOnlyList<Column> Columns, Datum[] Row);
+internal sealed record DroppedRow(string Reason, string Message, IReadOnlyList<Column> Columns, Datum[] Row)
+{
+    /// <summary>The record that led to it, if the row is reported after that record was processed.</summary>
+    public RecordPlace? Place { get; init; }
+}
 
 /// <summary>
 /// What the operators of one query share. It has no clock and no I/O but the store's and the models'.
@@ -40,6 +44,11 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     public IEnumerable<TableLayout> Layouts => _layouts.Select(layout => layout());
 
     public StaleRows StaleRows => field ??= new StaleRows(store.Table(StaleTable));
+
+    public FailedRows FailedRows => field ??= new FailedRows(store.Scratch());
+
+    /// <summary>Names the record that is being processed.</summary>
+    public Func<RecordPlace?> Place { get; init; } = () => null;
 
     /// <summary>The watermark of each relation that has one. They rise only just before a flush.</summary>
     public Dictionary<string, long> Watermarks { get; } = [];
@@ -73,15 +82,20 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     public long Now(TimeBound? bound) => bound?.Relations.Min(name => Watermarks.GetValueOrDefault(name, long.MinValue))
         is > long.MinValue and var lowest ? long.CreateSaturating((Int128)lowest - bound!.Lag) : long.MinValue;
 
-    /// <summary>Reports a row whose expression failed. Its retraction fails in the same way and is not reported.
+    /// <summary>
+    /// Reports a row of a node whose expression failed. A row that can be retracted waits for the end of the epoch,
+    /// and its retraction fails in the same way.
     /// </summary>
-    public void Fail(SqlException error, IReadOnlyList<Column> columns, Datum[] row, long count)
+    public void Fail(SqlException error, PlanNode node, Datum[] row, long count)
     {
-        if (BatchTime is not null)
-            throw error;
-        if (count > 0)
-            dropped(new DroppedRow("error", error.Describe(), columns, row));
+        if (!node.IsAppendOnly)
+            FailedRows.Add(error, node, row, count, Place());
+        else if (count > 0)
+            Report(error, node, row, null);
     }
+
+    /// <summary>Reports the failed rows that are still there after all operators were flushed.</summary>
+    public void EndEpoch() => FailedRows.Drain(Report);
 
     /// <summary>Evaluates expressions; returns false if one fails, which drops the row.</summary>
     public bool Evaluate(Eval[] exprs, Datum[] row, Datum[] into, PlanNode input, long count)
@@ -95,7 +109,7 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
         }
         catch (SqlException e)
         {
-            Fail(e, input.Columns, row, count);
+            Fail(e, input, row, count);
             return false;
         }
     }
@@ -110,6 +124,13 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
                 : new DroppedRow("late", $"the row's time or window, {Times.FormatTimestamp(time.Long)}, is behind the "
                     + "watermark", input.Columns, row));
         return false;
+    }
+
+    private void Report(SqlException error, PlanNode node, Datum[] row, RecordPlace? place)
+    {
+        if (BatchTime is not null)
+            throw error;
+        dropped(new DroppedRow("error", error.Describe(), node.Columns, row) { Place = place });
     }
 }
 

@@ -163,7 +163,7 @@ internal sealed class Over : Operator
                 if (_node.Frame.IsRows)
                     _frames.Add(state, partition, Inputs, 1);
                 if (_frames.Next(state, partition, Inputs, _output.AsSpan(_node.Input.Columns.Count)) is { } error)
-                    _context.Fail(error, _node.Input.Columns, _output, 1);
+                    _context.Fail(error, _node.Input, _output, 1);
                 else if (_node.Bound is null)
                     _difference.Add(_key.Reset().Raw(partition).Columns(_output, _emitted).Span, 1);
                 else

@@ -52,7 +52,7 @@ internal sealed class BatchQuery(QueryPlan plan, SqlHost host, OpenReader open, 
             Drop = log.Drop,
             Warn = log.Warn,
         };
-        log.Current = () => feed.Current;
+        log.Current = () => feed.Place;
         while (!feed.IsDone && _returned < plan.Limit)
         {
             await feed.WaitAsync(cancellation);

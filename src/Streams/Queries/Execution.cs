@@ -32,7 +32,7 @@ internal sealed class Execution : IDisposable
     {
         _plan = plan;
         _log = log;
-        _context = new OperatorContext(store, log.Drop, cancellation) { Model = model };
+        _context = new OperatorContext(store, log.Drop, cancellation) { Model = model, Place = () => _feed?.Place };
         SetWatermarks(watermarks);
         _output = new Output(plan, _context) { Appended = appended };
         _dataflow = new Dataflow(plan.Root, _context, _output.Push);

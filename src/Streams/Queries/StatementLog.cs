@@ -12,20 +12,20 @@ internal sealed class StatementLog(Action<string> notice) : IQueryLog
     private long _nextReport = 10;
 
     /// <summary>Names the input record that is being processed.</summary>
-    public Func<(InputPartition Partition, long Offset)?> Current { get; set; } = () => null;
+    public Func<RecordPlace?> Current { get; set; } = () => null;
 
-    public void Drop(DroppedRecord record) => Skip(record.Message);
+    public void Drop(DroppedRecord record) => Skip(record.Message, Current());
 
-    public void Drop(DroppedRow row) => Skip(row.Message);
+    public void Drop(DroppedRow row) => Skip(row.Message, row.Place ?? Current());
 
     public void Warn(string message) => notice(message);
 
-    private void Skip(string message)
+    private void Skip(string message, RecordPlace? place)
     {
         if (++_count <= MaxListed)
         {
-            notice(Current() is var (partition, offset)
-                ? $"skipped {partition.Input.Relation.Topic}-{partition.Index}, offset {offset}: {message}"
+            notice(place is var (topic, partition, offset)
+                ? $"skipped {topic}-{partition}, offset {offset}: {message}"
                 : $"skipped a row: {message}");
         }
         else if (_count == _nextReport)

@@ -40,7 +40,7 @@ internal sealed class Subscription(
         var isStateless = plan.Root.IsAppendOnly && plan.Root.Nodes.All(
             node => node is ScanNode or ProjectNode or FilterNode or ModelNode);
         execution.Read(open, isStateless && !statement.HasSnapshot ? start : new Positions(), start, host.Time);
-        log.Current = () => execution.Feed.Current;
+        log.Current = () => execution.Feed.Place;
         for (var reported = -1L; ;)
         {
             var feed = execution.Feed;

@@ -149,7 +149,7 @@ internal sealed class ViewRun : IDisposable
         _writer.IsLive = start.IsLive || (_entry.Previous is null && start.Rebuilds is null && !isBuiltFirst);
         _execution = new Execution(
             _view.Plan!, _state.Store, start.Watermarks, _writer, _writer.Publish, _cancellation, _host.Model);
-        _writer.Current = () => _execution.Feed.Current;
+        _writer.Current = () => _execution.Feed.Place;
         return start with { OutputId = _topicId };
     }
 

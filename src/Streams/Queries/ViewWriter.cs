@@ -78,7 +78,7 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
     public long Dropped { get; private set; }
 
     /// <summary>Names the input record that is being processed.</summary>
-    public Func<(InputPartition Partition, long Offset)?> Current { get; set; } = () => null;
+    public Func<RecordPlace?> Current { get; set; } = () => null;
 
     private bool HasKeys { get; }
 
@@ -122,7 +122,7 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
 
     public void Drop(DroppedRecord record)
     {
-        BeginDropped(record.Reason, record.Message);
+        BeginDropped(record.Reason, record.Message, Current());
         foreach (var (name, bytes) in new[] { ("key", record.Key), ("value", record.Value) })
         {
             if (bytes is null)
@@ -138,7 +138,7 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
 
     public void Drop(DroppedRow row)
     {
-        BeginDropped(row.Reason, row.Message);
+        BeginDropped(row.Reason, row.Message, row.Place ?? Current());
         _json.Raw(",\"row\":");
         _json.Raw(new RowEncoder(row.Columns) { OmitsNulls = true }.Encode(row.Row));
         EndDropped();
@@ -187,15 +187,15 @@ internal sealed class ViewWriter : IQueryLog, IDisposable
         }
     }
 
-    private void BeginDropped(string reason, string message)
+    private void BeginDropped(string reason, string message, RecordPlace? place)
     {
         _json.Clear();
         _json.Raw($"{{\"reason\":\"{reason}\",\"message\":");
         _json.String(message);
-        if (Current() is not var (partition, offset))
+        if (place is not var (topic, partition, offset))
             return;
-        _json.Raw($",\"topic\":\"{partition.Input.Relation.Topic}\",");
-        _json.Raw($"\"partition\":{partition.Index},\"offset\":{offset}");
+        _json.Raw($",\"topic\":\"{topic}\",");
+        _json.Raw($"\"partition\":{partition},\"offset\":{offset}");
     }
 
     private void EndDropped()

@@ -60,6 +60,7 @@ public sealed class RewrittenQueryTests(Servers servers)
             changes = string.Concat(Tables.SelectMany(
                 table => Enumerable.Range(0, ChangesPerTable).Select(_ => Change(table, topics, random))));
         }
+        Assert.Empty(view.Dropped);
         Assert.True(hadRows, "The query never had a row.");
     }
 
