@@ -26,7 +26,7 @@ public sealed partial class Binder
         return (name, args.Length) switch
         {
             ("array_agg", 1) when order.Count > 0 => Ordered(name),
-            ("last_value", 1) when frame!.IsRows => value,
+            ("last_value", 1) when frame is { IsRows: true, Extent: null } => value,
             ("first_value" or "last_value", 1) => Ordered(name == "first_value" ? "min" : "max"),
             ("count", 0) or ("row_number" or "rank" or "dense_rank", 0) => Make(name, value, SqlType.BigInt),
             ("lag" or "lead", >= 1 and <= 3) =>
@@ -49,8 +49,8 @@ public sealed partial class Binder
                 Make(name, Functions.Keyed(value, [new SortKey(value.AsOrdered(), false, false)]))),
             ("count" or "sum" or "avg" or "min" or "max" or "array_agg", 1) =>
                 Make(name, term.IsDistinct ? value.AsKey() : value),
-            ("nth_value" or "ntile" or "percent_rank" or "cume_dist", _) =>
-                throw SqlException.Unsupported($"the window function {name}"),
+            ("nth_value", 2) => Make(name, value, value.Type, Number(Constant(term.Args[1], SqlType.BigInt, 1)!.Value)),
+            ("ntile", 1) or ("percent_rank" or "cume_dist", 0) => BindDistribution(term, frame!),
             _ => throw Functions.Undefined(name, args),
         };
 
@@ -78,9 +78,9 @@ public sealed partial class Binder
         foreach (var operand in operands)
         {
             if (isWindow)
-                Clauses.Forbid(operand, Place, ExprKind.Window);
+                Clauses.Forbid(operand, Place, ExprKind.Window, ExprKind.Set);
             else
-                Clauses.Forbid(operand, Place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Prediction);
+                Clauses.Forbid(operand, Place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Prediction, ExprKind.Set);
         }
 
         // In PostgreSQL, such an aggregate belongs to the outer query.
@@ -99,38 +99,4 @@ public sealed partial class Binder
 
     private List<SortKey> BindSortKeys(IEnumerable<OrderTerm> keys, Scope scope) =>
         [.. keys.Select(key => SortKeyOf(BindTerm(key.Term, scope), key))];
-
-    private WindowSpec WindowOf(Term call) => call.Over!.Name is not { } name ? call.Over
-        : _windows.FirstOrDefault(it => it.Name == name) ?? throw SqlException.Unknown(
-            SqlState.UndefinedObject, "window", name, _windows.Select(it => it.Name!), call.At);
-
-    private Frame BindFrame(Term call, Scope scope)
-    {
-        _wantsTime = true;
-        var over = WindowOf(call);
-        var isAggregate = AggregateCall.Names.Contains(call.Text);
-        if (!isAggregate && (call.IsDistinct || call.Filter is not null))
-            throw SqlException.Unsupported($"DISTINCT or FILTER with {call.Text}");
-        var usesFrame = isAggregate || call.Text is "first_value" or "last_value";
-        var order = BindSortKeys(usesFrame && over.IsWholePartition ? [] : over.OrderBy, scope);
-
-        // LEAD is LAG in the opposite order.
-        if (call.Text == "lead")
-            order = order.ConvertAll(key => key.Reversed());
-        var partition = over.PartitionBy.Select(key => BindTerm(key, scope).AsKey()).ToList();
-        if (!usesFrame || over.IsWholePartition)
-            return new Frame(partition, order, IsRows: false, Preceding: null);
-        var preceding = over.Preceding is null ? null : Constant(over.Preceding, DistanceType(over, order), 0);
-        return new Frame(partition, order, over.IsRows, preceding);
-    }
-
-    /// <summary>The type of the offset at which a frame starts.</summary>
-    private static SqlType DistanceType(WindowSpec over, List<SortKey> order)
-    {
-        var startsAtCurrentRow = over.Preceding is { Kind: TermKind.String, Text: "0" };
-        if (over.IsRows || startsAtCurrentRow || order is [{ Expr.Type.IsInteger: true }])
-            return SqlType.BigInt;
-        return order is [{ Expr.Type.IsTimestamp: true }] ? SqlType.Interval
-            : throw SqlException.Unsupported("RANGE with an offset, unless one integer or timestamp orders the rows,");
-    }
 }

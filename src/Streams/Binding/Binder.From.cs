@@ -17,11 +17,12 @@ public sealed partial class Binder
         FromRelation relation => BindRelation(relation.Name),
         FromQuery query => Scope.Of(BindQuery(query.Query)),
         FromWindow window => BindWindow(window, BindFrom(window.Input)),
-        FromUnnest unnest => BindUnnest(NoTable(), unnest),
+        FromMatch match => BindMatch(match, BindFrom(match.Input)),
+        FromFunction function => BindFunction(NoTable(), function, keepsAll: false),
         _ => BindJoin((FromJoin)item),
     }));
 
-    private static Scope Aliased(FromItem item, Scope scope) => item.Alias is null || item is FromUnnest ? scope
+    private static Scope Aliased(FromItem item, Scope scope) => item.Alias is null || item is FromFunction ? scope
         : Renamed(scope with { Columns = [.. scope.Columns.Select(it => it with { Table = item.Alias })] },
             item.ColumnAliases);
 
@@ -96,18 +97,6 @@ public sealed partial class Binder
                 ? column with { Name = "", IsHidden = true } : column;
     }
 
-    private Scope BindUnnest(Scope left, FromUnnest unnest)
-    {
-        var array = BindScalar(unnest.Array, left, "UNNEST");
-        if (array.Type.Kind == TypeKind.Json)
-            array = array.Cast(SqlType.ArrayOf(SqlType.Json));
-        if (array.Type.Kind != TypeKind.Array || unnest.ColumnAliases.Count > 1)
-            throw new SqlException(SqlState.DatatypeMismatch, "UNNEST takes an array and has one column", unnest.At);
-        var name = unnest.ColumnAliases is [var alias] ? alias.Text : unnest.Alias ?? "unnest";
-        return new Scope(new UnnestNode(left.Node, array),
-            [.. left.Columns, new ScopeColumn(unnest.Alias ?? name, name, array.Type.Element!)]);
-    }
-
     private Scope BindWindow(FromWindow window, Scope input)
     {
         _wantsTime = true;
@@ -166,13 +155,9 @@ public sealed partial class Binder
     private Scope BindJoin(FromJoin join)
     {
         var left = BindFrom(join.Left);
-        if (join.Right is FromUnnest unnest)
-        {
-            var unnested = join is { Kind: JoinKind.Inner, Using: [] } ? BindUnnest(left, unnest)
-                : throw SqlException.Unsupported("an outer join or USING with UNNEST");
-            var condition = BindCondition(join.On, unnested, "JOIN");
-            return unnested with { Node = _rewriter.Filter(unnested.Node, [condition]) };
-        }
+        if (BindFunctionJoin(left, join) is { } joined)
+            return joined;
+        join = join.Right is FromFunction function ? join with { Right = AsLateralQuery(function) } : join;
         _wantsTime = true;
         var asOf = join.Kind is JoinKind.Inner or JoinKind.Left ? (join.Right as FromRelation)?.AsOf : null;
         var lateral = join.Right is FromQuery { IsLateral: true } ? new Correlation(left, _correlation) : null;
@@ -189,7 +174,8 @@ public sealed partial class Binder
         var pairs = join.Using.Select(name => new UsingColumn(
             BindName(null, name.Text, name.At, left),
             BindName(null, name.Text, name.At, right).Shift(left.Columns.Count))).ToList();
-        var filtersAfter = join is { Kind: JoinKind.Inner, On.HasSubquery: true } && asOf is null;
+        var filtersAfter = join.Kind == JoinKind.Inner && asOf is null
+            && (join.On is { HasSubquery: true } || FollowsClock(join.On));
         var on = filtersAfter ? Expr.True : BindCondition(join.On, both, "JOIN");
         Expr[] conditions = [on, .. pairs.Select(pair => pair.Equality)];
         var node = asOf is null ? Join(join.Kind, left.Node, right.Node, lateral, conditions)

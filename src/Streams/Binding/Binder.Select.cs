@@ -31,19 +31,23 @@ public sealed partial class Binder
                 SqlState.SyntaxError, "for SELECT DISTINCT, ORDER BY expressions must appear in select list");
         var sets = groupBy.Exists(GroupingSets.IsSpecial) ? GroupingSets.Of(groupBy) : [[.. groupBy]];
         var keysOfSets = BindGroupKeys(sets, items, scope);
-        exprs.Add(select.Having is null ? Expr.True : Located(select.Having.At,
-            () => BindTerm(select.Having, scope).Expect(SqlType.Boolean, "argument of HAVING")));
+        var byClock = BindClockConditions(Conjuncts(select.Having), scope);
+        exprs.AddRange([.. byClock.Select(comparison => comparison.Args[0]), BindHaving(select.Having, scope)]);
         _windows = outerWindows;
 
         var computation = Compute(scope.Node, exprs);
+        keysOfSets = computation.AddSetsOfKeys(keysOfSets);
         if (keysOfSets is not [var groups])
             computation.GroupBySets(keysOfSets);
         else if (groupBy.Count > 0 || select.Having is not null || exprs.Exists(expr => expr.Has(ExprKind.Aggregate)))
             computation.Group(groups, scope.IsDetermined);
-        Clauses.Forbid(computation.Exprs[^1], "HAVING", ExprKind.Window);
+        foreach (var condition in computation.Exprs.TakeLast(byClock.Count + 1))
+            Clauses.Forbid(condition, "HAVING", ExprKind.Window, ExprKind.Set);
         computation.AddSubqueriesAndModels();
         computation.FilterByLast();
+        computation.FilterByClock(byClock);
         computation.AddWindowFunctions();
+        computation.AddSets();
         var names = computation.Exprs.Select((expr, i) => i < items.Count ? items[i].Name : $"{expr}");
         var node = _rewriter.Project(computation.Node, computation.Exprs, names);
         node = select.IsDistinct ? Distinct(node) : node;
@@ -51,6 +55,17 @@ public sealed partial class Binder
         if (distinctOn.Count > 0)
             node = new TopNode(node, [.. distinctOn.Select(i => node.Reference(i).AsKey())], keys, 1, _emit.OnClose);
         return new QueryPlan(node, [.. node.Columns.Take(items.Count)]) { OrderBy = keys };
+    }
+
+    /// <summary>Binds HAVING without its conditions on the clock.</summary>
+    private Expr BindHaving(Term? having, Scope scope)
+    {
+        return having is null ? Expr.True
+            : Functions.And((FollowsClock(having) ? Conjuncts(having) : [having]).Where(it => !FollowsClock(it))
+                .Select(Bind));
+
+        Expr Bind(Term term) =>
+            Located(term.At, () => BindTerm(term, scope).Expect(SqlType.Boolean, "argument of HAVING"));
     }
 
     private static SortKey SortKeyOf(Expr expr, OrderTerm term) => expr.Type.Kind == TypeKind.Json
@@ -65,7 +80,7 @@ public sealed partial class Binder
         TermKind.Call when term.Text is "[]" or "[:]" => NameOf(term.Args[0]),
         TermKind.Cast => NameOf(term.Args[0]) is not "?column?" and var name ? name
             : term.Type!.Kind.ToString().ToLowerInvariant(),
-        TermKind.Subquery when term.Text != "scalar" => term.Text == "exists" ? term.Text : "?column?",
+        TermKind.Subquery when term.Text != "scalar" => term.Text == "in" ? "?column?" : term.Text,
         TermKind.Subquery when term.Query is SelectQuery { Items: [var only] } => only.Alias ?? NameOf(only.Term),
         _ => "?column?",
     };

@@ -19,18 +19,19 @@ public sealed partial class Binder
 
     /// <summary>Whether a condition is [NOT] IN or [NOT] EXISTS with a subquery.</summary>
     private static bool IsSemiJoin(Term condition) =>
-        WithoutNot(condition) is { Kind: TermKind.Subquery, Text: not "scalar" } subquery
+        WithoutNot(condition) is { Kind: TermKind.Subquery, Text: "in" or "exists" } subquery
         && !subquery.Args.Any(arg => arg.HasSubquery);
 
     /// <summary>
     /// Returns the query of IN or EXISTS if it only filters its FROM clause, so that its conditions can be the join's.
     /// </summary>
-    private static SelectQuery? PlainSelectOf(Term subquery)
+    private SelectQuery? PlainSelectOf(Term subquery)
     {
         if (subquery.Query is not SelectQuery { From: not null, With: [], GroupBy: [], Having: null } select)
             return null;
         var keepsAllRows = select is { Limit: null, Offset: null, DistinctOn: [] };
-        var hasPlainWhere = Conjuncts(select.Where).All(term => IsSemiJoin(term) || !term.HasSubquery);
+        var hasPlainWhere = Conjuncts(select.Where).All(term => IsSemiJoin(term) || !term.HasSubquery)
+            && !FollowsClock(select.Where);
         return keepsAllRows && hasPlainWhere && select.Items.All(item => IsPlain(item.Term)) ? select : null;
 
         bool IsPlain(Term item) => item.Kind switch
@@ -44,9 +45,11 @@ public sealed partial class Binder
     /// <summary>Filters by a WHERE clause, in which IN and EXISTS with a subquery become semi and anti joins.</summary>
     private Scope BindWhere(IEnumerable<Term> terms, Scope scope)
     {
-        var conditions = terms.Where(term => !IsSemiJoin(term)).Select(term => Located(term.At,
+        var conditions = terms.Where(term => !IsSemiJoin(term) && !FollowsClock(term)).Select(term => Located(term.At,
             () => BindTerm(term, scope).Expect(SqlType.Boolean, "argument of WHERE"))).ToList();
-        conditions.ForEach(condition => Clauses.Forbid(condition, "WHERE", ExprKind.Aggregate, ExprKind.Window));
+        var byClock = BindClockConditions(terms, scope);
+        foreach (var condition in conditions.Concat(byClock))
+            Clauses.Forbid(condition, "WHERE", ExprKind.Aggregate, ExprKind.Window, ExprKind.Set);
 
         // A correlated subquery is computed only for the rows that the plain conditions admit.
         var isCorrelated = conditions.SelectMany(condition => condition.Descendants)
@@ -59,7 +62,10 @@ public sealed partial class Binder
         var node = _rewriter.FirstColumns(_rewriter.Filter(computation.Node, computation.Exprs), scope.Columns.Count);
         foreach (var term in terms.Where(IsSemiJoin))
             node = Nested(term.At, () => BindSemiJoin(term, scope with { Node = node }));
-        return scope with { Node = node };
+        computation = Compute(node, byClock.Select(comparison => comparison.Args[0]));
+        computation.AddSubqueriesAndModels();
+        computation.FilterByClock(byClock);
+        return scope with { Node = _rewriter.FirstColumns(computation.Node, scope.Columns.Count) };
     }
 
     private PlanNode BindSemiJoin(Term condition, Scope outer)
@@ -81,7 +87,8 @@ public sealed partial class Binder
             ?? [.. inner.Node.References().Select(it => it.Shift(outer.Columns.Count))];
         if (term.Text == "in")
         {
-            var equal = values.Count == 1 ? Functions.Call("=", BindScalar(term.Args[0], outer, "IN"), values[0])
+            var equal = values.Count == 1
+                ? Functions.Call(term.Comparison, BindScalar(term.Args[0], outer, "IN"), values[0])
                 : throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
 
             // NOT IN is not true if a comparison is NULL, so such a row counts as a match.
@@ -118,6 +125,8 @@ public sealed partial class Binder
     private Expr BindSubquery(Term term, Scope scope)
     {
         var correlation = new Correlation(scope, _correlation);
+        if (term.Text == "array")
+            return Collected(Within(correlation, () => BindOrdered(term.Query!)));
         var rows = Within(correlation, () => BindQuery(term.Query!));
         if (term.Text == "exists")
             return HasRows(rows);
@@ -145,18 +154,29 @@ public sealed partial class Binder
             return Pending(_rewriter.Project(aggregate, aggregate.References()));
         }
 
+        Expr Collected(QueryPlan plan)
+        {
+            if (plan.Columns is not [{ Type: var type }])
+                throw new SqlException(SqlState.SyntaxError, "subquery must return only one column");
+            var pair = Functions.Keyed(plan.Root.Reference(0), plan.OrderBy);
+            var call = new AggregateCall("array_agg", SqlType.ArrayOf(pair.Type), pair, Expr.True, IsDistinct: false);
+            var empty = Expr.Literal(Datum.Of(Array.Empty<Datum>()), SqlType.ArrayOf(type));
+            return Functions.Call("coalesce", Functions.Unkeyed(Aggregated(FirstRows(plan, term.At), call)), empty);
+        }
+
         Expr HasRows(PlanNode input) =>
             Functions.Call(">", Aggregated(input, AggregateCall.Count(Expr.True)), Functions.Integer(0));
 
         // Without a match, IN is NULL if there are rows and the value or one of them is NULL.
         Expr In(Expr value)
         {
-            Clauses.Forbid(value, "the operand of IN with a subquery", ExprKind.Window, ExprKind.Prediction);
+            Clauses.Forbid(
+                value, "the operand of IN with a subquery", ExprKind.Window, ExprKind.Prediction, ExprKind.Set);
 
             // The subquery is 0 if a row is NULL, 1 if none is, and NULL if there are no rows.
             var known = Aggregated(rows, AggregateCall.Min(IsNotNull(column).Cast(SqlType.Integer)));
             var operand = value.Kind is ExprKind.Literal or ExprKind.Parameter ? value : correlation.Pass(value);
-            var hasMatch = HasRows(_rewriter.Filter(rows, [Functions.Call("=", operand, column)]));
+            var hasMatch = HasRows(_rewriter.Filter(rows, [Functions.Call(term.Comparison, operand, column)]));
             var bothKnown = Functions.Call("*", known, IsNotNull(value).Cast(SqlType.Integer));
             var isDecided = Functions.Call("is distinct from", bothKnown, Functions.Integer(0));
             var no = Expr.Literal(Datum.Of(false), SqlType.Boolean);

@@ -94,8 +94,7 @@ public sealed partial class Binder
         var fields = value.Type.Fields.Select(field => field.Name).ToList();
         var index = FieldNames.IndexOf(fields, term.Text);
         return index < 0 ? throw SqlException.Unknown(SqlState.UndefinedColumn, "field", term.Text, fields, term.At)
-            : Expr.Call("field", value.Type.Fields[index].Type, [value], Functions.Strict(it => it.Items[index]),
-                index);
+            : Functions.FieldOf(value, index);
     }
 
     /// <summary>Whether what precedes a table's name is its schema, alone or after the database.</summary>
@@ -148,16 +147,15 @@ public sealed partial class Binder
             "now" or "current_timestamp" or "localtimestamp" or "current_date" or "proctime" or "random" =>
                 throw SqlException.Unsupported($"{term.Text}() in "
                     + $"{(_context.IsBatch ? "a query" : "a continuous query")}",
-                    hint: "A result depends only on the records. The column _timestamp has each record's time."),
+                    hint: term.Text == "random" ? "A result depends only on the records." : ClockConditions.Hint),
             "row_number" or "rank" or "dense_rank" or "lag" or "lead" =>
                 throw new SqlException(
                     SqlState.WrongObjectType, $"window function {term.Text} requires an OVER clause"),
             "grouping" when args.Length is > 0 and < 32 =>
                 new Expr(ExprKind.Aggregate, SqlType.Integer, term.Text, args) { At = term.At },
             "predict" => BindPredict(term, args),
-            "unnest" =>
-                throw SqlException.Unsupported("UNNEST in the select list", hint: "Write FROM t, UNNEST(array)."),
-            _ => (_context.HasReleasedFunctions ? null : Functions.Revised(term.Text, args))
+            _ => BindNavigation(term, args) ?? BindSet(term, args)
+                ?? (_context.HasReleasedFunctions ? null : Functions.Revised(term.Text, args))
                 ?? Functions.Call(term.Text, args),
         };
     }

@@ -147,7 +147,11 @@ public sealed partial class Binder
     /// <summary>Binds a query whose order does not matter, except to its LIMIT.</summary>
     private PlanNode BindQuery(Query query) => Limit(BindOrdered(query), query.At);
 
-    private PlanNode Limit(QueryPlan plan, Position at)
+    private PlanNode Limit(QueryPlan plan, Position at) =>
+        _rewriter.FirstColumns(FirstRows(plan, at), plan.Columns.Count);
+
+    /// <summary>The rows within LIMIT and OFFSET, with their sort keys.</summary>
+    private static PlanNode FirstRows(QueryPlan plan, Position at)
     {
         var node = plan.Root;
         if (plan.Limit < long.MaxValue)
@@ -157,7 +161,7 @@ public sealed partial class Binder
         if (plan.Offset > 0)
             node = new FilterNode(node, Functions.Call(
                 ">", node.Reference(node.Columns.Count - 1), Expr.Literal(Datum.Of(plan.Offset), SqlType.BigInt)));
-        return _rewriter.FirstColumns(node, plan.Columns.Count);
+        return node;
     }
 
     private QueryPlan BindOrdered(Query query) => Nested(query.At, () =>

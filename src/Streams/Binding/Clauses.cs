@@ -9,7 +9,7 @@ internal static class Clauses
 {
     /// <summary>Refuses everything that needs a node of its own.</summary>
     public static void RequireScalar(Expr expr, string place) =>
-        Forbid(expr, place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Subquery, ExprKind.Prediction);
+        Forbid(expr, place, ExprKind.Aggregate, ExprKind.Window, ExprKind.Subquery, ExprKind.Prediction, ExprKind.Set);
 
     public static void Forbid(Expr expr, string place, params ExprKind[] kinds)
     {
@@ -21,6 +21,8 @@ internal static class Clauses
                 new SqlException(SqlState.GroupingError, $"aggregate functions are not allowed in {place}", found.At),
             ExprKind.Window =>
                 new SqlException(SqlState.WindowingError, $"window functions are not allowed in {place}", found.At),
+            ExprKind.Set => SqlException.Unsupported(
+                $"a set-returning function in {place}", found.At, $"Write it in FROM: FROM t, {found.Name}(...)."),
             ExprKind.Prediction => SqlException.Unsupported(
                 $"predict in {place}", found.At, "Call it in the select list of a subquery."),
             _ => SqlException.Unsupported($"a subquery in {place}", found.At),

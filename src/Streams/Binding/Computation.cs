@@ -76,6 +76,16 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
         Exprs.RemoveAt(Exprs.Count - 1);
     }
 
+    /// <summary>Filters by comparisons with the clock, whose values are the last expressions, and removes those.
+    /// </summary>
+    public void FilterByClock(List<Expr> comparisons)
+    {
+        var first = Exprs.Count - comparisons.Count;
+        foreach (var (comparison, value) in comparisons.Zip(Exprs[first..]))
+            Node = rewriter.Rewrite(new ClockFilterNode(Node, value, comparison.Name, comparison.Args[1]));
+        Exprs.RemoveRange(first, comparisons.Count);
+    }
+
     /// <summary>Adds a node for each distinct window.</summary>
     public void AddWindowFunctions()
     {
@@ -89,6 +99,22 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
             Node = new OverNode(Node, frame, calls.ConvertAll(call => PendingCall.Of(call).Call), onClose);
             Replace(expr => calls.FindIndex(expr.IsSame) is >= 0 and var index ? Node.Reference(width + index) : null);
         }
+    }
+
+    /// <summary>Repeats each row for the rows that its set-returning calls give.</summary>
+    public void AddSets() => AddSets(first: 0);
+
+    /// <summary>The same for the calls in group keys, which come before the grouping. Returns the new keys.</summary>
+    public List<List<Expr>> AddSetsOfKeys(List<List<Expr>> keysOfSets)
+    {
+        var keys = Distinct(keysOfSets.SelectMany(set => set).Where(key => key.Has(ExprKind.Set)));
+        var first = Exprs.Count;
+        Exprs.AddRange(keys);
+        AddSets(first);
+        var computed = Exprs[first..];
+        Exprs.RemoveRange(first, keys.Count);
+        return keysOfSets.ConvertAll(
+            set => set.ConvertAll(key => keys.FindIndex(key.IsSame) is >= 0 and var index ? computed[index] : key));
     }
 
     private static List<Expr> Distinct(IEnumerable<Expr> all)
@@ -132,6 +158,28 @@ internal sealed class Computation(PlanNode input, IEnumerable<Expr> exprs, Rewri
             bits = (bits << 1) | (isInSet(key) ? 0 : 1);
         }
         return Functions.Integer(bits);
+    }
+
+    /// <summary>As in PostgreSQL, the calls of one depth advance together, and the shorter ones end in NULLs.</summary>
+    /// <param name="first">The first expression whose calls count.</param>
+    private void AddSets(int first)
+    {
+        while (Innermost() is [_, ..] calls)
+        {
+            var arrays = JoinSubqueries(calls.Select(call => call.Args[0]));
+            arrays.ForEach(array => Clauses.RequireScalar(array, "a set-returning function"));
+            Node = new UnnestNode(Node, arrays is [var only] ? only : Functions.Zipped([.. arrays]));
+            Replace(expr => calls.FindIndex(expr.IsSame) switch
+            {
+                < 0 => null,
+                var index => calls.Count == 1 ? LastColumn() : Functions.FieldOf(LastColumn(), index),
+            });
+        }
+
+        List<Expr> Innermost() => Distinct(Clauses.Limited(
+            Exprs.Skip(first).SelectMany(expr => expr.Descendants)
+                .Where(it => it.Kind == ExprKind.Set && !it.Args[0].Has(ExprKind.Set)),
+            "set-returning functions"));
     }
 
     private List<Expr> Aggregates() => Distinct(CallsOf(ExprKind.Aggregate).Where(call => !IsGrouping(call)));

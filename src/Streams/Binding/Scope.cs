@@ -27,7 +27,8 @@ internal sealed record Scope(PlanNode Node, IReadOnlyList<ScopeColumn> Columns)
         new(node, [.. node.Columns.Select(column => new ScopeColumn(table, column.Name, column.Type))]);
 
     /// <summary>Whether some group keys include the primary key of a column's table.</summary>
-    public bool IsDetermined(Expr column, List<Expr> groups) => Columns[column.Index].KeyOffsets is { } offsets
+    public bool IsDetermined(Expr column, List<Expr> groups) =>
+        Columns.ElementAtOrDefault(column.Index)?.KeyOffsets is { } offsets
         && offsets.All(offset => groups.Exists(Node.Reference(column.Index + offset).IsSame));
 
     public bool HasTable(string table) => Columns.Any(column => column.Table == table);

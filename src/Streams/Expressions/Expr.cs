@@ -22,6 +22,9 @@ public enum ExprKind
     Subquery,
     Prediction,
 
+    /// <summary>A call that returns rows. Its one argument is an array of them.</summary>
+    Set,
+
     /// <summary>In a correlated subquery, one of the values that it gets from the row around it.</summary>
     Outer,
 }

@@ -11,6 +11,8 @@ public sealed partial class FlinkScript
 {
     private Step Over(OverNode node, List<int> needs, Timing timing) => node switch
     {
+        _ when node.Calls.Any(call => call.Name == "nth_value") => throw Refused("nth_value"),
+        { Frame.Extent: { } extent } => throw Refused($"the frame {extent}"),
         _ when EventTimes.IsByTime(node) => OverTime(node, needs, timing),
         { IsAppendOnly: false } => StepOf(SelfJoin(node, needs), needs),
         { Frame.OrderBy.Count: > 1 } => throw Refused("OVER with a second sort key after the event time"),

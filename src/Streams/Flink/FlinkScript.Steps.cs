@@ -38,6 +38,8 @@ public sealed partial class FlinkScript
             JoinNode join => Join(join, needs, timing),
             TopNode top => Top(top, needs, timing),
             OverNode over => Over(over, needs, timing),
+            MatchNode match => Match(match, needs),
+            ClockFilterNode => throw Refused("a filter on now()", "Flink does not remove the rows that expire."),
             _ => throw Refused("predict()", "Flink's models have another protocol."),
         };
     }

@@ -30,6 +30,8 @@ internal static class Terms
                 : Functions.Call("sqrt", expr.Args[0]).Cast(SqlType.Numeric), column);
         if (expr.Name == "enum_position")
             throw Refused("the order of an enum");
+        if (expr.Name is "zipped" or "numbered" or "or_null_element")
+            throw Refused("a set-returning function with ORDINALITY, in an outer join or beside another");
         if (TimeTerms.EpochMillis(expr) is { } millis)
             return new(TimeTerms.FromMillis(Of(millis, column).Text));
         if (expr is { Name: "unkeyed", Args: [{ Type.Kind: TypeKind.Struct } first] })

@@ -72,6 +72,14 @@ internal sealed class Dataflow
                 var model = new ModelCalls(it, needed, _context, next);
                 Add(model, it.Input, model.Needs, model.Push);
                 break;
+            case ClockFilterNode it:
+                var clock = new ClockFilter(it, needed, _context, next);
+                Add(clock, it.Input, clock.Needs, clock.Push);
+                break;
+            case MatchNode it:
+                var matches = new Matches(it, _context, next);
+                Add(matches, it.Input, matches.Needs, matches.Push);
+                break;
             case ValuesNode it:
                 var done = _context.NewTable(it, () => new("constant rows that were emitted", [], [], Version: 1));
                 _flushes.Add(() => EmitOnce(it, done, next));

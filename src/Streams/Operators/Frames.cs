@@ -5,10 +5,10 @@ using Millrace.Streams.Values;
 namespace Millrace.Streams.Operators;
 
 /// <summary>
-/// Computes window functions over a partition's rows in order. A frame that has a start keeps the inputs of its rows,
-/// and retracts them from the aggregates as they leave it.
+/// The frames that end at the row that was added last. One that has a start keeps the inputs of its rows, and retracts
+/// them from the aggregates as they leave it.
 /// </summary>
-internal sealed class Frames
+internal sealed class Frames : IFrames
 {
     // The first slots of a partition's state. A slot for the earlier values of each call follows them.
     private const int RowNumber = 0, Rank = 1, DenseRank = 2, Added = 3, Earlier = 4;
@@ -39,7 +39,6 @@ internal sealed class Frames
 
     public int Width => _accumulators.Width;
 
-    /// <summary>Describes the slots of a partition's state.</summary>
     public IEnumerable<string> Slots =>
         ["row number", "rank", "dense rank", "rows added", "earlier values of each call", .. _accumulators.Slots];
 
@@ -51,8 +50,6 @@ internal sealed class Frames
             Evict(state, partition, default, evictsAll: true);
     }
 
-    /// <summary>Moves the end of the frame over a row.</summary>
-    /// <param name="inputs">The row's first sort key, and the inputs of the calls.</param>
     public void Add(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<Datum> inputs, long copies)
     {
         _accumulators.Add(state, partition, inputs[1..], copies);
@@ -65,7 +62,6 @@ internal sealed class Frames
             Evict(state, partition, inputs[0], evictsAll: false);
     }
 
-    /// <summary>Writes the results for the next row; returns the error if an aggregate is out of range.</summary>
     public SqlException? Next(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<Datum> inputs,
         Span<Datum> results)
     {

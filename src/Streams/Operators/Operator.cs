@@ -56,6 +56,9 @@ internal sealed class OperatorContext(StateStore store, Action<DroppedRow> dropp
     /// <summary>The time at which a query that runs once ends; null for a continuous query.</summary>
     public long? BatchTime { get; init; }
 
+    /// <summary>The value of now(), in microseconds. It changes only just before a flush.</summary>
+    public long Time { get; set; }
+
     public Predict? Model { get; init; }
 
     /// <summary>The event time of the table change that is being pushed.</summary>

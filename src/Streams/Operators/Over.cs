@@ -7,7 +7,7 @@ using static Millrace.Streams.Operators.TableLayout;
 namespace Millrace.Streams.Operators;
 
 /// <summary>
-/// Window functions. <see cref="Frames"/> computes them over a partition's rows in order. If a watermark follows that
+/// Window functions. <see cref="IFrames"/> computes them over a partition's rows in order. If a watermark follows that
 /// order, rows wait for it and each is computed once. Otherwise all rows are kept, and an epoch computes the partitions
 /// that it touches again and emits the difference.
 /// </summary>
@@ -21,7 +21,7 @@ internal sealed class Over : Operator
     private readonly Eval[] _inputs;
     private readonly Datum[] _values;
     private readonly Datum[] _output;
-    private readonly Frames _frames;
+    private readonly IFrames _frames;
 
     /// <summary>With a watermark, the state of each partition; otherwise the rows that were emitted for it.</summary>
     private readonly StateTable _partitions;
@@ -50,7 +50,7 @@ internal sealed class Over : Operator
         Needs = _stored.Concat(inputs.SelectMany(input => input.Columns));
         _values = new Datum[inputs.Length];
         _output = new Datum[node.Columns.Count];
-        _frames = new Frames(node, context);
+        _frames = node.Frame.Extent is null ? new Frames(node, context) : new MovingFrames(node, context);
         _touched = context.NewScratch();
         _difference = context.NewScratch();
         _cursor = new Cursor(_rows);
@@ -62,6 +62,11 @@ internal sealed class Over : Operator
 
     /// <summary>The first sort key and the inputs of the calls.</summary>
     private Span<Datum> Inputs => _values.AsSpan(_node.Frame.PartitionBy.Count + _node.Frame.OrderBy.Count);
+
+    private bool LooksAhead => _node.Frame.Extent is { LooksAhead: true };
+
+    /// <summary>Whether the frame ends at the row that was added last, before its later peers.</summary>
+    private bool AddsEachRow => _node.Frame is { IsRows: true, Extent: null };
 
     public void Push(Datum[] row, long count)
     {
@@ -93,6 +98,7 @@ internal sealed class Over : Operator
             var state = new Datum[_frames.Width];
             if (_partitions.TryGet(_cursor.Key[partition], out var stored))
                 new RowReader(stored).Values(state);
+            AddPeers(state, _cursor.Key[partition], _cursor.Key[..peers]);
             Compute(state, _cursor.Key[partition], _cursor.Key[..peers]);
             _partitions.Put(_cursor.Key[partition], _value.Reset().Values(state).Span);
             _peers.DeleteAll(_cursor.Key[..peers]);
@@ -125,11 +131,13 @@ internal sealed class Over : Operator
     private void Recompute(ReadOnlySpan<byte> partition)
     {
         var state = new Datum[_frames.Width];
-        for (_cursor.Seek(partition); _cursor.MoveNext();)
+        for (_cursor.Seek(partition); LooksAhead && NextPeers(partition) is { } peers;)
+            AddPeers(state, partition, peers);
+        for (_cursor.Seek(partition); NextPeers(partition) is { } peers;)
         {
-            var peers = _cursor.Key[..Layout().Peers].ToArray();
+            if (!LooksAhead)
+                AddPeers(state, partition, peers);
             Compute(state, partition, peers);
-            _cursor.Seek([.. peers, byte.MaxValue], partition.Length);
         }
         _frames.Forget(partition);
         for (var emitted = new Cursor(_partitions).Seek(partition); emitted.MoveNext();)
@@ -143,15 +151,29 @@ internal sealed class Over : Operator
         }
     }
 
-    /// <summary>Computes the rows that have equal sort keys. A RANGE frame includes them all from the start.</summary>
-    private void Compute(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<byte> peers)
+    /// <summary>Moves the cursor over the next rows that have equal sort keys, and returns their prefix.</summary>
+    private byte[]? NextPeers(ReadOnlySpan<byte> partition)
+    {
+        if (!_cursor.MoveNext())
+            return null;
+        var peers = _cursor.Key[..Layout().Peers].ToArray();
+        _cursor.Seek([.. peers, byte.MaxValue], partition.Length);
+        return peers;
+    }
+
+    private void AddPeers(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<byte> peers)
     {
         _frames.BeginPeers(state, partition);
-        for (_peers.Seek(peers); !_node.Frame.IsRows && _peers.MoveNext();)
+        for (_peers.Seek(peers); !AddsEachRow && _peers.MoveNext();)
         {
             new RowReader(_peers.Suffix).Values(Inputs);
             _frames.Add(state, partition, Inputs, _peers.Count);
         }
+    }
+
+    /// <summary>Computes the rows that have equal sort keys.</summary>
+    private void Compute(Datum[] state, ReadOnlySpan<byte> partition, ReadOnlySpan<byte> peers)
+    {
         for (_peers.Seek(peers); _peers.MoveNext();)
         {
             var reader = new RowReader(_peers.Suffix);
@@ -160,7 +182,7 @@ internal sealed class Over : Operator
             for (var copies = _peers.Count; copies > 0; copies--)
             {
                 _context.Check();
-                if (_node.Frame.IsRows)
+                if (AddsEachRow)
                     _frames.Add(state, partition, Inputs, 1);
                 if (_frames.Next(state, partition, Inputs, _output.AsSpan(_node.Input.Columns.Count)) is { } error)
                     _context.Fail(error, _node.Input, _output, 1);

@@ -26,6 +26,7 @@ public static class Explain
             "State: " + worst switch
             {
                 Growth.None => "none",
+                Growth.Time when plan.Root.Nodes.OfType<ClockFilterNode>().Any() => "bounded by time",
                 Growth.Time => "bounded by time, since the watermark removes it",
                 Growth.Keys => "bounded by the number of keys",
                 _ => "UNBOUNDED, it grows with every record",
@@ -49,7 +50,11 @@ public static class Explain
         WindowNode it => $"{it.Kind} of {Times.FormatInterval(it.Size)} on {it.Time}"
             + (it.Kind == WindowKind.Hop ? $" every {Times.FormatInterval(it.Slide)}" : "") + By(it.PartitionBy),
         TopNode it => $"Top {it.Limit} ordered by {List(it.OrderBy)}{By(it.PartitionBy)}",
-        OverNode it => $"Over {List(it.Calls)} ordered by {List(it.Frame.OrderBy)}{By(it.Frame.PartitionBy)}",
+        OverNode it => $"Over {List(it.Calls)} ordered by {List(it.Frame.OrderBy)}{By(it.Frame.PartitionBy)}"
+            + (it.Frame.Extent is { } extent ? $" {extent}" : ""),
+        MatchNode it => $"Match {it.Pattern} ordered by {List(it.OrderBy)}{By(it.PartitionBy)}"
+            + (it.Pattern.Within is { } within ? $" within {Times.FormatInterval(within)}" : ""),
+        ClockFilterNode it => $"Filter by the clock {it.Condition}",
         JoinNode { AsOf.Time: not null } it => $"{it.Kind} as-of join on {it.Condition}",
         JoinNode { AsOf: not null } it => $"{it.Kind} lookup join on {it.Condition}",
         JoinNode { Interval: not null } it => $"{it.Kind} interval join on {it.Condition}",
@@ -67,6 +72,7 @@ public static class Explain
         ScanNode => node.IsAppendOnly ? Growth.Unbounded : Growth.Keys,
         AggregateNode { Window: >= 0 } or TopNode { Window: >= 0 } => Growth.Unbounded,
         AggregateNode or TopNode or ValuesNode => Growth.Keys,
+        ClockFilterNode { Expires: true } when GrowthOf(node.Input) == Growth.Unbounded => Growth.Time,
         _ => node.Inputs.Max(GrowthOf),
     };
 
@@ -85,6 +91,11 @@ public static class Explain
         TopNode { Window: >= 0 } => (Growth.Time, "the rows of open windows"),
         TopNode { Input.IsAppendOnly: true } it => (Growth.Keys, $"{it.Limit} rows for each partition"),
         OverNode { Bound: not null } => (Growth.Keys, "the frame of each partition"),
+        MatchNode { Pattern.Within: not null } => (Growth.Time, "the rows of possible matches"),
+        MatchNode it when it.Pattern.Variables.All(variable => variable.Quantifier.Max is not null) =>
+            (Growth.Keys, "the rows of each partition's possible match"),
+        MatchNode => (Growth.Unbounded, "UNBOUNDED, no WITHIN ends a possible match"),
+        ClockFilterNode it => (Growth.Time, it.Expires ? "the rows that have not expired" : "the rows of the future"),
         JoinNode { Interval: not null } => (Growth.Time, "the rows within the interval"),
         JoinNode { AsOf: not null } => (Growth.Keys, "the versions of each key since the watermark"),
         JoinNode or TopNode or OverNode or ModelNode { IsAppendOnly: false } => Rows(node),

@@ -2,11 +2,17 @@ using Millrace.Streams.Expressions;
 
 namespace Millrace.Streams.Planning;
 
-/// <summary>The rows of a partition that a window function sees. It ends at the current row or its last peer.</summary>
+/// <summary>
+/// The rows of a partition that a window function sees. Without an <see cref="Extent"/>, it ends at the current row or
+/// its last peer.
+/// </summary>
 /// <param name="Preceding">A number of rows, or a distance in the one sort key; null for UNBOUNDED.</param>
 public sealed record Frame(
     IReadOnlyList<Expr> PartitionBy, IReadOnlyList<SortKey> OrderBy, bool IsRows, long? Preceding)
 {
+    /// <summary>Set for the frames that <see cref="Preceding"/> cannot describe.</summary>
+    public FrameExtent? Extent { get; init; }
+
     /// <summary>The partition keys and then the sort keys.</summary>
     internal IEnumerable<Expr> Keys => PartitionBy.Concat(OrderBy.Select(key => key.Expr));
 
@@ -19,7 +25,7 @@ public sealed record Frame(
 
     /// <summary>Whether two frames differ at most in the expressions of their keys.</summary>
     internal bool HasShapeOf(Frame other) =>
-        IsRows == other.IsRows && Preceding == other.Preceding
+        IsRows == other.IsRows && Preceding == other.Preceding && $"{Extent}" == $"{other.Extent}"
         && PartitionBy.Count == other.PartitionBy.Count && OrderBy.Count == other.OrderBy.Count
         && OrderBy.Zip(other.OrderBy).All(pair => pair.First.HasDirectionOf(pair.Second));
 

@@ -46,6 +46,8 @@ public abstract class PlanNode(params PlanNode[] inputs)
         OverNode it => it.Frame.Keys.Concat(it.Calls.SelectMany(call => call.Operands)),
         WindowNode it => it.PartitionBy.Append(it.Time),
         ModelNode it => [it.Instance],
+        ClockFilterNode it => [it.Value],
+        MatchNode it => it.PartitionBy.Concat(it.OrderBy.Select(key => key.Expr)),
         _ => [],
     };
 
@@ -300,7 +302,8 @@ public sealed class OverNode : PlanNode
         Calls = calls;
         OnClose = onClose;
         Keys = input.Keys;
-        var time = frame.OrderBy is [{ IsDescending: false } first, ..] && input.IsAppendOnly ? first.Expr : null;
+        var isFinal = input.IsAppendOnly && frame.Extent is not { LooksAhead: true };
+        var time = frame.OrderBy is [{ IsDescending: false } first, ..] && isFinal ? first.Expr : null;
         Bound = time is null ? null : input.BoundOf(time);
         IsAppendOnly = Bound is not null;
         Columns =

@@ -61,6 +61,7 @@ internal sealed class Execution : IDisposable
             Drop = _log.Drop,
             Warn = _log.Warn,
         };
+        _context.Time = _feed.Now;
     }
 
     /// <summary>Advances the watermarks and brings the result up to date with what has been processed.</summary>
@@ -75,6 +76,7 @@ internal sealed class Execution : IDisposable
                 Feed.Watermarks.Remove(relation);
         }
         SetWatermarks(Feed.Watermarks);
+        _context.Time = Feed.Now;
         _dataflow.Flush();
     }
 

@@ -23,6 +23,8 @@ internal sealed class ConditionLifting(Rewriter rewriter)
         ProjectNode project => Project(project),
         AggregateNode { Groups.Count: > 0 } aggregate => Grouped(aggregate),
         TopNode top => Top(top),
+        ClockFilterNode clock =>
+            Lift(clock.Input) is { } input ? input with { Node = clock.Over(input.Node, clock.Value) } : null,
         _ => null,
     };
 

@@ -21,6 +21,7 @@ internal sealed class DomainPushdown(PlanNode domain, Rewriter rewriter)
         { IsCorrelated: false } => rewriter.Join(JoinKind.Inner, node, domain, []),
         UnionNode => new UnionNode(Push(node.Inputs[0]), Push(node.Inputs[1])),
         JoinNode { AsOf: null } join => Join(join),
+        MatchNode => throw SqlException.Unsupported("a reference to the outer query below MATCH_RECOGNIZE"),
         JoinNode or WindowNode or ModelNode => throw SqlException.Unsupported(
             "a reference to the outer query in or below a time window, FOR SYSTEM_TIME AS OF or predict"),
         _ => Over(node, Push(node.Input)),
@@ -43,6 +44,8 @@ internal sealed class DomainPushdown(PlanNode domain, Rewriter rewriter)
                 return rewriter.Filter(input, [Bound(filter.Condition)]);
             case ProjectNode project:
                 return rewriter.Project(input, [.. project.Exprs.Select(Bound), .. arguments]);
+            case ClockFilterNode clock:
+                return clock.Over(input, Bound(clock.Value));
             case UnnestNode unnest:
                 return Reordered(new UnnestNode(input, Bound(unnest.Array)));
             case TopNode top:

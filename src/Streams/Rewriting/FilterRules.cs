@@ -8,7 +8,7 @@ namespace Millrace.Streams.Rewriting;
 internal static class FilterRules
 {
     /// <summary>Substituting expressions into each other can grow them exponentially.</summary>
-    private const int MaxMovedSize = 100;
+    public const int MaxMovedSize = 100;
 
     public static PlanNode? RemoveEmpty(PlanNode node, Rewriter _) =>
         node is FilterNode filter && !filter.Conditions.Any() ? filter.Input : null;

@@ -26,6 +26,29 @@ internal static class JoinOrderRules
         bool IsKey(Expr equality) => new JoinNode(join.Kind, join.Left, join.Right, equality).LeftKeys.Count > 0;
     }
 
+    /// <summary>The same for an equality that can be the key of a join below. It leaves the branches.</summary>
+    public static PlanNode? FactorEqualitiesOfOneSide(PlanNode node, Rewriter rewriter)
+    {
+        if (node is not JoinNode { Kind: JoinKind.Inner, AsOf: null, Left: JoinNode } join)
+            return null;
+        var conditions = join.Condition.Conjuncts.ToList();
+        return conditions.Exists(condition => Common(condition).Count > 0)
+            ? rewriter.Join(join.Kind, join.Left, join.Right, conditions.SelectMany(Factored))
+            : null;
+
+        List<Expr> Common(Expr condition) => !condition.Is("or") ? []
+            : [.. CommonEqualities(condition).Where(it => join.Left.Provides(it) && it.Args.All(HasColumns))];
+
+        IEnumerable<Expr> Factored(Expr condition) => Common(condition) is [_, ..] common
+            ? [.. common, Functions.Call("or", Array.ConvertAll(condition.Args, branch => Without(branch, common)))]
+            : [condition];
+
+        static Expr Without(Expr branch, List<Expr> parts) =>
+            Functions.And(branch.Conjuncts.Where(part => !parts.Exists(part.IsSame)));
+
+        static bool HasColumns(Expr operand) => operand.Columns.Any();
+    }
+
     /// <summary>Joins next the first relation that has an equality with those before it.</summary>
     public static PlanNode? AvoidCrossProducts(PlanNode node, Rewriter rewriter)
     {

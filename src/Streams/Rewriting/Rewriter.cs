@@ -32,6 +32,9 @@ internal sealed class Rewriter(IReadOnlyList<Rule> rules)
         FilterRules.PushBelowModel,
         FilterRules.MergeWithInnerJoin,
         FilterRules.PushIntoLeftSide,
+        ClockRules.PushBelowProject,
+        ClockRules.PushIntoJoin,
+        ClockRules.FilterFirst,
         TopRules.FromLimitOnRowNumber,
         JoinRules.PushConditionsIntoSides,
     ];
@@ -39,8 +42,13 @@ internal sealed class Rewriter(IReadOnlyList<Rule> rules)
     /// <summary>Joins in the order of the query, as the views of earlier releases have their state.</summary>
     public static Rewriter Default { get; } = new(StableRules);
 
-    public static Rewriter OrderingJoins { get; } =
-        new([JoinOrderRules.FactorCommonEqualities, JoinOrderRules.AvoidCrossProducts, .. StableRules]);
+    public static Rewriter OrderingJoins { get; } = new(
+    [
+        JoinOrderRules.FactorEqualitiesOfOneSide,
+        JoinOrderRules.FactorCommonEqualities,
+        JoinOrderRules.AvoidCrossProducts,
+        .. StableRules,
+    ]);
 
     public PlanNode Rewrite(PlanNode node)
     {

@@ -73,7 +73,8 @@ internal static class SubqueryRules
     {
         ModelNode or WindowNode { Kind: WindowKind.Absent } => true,
         TopNode top => HasTies(top.Input, top.Expressions),
-        OverNode over when over.Frame.IsRows || over.Calls.Any(call => call.Name is "row_number" or "lag") =>
+        OverNode over when over.Frame.IsRows
+            || over.Calls.Any(call => call.Name is "row_number" or "lag" or "nth_value") =>
             HasTies(over.Input, over.Frame.Keys),
         _ => false,
     };

@@ -4,6 +4,8 @@ namespace Millrace.Streams.Syntax;
 
 public sealed partial class Parser
 {
+    private static readonly string[] WindowFunctions = ["tumble", "hop", "session", "absent"];
+
     private bool IsQuery() => Is("select") || Is("with") || (Is("values") && Is("(", 1));
 
     private Query ParseQuery()
@@ -163,34 +165,43 @@ public sealed partial class Parser
     {
         var at = Current.At;
         var isLateral = Accept("lateral");
-        if (isLateral && !Is("unnest") && !Is("("))
-            throw SqlException.Unsupported("LATERAL with anything but UNNEST or a subquery", at);
+        if (isLateral && !IsFunction() && !Is("("))
+            throw SqlException.Unsupported("LATERAL with anything but a function or a subquery", at);
         FromItem item;
         if (Is("(") && !(Is("select", 1) || Is("with", 1) || Is("values", 1) || (Is("(", 1) && Is("select", 2))))
             return InParentheses(ParseJoins);
         if (Is("("))
             item = new FromQuery(InParentheses(ParseQuery), isLateral);
-        else if (Is("(", 1) && Accept("unnest"))
-            item = new FromUnnest(at, InParentheses(ParseTerm));
+        else if (IsFunction())
+            item = new FromFunction(ParsePrimary(), Accept("with", "ordinality"));
         else if (Accept("table"))
             item = InParentheses(ParseWindowFunction);
         else if (Is("(", 1))
             item = ParseWindowFunction();
         else
             item = new FromRelation(ParseRelationName(), Accept("for", "system_time", "as", "of") ? ParseTerm() : null);
-        Refuse("match_recognize", "MATCH_RECOGNIZE", "Use LAG, an interval join or ABSENT.");
         Refuse("tablesample", "TABLESAMPLE");
-        return ParseAlias() is { } alias ? item with { Alias = alias, ColumnAliases = ParseNames() } : item;
+        item = IsMatch ? item : WithAlias(item);
+        return IsMatch ? WithAlias(ParseMatch(item)) : item;
     }
+
+    private FromItem WithAlias(FromItem item) =>
+        ParseAlias() is { } alias ? item with { Alias = alias, ColumnAliases = ParseNames() } : item;
+
+    /// <summary>Whether a call follows that is no window, nor a misspelt one.</summary>
+    private bool IsFunction() => IsName && (Is("(", 1)
+        ? !Is("table", 2) && SqlException.Nearest(Current.Text, [.. WindowFunctions, "cumulate"]) is null
+            && !WindowFunctions.Contains(Current.Text) && !Is("cumulate")
+        : Is(".", 1) && Is("(", 3));
 
     /// <summary>Parses TUMBLE(TABLE t, DESCRIPTOR(c), ...), in which TABLE and DESCRIPTOR are optional.</summary>
     private FromWindow ParseWindowFunction()
     {
-        string[] known = ["tumble", "hop", "session", "absent", "unnest"];
         Refuse("cumulate", "CUMULATE");
         var name = ParseName();
-        if (!known.Contains(name.Text) || name.Text == "unnest")
-            throw SqlException.Unknown(SqlState.UndefinedFunction, "table function", name.Text, known, name.At);
+        if (!WindowFunctions.Contains(name.Text))
+            throw SqlException.Unknown(
+                SqlState.UndefinedFunction, "table function", name.Text, WindowFunctions, name.At);
         return InParentheses(() =>
         {
             Accept("table");

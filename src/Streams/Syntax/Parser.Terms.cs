@@ -132,9 +132,7 @@ public sealed partial class Parser
     private Term ParseQuantifier(string name, Term left, Position at)
     {
         var quantifier = Advance().Text == "all" ? "all" : "any";
-        return InParentheses(() => IsQuery()
-            ? throw SqlException.Unsupported($"{name} {quantifier}".ToUpperInvariant(), at,
-                "Compare with min or max, or use EXISTS.")
+        return InParentheses(() => IsQuery() ? Shorthands.Quantified(name, quantifier == "all", at, left, ParseQuery())
             : Term.Call($"{quantifier} {name}", at, left, ParseTerm()));
     }
 
@@ -247,6 +245,8 @@ public sealed partial class Parser
 
     private Term ParseArray(Position at)
     {
+        if (Is("("))
+            return new Term(TermKind.Subquery, "array", at) { Query = InParentheses(ParseQuery) };
         Expect("[");
         var items = Is("]") ? [] : Separated(() => Is("[") ? Nested(() => ParseArray(at)) : ParseTerm());
         Expect("]");
@@ -301,30 +301,8 @@ public sealed partial class Parser
                 return ParseTerm();
             }) : null,
             Over = !Accept("over") ? null : Is("(") ? InParentheses(ParseWindow)
-                : new WindowSpec([], [], false, null, false) { Name = ParseName().Text },
+                : new WindowSpec([], [], null) { Base = ParseName() },
         };
-    }
-
-    private WindowSpec ParseWindow()
-    {
-        var partition = Accept("partition", "by") ? Separated(ParseTerm) : [];
-        var order = ParseOrderBy();
-        Refuse("groups", "a GROUPS frame");
-        var isRows = Accept("rows");
-        if (!isRows && !Accept("range"))
-            return new WindowSpec(partition, order, false, null, order.Count == 0);
-        var at = Current.At;
-        var isBetween = Accept("between");
-        var preceding = Is("unbounded") ? null : Is("current") ? new Term(TermKind.String, "0", at) : ParseTerm(And);
-        Refuse("following", "a frame that starts after the current row");
-        if (!Accept("current", "row"))
-            Expect(preceding is null ? ["unbounded", "preceding"] : ["preceding"]);
-        if (isBetween)
-            Expect("and");
-        var isWhole = isBetween && preceding is null && Accept("unbounded", "following");
-        if (isBetween && !isWhole && !Accept("current", "row"))
-            throw SqlException.Unsupported("a frame that does not end at CURRENT ROW", Current.At);
-        return new WindowSpec(partition, order, isRows, preceding, isWhole);
     }
 
     private List<OrderTerm> ParseOrderBy() => !Accept("order", "by") ? [] : Separated(() =>

@@ -71,7 +71,8 @@ public sealed record FromRelation(Name Name, Term? AsOf = null) : FromItem(Name.
 /// <param name="IsLateral">Whether it can refer to the items before it.</param>
 public sealed record FromQuery(Query Query, bool IsLateral = false) : FromItem(Query.At);
 
-public sealed record FromUnnest(Position At, Term Array) : FromItem(At);
+/// <summary>A function that returns rows, such as unnest, or any other as one row.</summary>
+public sealed record FromFunction(Term Call, bool HasOrdinality) : FromItem(Call.At);
 
 /// <summary>TUMBLE, HOP, SESSION or ABSENT.</summary>
 public sealed record FromWindow(

@@ -35,7 +35,7 @@ internal static class Remedies
         ("collect_list,collect_set,collect", "Use array_agg."),
         ("listagg,group_concat", "Use string_agg."),
         ("count_distinct,approx_count_distinct", "Use count(DISTINCT value)."),
-        ("explode,jsonb_array_elements,json_array_elements", "Write FROM t, UNNEST(array)."),
+        ("explode", "Use unnest."),
         ("extractjsonfield,json_value,json_extract,jsonb_extract_path_text", "Use value::jsonb #>> '{a,b}'."),
         ("ucase", "Use upper."), ("lcase", "Use lower."), ("len", "Use length."), ("nvl", "Use coalesce."),
         ("if,iif", "Use CASE WHEN."),
@@ -47,7 +47,7 @@ internal static class Remedies
         ("age,datediff", "Subtract the times."),
         ("time_bucket", "Use date_bin(size, time, origin), or TUMBLE."),
         ("regexp_match,regexp_matches", "Use regexp_extract(text, pattern, group)."),
-        ("mz_now", "A view cannot depend on the clock. Use HOP, or filter the SELECT that reads the view."));
+        ("mz_now", "Compare a time with now(), as in: WHERE at > now() - INTERVAL '1 day'."));
 
     private static readonly Dictionary<string, string> Columns = Index(
         ("rowtime", "Use _timestamp."), ("rowkey", "Use _key."), ("rowoffset", "Use _offset."),

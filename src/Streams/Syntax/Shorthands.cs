@@ -19,6 +19,27 @@ internal static class Shorthands
         ? Term.Call("or", at, [.. items.Select(item => Operator("=", at, value, item))])
         : Term.Call("in", at, [value, .. items]);
 
+    /// <summary>A comparison holds for ALL rows of a subquery unless its opposite holds for ANY.</summary>
+    public static Term Quantified(string comparison, bool isAll, Position at, Term value, Query query)
+    {
+        var opposite = comparison switch
+        {
+            "=" => "<>",
+            "<>" => "=",
+            "<" => ">=",
+            "<=" => ">",
+            ">" => "<=",
+            ">=" => "<",
+            _ => throw SqlException.Unsupported($"{comparison} with ANY or ALL of a subquery", at, "Use EXISTS."),
+        };
+        var any = new Term(TermKind.Subquery, "in", at, value)
+        {
+            Query = query,
+            Comparison = isAll ? opposite : comparison,
+        };
+        return isAll ? Term.Call("not", at, any) : any;
+    }
+
     /// <summary>A row is NULL if all its fields are, and is not NULL if none is.</summary>
     public static Term IsNull(Position at, Term value, bool isNegated)
     {

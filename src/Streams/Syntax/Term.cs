@@ -23,7 +23,7 @@ public enum TermKind
     Call,
     Cast,
 
-    /// <summary>A subquery; the text is "scalar", "exists" or "in".</summary>
+    /// <summary>A subquery; the text is "scalar", "array", "exists" or "in".</summary>
     Subquery,
 }
 
@@ -33,6 +33,9 @@ public sealed record Term(TermKind Kind, string Text, Position At, params Term[]
     public SqlType? Type { get; init; }
 
     public Query? Query { get; init; }
+
+    /// <summary>The operator of "in", which is also ANY with a subquery.</summary>
+    public string Comparison { get; init; } = "=";
 
     public bool IsDistinct { get; init; }
 
@@ -53,13 +56,3 @@ public sealed record Term(TermKind Kind, string Text, Position At, params Term[]
 }
 
 public sealed record OrderTerm(Term Term, bool IsDescending, bool NullsFirst);
-
-/// <summary>An OVER clause, whose frame ends at the current row unless it is the whole partition.</summary>
-/// <param name="Preceding">Where the frame starts; null for UNBOUNDED PRECEDING.</param>
-public sealed record WindowSpec(
-    IReadOnlyList<Term> PartitionBy, IReadOnlyList<OrderTerm> OrderBy, bool IsRows, Term? Preceding,
-    bool IsWholePartition)
-{
-    /// <summary>The window of the WINDOW clause that stands in for this one.</summary>
-    public string? Name { get; init; }
-}

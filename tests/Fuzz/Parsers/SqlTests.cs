@@ -50,6 +50,11 @@ public sealed partial class SqlTests
         SELECT (SELECT max(d) FROM e WHERE e.s = t.s), id IN (SELECT n FROM v WHERE v.s < t.s) FROM t ORDER BY n
         SELECT t.id, q.* FROM t LEFT JOIN LATERAL (SELECT d FROM e WHERE e.id > t.id ORDER BY at LIMIT 2) q ON d > n
         SELECT s, grouping(s, id) FROM t GROUP BY ROLLUP (s, id), CUBE (n) EXCEPT ALL TABLE v INTERSECT TABLE v
+        SELECT nth_value(s, 2) OVER (ORDER BY n GROUPS BETWEEN 1 PRECEDING AND 2 FOLLOWING EXCLUDE TIES) FROM t
+        SELECT ntile(2) OVER (), sum(d) OVER (ORDER BY at RANGE BETWEEN '2 s' PRECEDING AND '1 s' PRECEDING) FROM e
+        SELECT unnest(a), generate_series(1, id), o FROM e LEFT JOIN unnest(a) WITH ORDINALITY u (x, o) ON true
+        SELECT ARRAY(SELECT s FROM t ORDER BY n) FROM e WHERE at > now() AND id < ALL (SELECT n FROM v)
+        SELECT * FROM e MATCH_RECOGNIZE (ORDER BY at MEASURES sum(x.d) AS k PATTERN (x{1,2} z+?) DEFINE z AS d > x.d)
         SUBSCRIBE (SELECT id FROM e WHERE EXISTS (SELECT 1 FROM t WHERE t.s = e.s)) WITH (progress) ENVELOPE UPSERT
         INSERT INTO t (id, s) VALUES (1, E'\n'), ($1, $$x$$); DROP VIEW IF EXISTS v CASCADE; EXPLAIN v; SHOW QUERIES
         CREATE SINK k FROM v WITH ('a.b' = 1); ALTER VIEW v SET (engine = 'flink'); /* x */ EXPORT VIEW v AS FLINK SQL

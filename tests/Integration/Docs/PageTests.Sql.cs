@@ -14,7 +14,10 @@ public sealed partial class PageTests
 
     [Fact]
     public Task SqlViews() => FollowSql("sql/views", Payments + "CREATE STREAM bids (auction int, price int)",
-        "pulse_by_minute", "silent_beds", "spent");
+        "last_hour", "pulse_by_minute", "quiet_beds", "silent_beds", "spent");
+
+    [Fact]
+    public Task SqlPatterns() => FollowSql("sql/patterns", "", "tested_cards");
 
     [Fact]
     public Task SqlFlink() => FollowSql("sql/flink", """

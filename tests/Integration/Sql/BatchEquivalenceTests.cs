@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Time.Testing;
 using Millrace.Shared;
 using Millrace.Streams.Inputs;
 using Millrace.Streams.Values;
@@ -18,28 +19,39 @@ public sealed partial class BatchEquivalenceTests
     private static readonly int Cases = Environment.GetEnvironmentVariable("MILLRACE_FAULTS") == "full" ? 500 : 50;
 
     [Fact]
-    public async Task EveryEpochEqualsDuckDb()
+    public Task EveryEpochEqualsDuckDb() => CompareAsync(Cases, queries => queries.Next());
+
+    [Fact]
+    public Task FramesAndPatternsEqualDuckDb() => CompareAsync(Cases / 2, queries => (queries.NextSimple(), false));
+
+    private static async Task CompareAsync(int cases, Func<RandomQueries, (string Sql, bool OnClose)> next)
     {
         var (script, epochs) =
             (new StringBuilder("SET threads = 1;\n.nullvalue ''\n"), new List<(string What, List<string> Rows)>());
         var failures = new List<string>();
-        for (var seed = Seed * 10_000; seed < (Seed * 10_000) + Cases; seed++)
+        for (var seed = Seed * 10_000; seed < (Seed * 10_000) + cases; seed++)
         {
             var random = new Random(seed);
-            var (topics, (query, onClose)) = (Fill(random, script), new RandomQueries(random).Next());
+            var (topics, (query, onClose)) = (Fill(random, script), next(new RandomQueries(random)));
             var sql = Dialects().Replace(query, "$1") + (onClose ? " EMIT ON WINDOW CLOSE" : "");
             try
             {
-                using var view = new SimulatedView(
-                    $"{RandomQueries.Definitions}; CREATE MATERIALIZED VIEW v AS {sql}", topics, random, seed % 4 == 0);
+                var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
+                using var view = new SimulatedView($"{RandomQueries.Definitions}; CREATE MATERIALIZED VIEW v AS {sql}",
+                    topics, random, seed % 4 == 0, time);
+                var now = "";
                 for (var isDone = false; !isDone;)
                 {
-                    await view.EpochAsync(crashes: random.Next(5) == 0);
+                    var crashes = random.Next(5) == 0;
+                    time.Advance(TimeSpan.FromSeconds(2.5));
+                    await view.EpochAsync(crashes);
+                    now = crashes ? now : $"make_timestamp({Times.Of(time.GetUtcNow().UtcDateTime)})";
                     isDone = view.IsCaughtUp;
                     if (view.Positions.Offsets.Count == 0)
                         continue;
                     epochs.Add(($"seed {seed}, epoch {epochs.Count}: {sql}", view.Rows));
-                    script.AppendLine(Oracle(Dialects().Replace(query, "$2"), view.Positions)).AppendLine(".print #");
+                    script.AppendLine(Oracle(Dialects().Replace(query, "$2").Replace("{now}", now), view.Positions))
+                        .AppendLine(".print #");
                 }
                 Assert.Empty(view.Dropped);
             }

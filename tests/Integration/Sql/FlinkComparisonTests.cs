@@ -36,6 +36,22 @@ public sealed class FlinkComparisonTests
         Assert.Contains("event time is finer than milliseconds", failure);
     }
 
+    /// <summary>One job has all patterns, which are numbered. MILLRACE_SEED gives others.</summary>
+    [Fact(Explicit = true)]
+    public async Task FlinkFindsTheSameMatches()
+    {
+        await using var flink = await FlinkProcess.StartAsync("-Xmx2g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
+        await using var broker = await MillraceBroker.StartAsync();
+        await using var sql = new SqlClient(broker.BootstrapServers);
+        var patterns = new RandomPatterns(new Random(Faults.FaultRun.Seed));
+        await sql.RunAsync(patterns.Stream());
+        var query = string.Join(" UNION ALL ", Enumerable.Range(0, 40).Select(patterns.Query));
+        var difference = await CompareAsync(flink, sql, "matches", query);
+        Assert.True(difference.Length == 0, $"{difference}\n{query.Replace(" UNION ALL ", "\n")}");
+        Faults.FaultRun.Report(
+            $"patterns and matches: {(await sql.RunAsync("SELECT count(DISTINCT p), count(*) FROM matches"))[0]}");
+    }
+
     private static async Task LoadAsync(MillraceBroker broker, SqlClient sql)
     {
         foreach (var topic in FlinkViews.Records.Select(record => record.Topic).Distinct())
@@ -62,7 +78,8 @@ public sealed class FlinkComparisonTests
             return failure;
         var actual = await RowsAsync(sql, view, "FLUSH");
         if (expected.Count != actual.Count || expected.Count == 0)
-            return $"expected {string.Join(" / ", expected)}\n  on Flink {string.Join(" / ", actual)}";
+            return $"{actual.Count} rows for {expected.Count}\n  missing {string.Join(" / ", expected.Except(actual))}"
+                + $"\n  only on Flink {string.Join(" / ", actual.Except(expected))}";
         var names = (await sql.RunAsync($"DESCRIBE {view}")).Select(line => line.Split('|')[0]);
         return string.Concat(expected.Zip(actual).SelectMany(rows => names
             .Zip(rows.First.Split('|'), rows.Second.Split('|')).Where(it => it.Second != it.Third)

@@ -53,6 +53,13 @@ public sealed class FlinkScriptTests
     [InlineData("SELECT (SELECT name FROM customers WHERE id = customer) FROM orders", "a scalar subquery that can")]
     [InlineData("SELECT (SELECT count(*) FROM customers WHERE id < customer) FROM orders", "this correlated subquery")]
     [InlineData("SELECT id FROM orders EXCEPT ALL SELECT id FROM customers", "INTERSECT ALL or EXCEPT ALL")]
+    [InlineData("SELECT sum(n) OVER (ORDER BY at GROUPS 1 PRECEDING) FROM clicks", "the frame GROUPS BETWEEN 1 PRE")]
+    [InlineData("SELECT nth_value(n, 2) OVER (ORDER BY at) FROM clicks", "nth_value")]
+    [InlineData("SELECT generate_series(1, n) FROM clicks", "function generate_series(")]
+    [InlineData("SELECT unnest(list) AS n, unnest(tags) FROM samples", "a set-returning function")]
+    [InlineData("SELECT n FROM clicks WHERE at > now()", "a filter on now()")]
+    [InlineData("SELECT * FROM vitals MATCH_RECOGNIZE (ORDER BY at MEASURES bed AS bed PATTERN (a+ b? c))",
+        "an optional pattern variable")]
     public void WhatFlinkComputesDifferentlyIsRefusedByName(string query, string name)
     {
         var error = Assert.Throws<SqlException>(() => ScriptOf(query));

@@ -2,7 +2,7 @@ namespace Millrace.Integration.Sql;
 
 /// <summary>
 /// Writes random queries whose columns are the integers x and y. A part in [[ours||DuckDB's]] differs between the two
-/// dialects; in DuckDB's, {e} is the watermark of e, and {ef} the lower one of e and f.
+/// dialects; in DuckDB's, {e} is the watermark of e, {ef} the lower one of e and f, and {now} the clock's time.
 /// </summary>
 internal sealed class RandomQueries(Random random)
 {
@@ -17,9 +17,19 @@ internal sealed class RandomQueries(Random random)
 
     private const string Start = "extract(epoch FROM window_start)::int";
 
+    private const string Series = "[[generate_series(1, y % 4)||unnest(generate_series(1, y % 4))::int]]";
+
     /// <summary>A query, and whether it must be created with EMIT ON WINDOW CLOSE.</summary>
     public (string Sql, bool OnClose) Next() => random.Next(8) == 0 ? (Closed(), true)
         : (Query(random.Next(1, 4)), false);
+
+    /// <summary>A query with just one operator: a frame, or a pattern or frame by event time.</summary>
+    public string NextSimple() => random.Next(3) switch
+    {
+        0 => $"SELECT x, {Aggregate($" OVER ({AnyFrame("y", "")})")} AS y FROM a",
+        1 => $"SELECT x, {Aggregate($" OVER ({AnyFrame("t", "SECOND")})")} AS y FROM e [[||WHERE t < {{e}}]]",
+        _ => Match(),
+    };
 
     private string Pick(params string[] choices) => choices[random.Next(choices.Length)];
 
@@ -40,7 +50,7 @@ internal sealed class RandomQueries(Random random)
         if (depth == 0)
             return random.Next(3) == 0 ? Timed() : $"SELECT {Pick("id", "x")} AS x, y FROM {Pick("a", "a", "b", "e")}";
         var (l, r) = ($"({Query(depth - 1)}) l", $"({Query(random.Next(depth))}) r");
-        return random.Next(15) switch
+        return random.Next(19) switch
         {
             0 => $"SELECT {Value()} AS x, {Value()} AS y FROM {l} WHERE {Condition()}",
             1 or 2 => $"SELECT x, {Aggregate()} AS y FROM {l} GROUP BY x {Pick("", "HAVING count(*) > 1")}",
@@ -62,6 +72,10 @@ internal sealed class RandomQueries(Random random)
             12 => $"SELECT x, {Pick("rank()", "dense_rank()", "lag(y)", "lead(y, 2, 9)")} "
                 + $"OVER (PARTITION BY x ORDER BY y NULLS LAST)::int AS y FROM {l}",
             13 => $"SELECT x, {Aggregate($" OVER (PARTITION BY x {Frame("y NULLS LAST", "2")})")} AS y FROM {l}",
+            14 or 15 => $"SELECT x, {Aggregate($" OVER (PARTITION BY x % 2 {AnyFrame("y", "")})")} AS y FROM {l}",
+            16 => $"SELECT x, {Pick("unnest(ARRAY[y, x])", Series, $"unnest(ARRAY[x, y]) + {Series}")} AS y FROM {l}",
+            17 => $"SELECT x, y FROM {l} WHERE abs(y) % 7 * 5 {Pick("<", "<=", ">", ">=")} "
+                + "extract(epoch FROM [[now()||{now}]])",
             _ => $"SELECT {Aggregate()} AS x, x AS y FROM {l} GROUP BY l.x",
         };
     }
@@ -69,6 +83,43 @@ internal sealed class RandomQueries(Random random)
     private string Frame(string order, string distance) => Pick($"ORDER BY {order}",
         $"ORDER BY {order} RANGE BETWEEN {distance} PRECEDING AND CURRENT ROW",
         $"ORDER BY {order}, y NULLS LAST ROWS BETWEEN 2 PRECEDING AND CURRENT ROW");
+
+    /// <summary>Any frame. The order of ties does not matter, since only rows with equal x and y tie in ROWS.</summary>
+    private string AnyFrame(string key, string unitOfKey)
+    {
+        var unit = Pick("ROWS", "RANGE", "GROUPS");
+        string[] edges = ["UNBOUNDED PRECEDING", "2 PRECEDING", "1 PRECEDING", "CURRENT ROW", "1 FOLLOWING",
+            "2 FOLLOWING", "UNBOUNDED FOLLOWING"];
+
+        // A frame of a stream that does not look ahead waits for the watermark.
+        var ends = unitOfKey == "" ? edges.Length : 4;
+        var start = random.Next(Math.Min(ends, edges.Length - 1));
+        var frame = $"{edges[start]} AND {edges[random.Next(Math.Max(1, start), ends)]}";
+        if (unit == "RANGE" && unitOfKey != "")
+            frame = frame.Replace("2", $"INTERVAL '9' {unitOfKey}").Replace("1", $"INTERVAL '3' {unitOfKey}");
+        var ties = unit == "ROWS" ? ", y NULLS LAST, x NULLS LAST" : "";
+        return $"ORDER BY {key} {(unitOfKey == "" ? Pick("NULLS FIRST", "DESC NULLS LAST") : "")}{ties} {unit} BETWEEN "
+            + $"{frame} EXCLUDE {Pick("NO OTHERS", "CURRENT ROW", "GROUP", "TIES")}";
+    }
+
+    /// <summary>The patterns that DuckDB can compute from the rows before the watermark.</summary>
+    private string Match()
+    {
+        const string Rows = "(FROM e WHERE t < {e})";
+        const string Order = "PARTITION BY x % 2 ORDER BY t, id";
+        const string Ours = $"SELECT v AS x, w::int AS y FROM e MATCH_RECOGNIZE ({Order} MEASURES";
+        return Pick(
+            $"[[{Ours} B.id AS v, A.id AS w PATTERN (A B) DEFINE B AS y > A.y) m||SELECT id AS x, lag(id) OVER "
+                + $"({Order}) AS y FROM {Rows} e QUALIFY e.y > lag(e.y) OVER ({Order})]]",
+            $"[[{Ours} FIRST(A.id) AS v, sum(id) AS w AFTER MATCH SKIP PAST LAST ROW PATTERN (A+ B) DEFINE A AS y < 2) "
+                + "m||SELECT first(id ORDER BY t, id) AS x, sum(id)::int AS y FROM (SELECT *, count(*) FILTER (WHERE "
+                + $"(y < 2) IS NOT TRUE) OVER ({Order} ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS run FROM "
+                + $"{Rows}) r GROUP BY r.x % 2, run HAVING count(*) > 1 AND bool_or((r.y < 2) IS NOT TRUE)]]",
+            $"[[{Ours} A.id AS v, C.id AS w PATTERN (A B*? C) WITHIN INTERVAL '12' SECOND DEFINE A AS y = 1, C AS y > "
+                + $"A.y) m||SELECT s.id AS x, first(c.id ORDER BY c.t, c.id) AS y FROM {Rows} s JOIN {Rows} c ON "
+                + "s.x % 2 IS NOT DISTINCT FROM c.x % 2 AND s.y = 1 AND c.y > 1 AND (c.t, c.id) > (s.t, s.id) AND "
+                + "c.t < s.t + INTERVAL 12 SECOND GROUP BY s.id]]");
+    }
 
     private string Windows() => random.Next(2) == 0
         ? "[[TUMBLE(TABLE e, DESCRIPTOR(t), INTERVAL '10' SECOND)||(SELECT *, time_bucket(INTERVAL 10 SECOND, t) AS "
@@ -85,7 +136,7 @@ internal sealed class RandomQueries(Random random)
             + "FROM (SELECT *, sum(gap) OVER (PARTITION BY x ORDER BY t) AS n FROM (SELECT *, coalesce(t - lag(t) OVER "
             + "(PARTITION BY x ORDER BY t) > INTERVAL 6 SECOND, true)::int AS gap FROM e)) WINDOW s AS (PARTITION BY "
             + "x, n))";
-        return random.Next(9) switch
+        return random.Next(13) switch
         {
             0 => $"SELECT {Start} AS x, {Aggregate()} AS y FROM {Windows()} w GROUP BY window_start, window_end, w.x",
             1 => $"SELECT {Start} AS x, {Aggregate()} AS y FROM [[SESSION(TABLE e PARTITION BY x, DESCRIPTOR(t), '6 "
@@ -102,6 +153,9 @@ internal sealed class RandomQueries(Random random)
                 + "||ASOF LEFT JOIN f ON e.x = f.x AND e.t >= f.t WHERE e.t < {ef}]]",
             7 => $"SELECT x, {Aggregate($" OVER (PARTITION BY x {Frame("t", "INTERVAL '8' SECOND")})")} AS y FROM e "
                 + "[[||WHERE t < {e}]]",
+            8 or 9 => $"SELECT x, {Aggregate($" OVER (PARTITION BY x % 2 {AnyFrame("t", "SECOND")})")} AS y FROM e "
+                + "[[||WHERE t < {e}]]",
+            10 or 11 => Match(),
             _ => $"SELECT w.x, m.y FROM (SELECT x, window_end, count(*) AS n FROM {Windows()} w GROUP BY 1, 2) w "
                 + $"{Join()} (SELECT window_end, min(y) AS y FROM {Windows()} w GROUP BY 1) m "
                 + "ON w.window_end = m.window_end AND w.n > m.y",

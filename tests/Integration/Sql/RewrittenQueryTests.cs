@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Millrace.Integration.Connect;
 using Millrace.Streams.Catalogs;
 using Millrace.Streams.Syntax;
@@ -7,7 +8,8 @@ namespace Millrace.Integration.Sql;
 
 /// <summary>
 /// A view that the planner's rules have rewritten equals PostgreSQL's result over empty tables, and after each round
-/// of random changes, which it reads in random epochs with crashes. MILLRACE_SEED gives other changes.
+/// of random changes, which it reads in random epochs with crashes. Each round takes a second, from 1970 on.
+/// MILLRACE_SEED gives other changes.
 /// </summary>
 public sealed class RewrittenQueryTests(Servers servers)
 {
@@ -45,16 +47,20 @@ public sealed class RewrittenQueryTests(Servers servers)
             {
                 Rules = CatalogEntry.JoinOrderRules,
             });
-        using var view = new SimulatedView(catalog, topics, random, spills: false, time: null);
+        var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
+        using var view = new SimulatedView(catalog, topics, random, spills: false, time);
         var changes = string.Concat(Tables.Select(table => $"DELETE FROM {table};"));
         var hadRows = false;
         for (var round = 0; round <= Rounds; round++)
         {
+            time.Advance(TimeSpan.FromSeconds(1));
+
+            // The restart also discards the fetches that were made before the changes, and so report old ends.
             await view.EpochAsync(crashes: true);
             do
                 await view.EpochAsync(crashes: false);
             while (!view.IsCaughtUp);
-            var expected = await RowsAsync(postgres, changes + query);
+            var expected = await RowsAsync(postgres, changes + query.Replace("now()", $"to_timestamp({round + 1})"));
             Assert.Equal(string.Join(' ', expected), string.Join(' ', view.Rows));
             hadRows |= expected.Count > 0;
             changes = string.Concat(Tables.SelectMany(

@@ -153,6 +153,20 @@ SELECT bed, at, first_value(pulse) OVER w AS first, last_value(pulse) OVER w AS 
 FROM vitals WINDOW w AS (PARTITION BY bed ORDER BY at RANGE INTERVAL '10' SECOND PRECEDING);
 SELECT * FROM (SELECT DISTINCT ON (bed) bed, pulse FROM vitals ORDER BY at DESC) latest;
 
+-- group: Patterns
+SELECT * FROM vitals MATCH_RECOGNIZE (
+    PARTITION BY bed ORDER BY at MEASURES FIRST(low.at) AS since, avg(low.pulse) AS usual, high.pulse AS peak
+    AFTER MATCH SKIP PAST LAST ROW PATTERN (low{2,} high) WITHIN INTERVAL '2' MINUTE
+    DEFINE low AS pulse < 90, high AS pulse > low.pulse + 20);
+
+-- group: Sets
+SELECT i, unnest(list) AS n FROM samples;
+SELECT id, ntile(3) OVER w AS third, percent_rank() OVER w AS place, cume_dist() OVER w AS part
+FROM orders WINDOW w AS (ORDER BY id);
+SELECT id, (SELECT count(*) FROM orders WHERE customer = c.id) AS orders FROM customers c;
+SELECT customer FROM orders EXCEPT SELECT id FROM customers;
+SELECT customer, cents, count(*) AS n FROM orders GROUP BY ROLLUP (customer, cents);
+
 -- group: Joins
 SELECT a.n, b.n AS m FROM clicks a JOIN clicks b
     ON a.page = b.page AND b.at BETWEEN a.at AND a.at + INTERVAL '1' MINUTE;

@@ -70,3 +70,51 @@ SELECT a.id, b.s, c.n FROM a, b, c WHERE a.x = c.x AND b.y = c.y AND a.id <> b.i
 SELECT a.id, b.s, d.y FROM a, b, c, a d WHERE a.x = d.y AND c.x = d.x AND b.id = c.y AND b.x > 0
 SELECT a.id, b.id AS other FROM a LEFT JOIN b ON (a.x = b.x AND a.y > 1) OR (b.y < 2 AND a.x = b.x)
 SELECT a.id, b.s FROM a, b, c WHERE a.x = c.x AND b.y = c.y AND c.id = (SELECT min(id) FROM c WHERE y = b.y)
+SELECT a.id, b.s, c.n FROM a, b, c WHERE (a.x = b.x AND b.y = c.y AND c.x > 0) OR (b.y = c.y AND a.x = b.x AND a.y = 1)
+
+-- group: Rows that fail only within an epoch
+SELECT id, 12 / (SELECT count(*) FROM a d WHERE d.x = a.x) AS c FROM a WHERE x IS NOT NULL
+SELECT id, 12 / (SELECT count(*) FROM a d WHERE d.id <= a.id) AS c FROM a
+SELECT a.id, 12 / coalesce(d.id + 1, 0) AS c FROM a LEFT JOIN a d ON d.id = a.id
+
+-- group: Window frames
+SELECT id, sum(y) OVER (ORDER BY id ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) FROM a
+SELECT id, array_agg(y) OVER w, first_value(s) OVER w, last_value(s) OVER w, nth_value(id, 2) OVER w FROM a WINDOW w AS (ORDER BY id DESC ROWS BETWEEN 1 PRECEDING AND 2 FOLLOWING EXCLUDE CURRENT ROW)
+SELECT id, count(*) OVER w, min(id) OVER w, avg(id) OVER w FROM a WINDOW w AS (ORDER BY y GROUPS BETWEEN 1 PRECEDING AND 1 FOLLOWING EXCLUDE TIES)
+SELECT id, sum(id) OVER (PARTITION BY s ORDER BY y DESC NULLS LAST RANGE BETWEEN 1 FOLLOWING AND 2 FOLLOWING) FROM a
+SELECT id, max(id) OVER (ORDER BY y NULLS FIRST RANGE BETWEEN 2 PRECEDING AND 1 PRECEDING EXCLUDE GROUP) FROM a
+SELECT id, count(*) OVER (ORDER BY n RANGE 0.5 PRECEDING), count(*) OVER (ORDER BY y::float8 RANGE BETWEEN CURRENT ROW AND 1.5 FOLLOWING) AS c FROM a
+SELECT id, count(*) OVER (ORDER BY date '2024-01-31' + 15 * id RANGE BETWEEN '1 month' PRECEDING AND '15 days' FOLLOWING) FROM a
+SELECT id, count(*) OVER (ORDER BY 2147483644 + y RANGE BETWEEN CURRENT ROW AND 9223372036854775807 FOLLOWING) FROM a
+SELECT id, sum(id) FILTER (WHERE x > 0) OVER (ORDER BY id ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING), count(*) OVER (ORDER BY id ROWS BETWEEN 1 PRECEDING AND 3 PRECEDING) FROM a
+SELECT id, sum(id) OVER (w ORDER BY y GROUPS CURRENT ROW), count(*) OVER (w ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING EXCLUDE GROUP) FROM a WINDOW w AS (PARTITION BY x)
+SELECT id, nth_value(y, 3) OVER (ORDER BY y), nth_value(y, 2) OVER (ORDER BY y GROUPS BETWEEN UNBOUNDED PRECEDING AND 1 FOLLOWING EXCLUDE TIES) AS c FROM a
+SELECT id, ntile(3) OVER (ORDER BY id), ntile(9) OVER (ORDER BY id) AS c, percent_rank() OVER w, cume_dist() OVER w FROM a WINDOW w AS (PARTITION BY s ORDER BY y)
+SELECT a.id, t.* FROM a, LATERAL (SELECT sum(y) OVER (ORDER BY id ROWS BETWEEN CURRENT ROW AND 1 FOLLOWING) FROM b WHERE b.x <= a.x) t
+
+-- group: Set-returning functions
+SELECT id, unnest(ARRAY[x, y]) + 1 AS u FROM a
+SELECT id, generate_series(1, x) AS g, unnest(ARRAY[s, 'z']), generate_series(0, generate_series(1, y)) AS h FROM a
+SELECT unnest(ARRAY[x, y]) AS u, count(*) FROM a GROUP BY 1
+SELECT x, generate_series(1, count(*)) FROM a GROUP BY x
+SELECT DISTINCT unnest(ARRAY[rank() OVER (ORDER BY y), (SELECT max(id) FROM b)]) AS u FROM a ORDER BY 1 LIMIT 3
+SELECT id, g.* FROM a, generate_series(x, y) WITH ORDINALITY AS g (v, place)
+SELECT id, g FROM a LEFT JOIN generate_series(x, y) g ON true
+SELECT id, g FROM a LEFT JOIN LATERAL generate_series(0, x) AS g ON g > y
+SELECT id, u.* FROM a, unnest(ARRAY[x], ARRAY[s, 'z']) AS u (p, q), upper(s) AS t WHERE t <> 'S0'
+SELECT id, key, value FROM a, jsonb_each_text(jsonb_build_object('x', x, 's', s))
+SELECT id, e, e.value FROM a, jsonb_array_elements_text(jsonb_build_array(x, s)) e
+SELECT id, ARRAY(SELECT s FROM b WHERE b.x = a.x ORDER BY y DESC, id LIMIT 2) FROM a
+SELECT id, y > ALL (SELECT y FROM b WHERE b.x = a.x) AS c FROM a WHERE x <= ANY (SELECT y FROM c)
+SELECT id FROM a WHERE y >= ALL (SELECT y FROM b WHERE id < 2)
+
+-- group: Filters on now()
+SELECT count(*) FROM a WHERE to_timestamp(id) > now() - INTERVAL '2 seconds'
+SELECT id FROM a WHERE to_timestamp(id + y) BETWEEN now() - INTERVAL '1 second' AND now() + INTERVAL '1 second'
+SELECT id FROM a WHERE now() - to_timestamp(id) < '2 seconds' AND now() > to_timestamp(x)
+SELECT id FROM a WHERE id = extract(epoch FROM now())
+SELECT a.id, b.id AS other FROM a, c, b WHERE a.x = b.x AND b.y = c.id AND to_timestamp(b.id) >= now()
+SELECT a.id, b.id AS other FROM a LEFT JOIN b ON a.x = b.x WHERE to_timestamp(coalesce(b.id, 3)) >= now()
+SELECT x FROM a GROUP BY x HAVING to_timestamp(max(id)) < now() + INTERVAL '1 second' AND count(*) < 3
+SELECT id FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE b.x = a.x AND to_timestamp(b.id) > now())
+SELECT id, (SELECT count(*) FROM b WHERE to_timestamp(b.id + a.y) > now()) AS c FROM a

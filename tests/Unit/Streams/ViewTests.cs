@@ -163,7 +163,36 @@ public sealed class ViewTests : IDisposable
         Assert.Equal(["1.5"], Epoch());
     }
 
+    [Fact]
+    public void AFailedRowIsReportedOnlyIfItOutlastsItsEpoch()
+    {
+        Start("SELECT id, 6 / x::int AS share FROM u");
+        Push("u", """{"id":1,"x":0}""");
+        Push("u", """{"id":2,"x":0}""");
+        Push("u", """{"id":1,"x":2}""");
+        Assert.Equal(["1|3"], Epoch());
+        Assert.Equal(["error"], _dropped);
+        Push("u", """{"id":2,"x":3}""");
+        Assert.Equal(["2|2"], Epoch());
+        Assert.Equal(["error"], _dropped);
+    }
+
     [Theory]
+    [InlineData("SELECT now() FROM s", "now() in a continuous query")]
+    [InlineData("SELECT id FROM s WHERE x = 1 OR at > now()", "this condition on now()")]
+    [InlineData("SELECT id FROM s WHERE x > extract(hour FROM now())", "this condition on now()")]
+    [InlineData("SELECT id FROM s WHERE generate_series(1, id) = 1", "a set-returning function in WHERE")]
+    [InlineData("SELECT sum(x) OVER (ROWS 1 FOLLOWING) FROM s", "a frame cannot end before its start")]
+    [InlineData("SELECT sum(x) OVER (ORDER BY x RANGE -1 PRECEDING) FROM s", "the value must not be negative")]
+    [InlineData("SELECT * FROM s MATCH_RECOGNIZE (ORDER BY at PATTERN (a b+))", "a greedy quantifier at the end")]
+    [InlineData("SELECT * FROM s MATCH_RECOGNIZE (ORDER BY at PATTERN (a) DEFINE b AS true)", "pattern variable")]
+    [InlineData("SELECT * FROM s MATCH_RECOGNIZE (ORDER BY id PATTERN (a))", "MATCH_RECOGNIZE must first order")]
+    public void WhatCannotBeMaintainedIsRefused(string query, string message) =>
+        Assert.StartsWith(message, Assert.Throws<SqlException>(() => Start(query)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("SELECT count(*) FROM s WHERE at > now() - interval '1 h'", "bounded by the number of keys")]
+    [InlineData("SELECT id FROM s WHERE at > now() - interval '1 h'", "bounded by time")]
     [InlineData("SELECT id FROM s WHERE x > 1", "none")]
     [InlineData("SELECT window_end, count(*) FROM HOP(s, at, '1 s', '5 s') GROUP BY 1", "bounded by time")]
     [InlineData("SELECT a.x FROM s a, s b WHERE a.at BETWEEN b.at AND b.at + interval '1 h'", "bounded by time")]

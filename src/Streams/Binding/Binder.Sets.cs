@@ -1,0 +1,81 @@
+using Millrace.Streams.Expressions;
+using Millrace.Streams.Planning;
+using Millrace.Streams.Syntax;
+using Millrace.Streams.Values;
+
+namespace Millrace.Streams.Binding;
+
+public sealed partial class Binder
+{
+    /// <summary>Binds a call that returns rows; null if it is another.</summary>
+    private Expr? BindSet(Term call, Expr[] args)
+    {
+        var name = call.Text;
+        if (_context.Function?.Invoke($"setof {name}", args) is { } rows)
+        {
+            var fields = rows.Type.Element!.Fields;
+            return Pending(rows, fields.Count > 1 ? [.. fields.Select(field => field.Name)] : [name]);
+        }
+        if (name == "unnest" && args.Length > 1)
+        {
+            var arrays = Array.ConvertAll(args, arg => Functions.Set(name, arg));
+            return Pending(Functions.Zipped(arrays), [.. args.Select(_ => name)]);
+        }
+        return Functions.ReturnsSet(name) ? Pending(Functions.Set(name, args), [.. Functions.SetColumns(name)]) : null;
+
+        Expr Pending(Expr array, string[] columns) =>
+            new(ExprKind.Set, array.Type.Element!, name, array) { Detail = new PendingSet(columns), At = call.At };
+    }
+
+    /// <summary>A function reads the row on its left. Most joins with it need no state.</summary>
+    private Scope? BindFunctionJoin(Scope left, FromJoin join)
+    {
+        if (join is not { Right: FromFunction function, Using: [] })
+            return null;
+        if (join is { Kind: JoinKind.Left, On: { Kind: TermKind.Boolean, Text: "true" } })
+            return BindFunction(left, function, keepsAll: true);
+        return join.Kind != JoinKind.Inner ? null
+            : BindWhere(Conjuncts(join.On), BindFunction(left, function, keepsAll: false));
+    }
+
+    private static FromQuery AsLateralQuery(FromFunction function)
+    {
+        var all = new SelectItem(new Term(TermKind.Star, "", function.At), null);
+        return new FromQuery(new SelectQuery(function.At, [all], function), IsLateral: true)
+        {
+            Alias = function.Alias ?? function.Call.Text,
+        };
+    }
+
+    /// <param name="keepsAll">Whether a left row for which the function has no rows gets NULLs.</param>
+    private Scope BindFunction(Scope left, FromFunction function, bool keepsAll)
+    {
+        var call = BindTerm(function.Call, left).Typed();
+        var array = call.Kind == ExprKind.Set ? call.Args[0] : Functions.Call("array", call);
+        Clauses.RequireScalar(array, "a function in FROM");
+        array = function.HasOrdinality ? Functions.Numbered(array) : array;
+        PlanNode node = new UnnestNode(left.Node, keepsAll ? Functions.OrNullElement(array) : array);
+        var element = node.Reference(node.Columns.Count - 1);
+        var row = function.HasOrdinality ? Functions.FieldOf(element, 0) : element;
+        var table = function.Alias ?? function.Call.Text;
+        var names = (call.Detail as PendingSet)?.Columns ?? [function.Call.Text];
+        List<Item> items = names is [var only] ? [new Item(only == function.Call.Text ? table : only, row)]
+            : [.. names.Select((name, i) => new Item(name, Functions.FieldOf(row, i)))];
+        if (function.HasOrdinality)
+            items.Add(new Item("ordinality", Functions.FieldOf(element, 1)));
+        if (function.ColumnAliases.Count > items.Count)
+            throw new SqlException(SqlState.SyntaxError, "there are more names than columns", function.At);
+        var columns = items.Select((item, i) => new ScopeColumn(
+            table, function.ColumnAliases.ElementAtOrDefault(i)?.Text ?? item.Name, item.Expr.Type)).ToList();
+
+        // The alias also stands for the value of a function whose one column has a name of its own.
+        if (names is [var own] && own != function.Call.Text && columns[0].Name != table)
+        {
+            items.Add(items[0]);
+            columns.Add(columns[0] with { Name = table, IsHidden = true });
+        }
+        if (items is not [{ Expr.Kind: ExprKind.Column }])
+            node = _rewriter.Project(node, [.. left.Node.References(), .. items.Select(item => item.Expr)]);
+        return new Scope(node, [.. left.Columns, .. columns]);
+    }
+}
