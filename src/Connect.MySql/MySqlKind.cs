@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Standard;
 using Millrace.Connect.Config;
 using Millrace.Connect.MySql.Checks;
 using Millrace.Connect.MySql.Config;
@@ -14,7 +15,7 @@ namespace Millrace.Connect.MySql;
 /// Debezium's MySQL or MariaDB connector. They differ only in the names in their events: either reads both products.
 /// </summary>
 /// <param name="product">MySQL or MariaDB.</param>
-internal sealed class MySqlKind(string product, string connectorClass) : SourceKind
+internal sealed class MySqlKind(string product, string connectorClass) : StandardKind
 {
     private readonly string _name = product.ToLowerInvariant();
 

@@ -1,12 +1,10 @@
-using Millrace.Client;
-using Millrace.Client.Routing;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Rules;
-using Millrace.Connect.Cdc.Signals;
-using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Publications;
+using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -21,54 +19,39 @@ namespace Millrace.Connect.Postgres;
 /// Reports the problems that a start of the connector would meet, and hints. Changes nothing in the database or in
 /// Kafka.
 /// </summary>
-public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapServers)
+internal sealed class PostgresPreflight(ConnectorConfig config)
 {
     private readonly PostgresEndpoint _endpoint = PostgresEndpoint.Of(config);
     private readonly string _slot = config[PostgresProperties.SlotName];
 
-    public async Task<IReadOnlyList<Finding>> RunAsync(CancellationToken cancellation)
+    public async Task RunAsync(KafkaPreflight kafka, List<Finding> found, CancellationToken cancellation)
     {
-        var found = new List<Finding>();
-        using var router = new RequestRouter(config.ClientSettings(bootstrapServers));
-        try
-        {
-            var server = await PrimaryServer.FindAsync(_endpoint, cancellation);
-            await using var sql = await SqlSession.OpenAsync(server, "millrace preflight", 60, cancellation);
-            // Read the slot first: a running connector could advance it past an offset that was read earlier.
-            var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
-            var kafka = new KafkaPreflight(router, config);
-            var stored = await kafka.StoredAsync(StoredState.Keys(config), found, cancellation) is { } offsets
-                ? StoredState.Of(offsets) : null;
-            var filter = new TableFilter(config);
-            foreach (var added in SnapshotQueue.FromJson(stored?.Offset?.IncrementalSnapshot).AddedTables)
-                filter.Add(added);
-            var tables = await new Catalog(sql).TablesAsync(null, cancellation);
-            var (checks, selected) = await new Preflight(sql, config, filter) { Position = stored?.Offset }
-                .RunAsync(tables, stored?.Offset is null ? null : stored.Publication, cancellation);
-            found.InsertRange(0, checks);
-            if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
-                found.AddRange(await kafka.TopicsAsync(filter.Captured(tables), cancellation));
-            var isNew = stored is null ? slot is null : stored.Offset is not { SnapshotCompleted: true };
-            var takesSnapshot = config[PostgresProperties.SnapshotMode] is var mode and not "no_data"
-                && (isNew || mode == "always");
-            found.AddRange((await new SessionChecks(sql, config).ObstaclesAsync(takesSnapshot, cancellation))
-                .ExceptBy([.. found.Select(f => f.Name)], f => f.Name));
-            if (found.Exists(f => f.Name is "replication_privilege" or "senders_exhausted" or "slot_of_another"))
-                return found;
-            await using var replication = await ReplicateAsync(server, slot, cancellation);
-            if (stored is not null && replication is not null)
-                found.AddRange(
-                    await PositionAsync(sql, replication.Server, slot, stored, selected, cancellation));
-        }
-        catch (ClusterException e)
-        {
-            found.Add(KafkaPreflight.Unreachable(e));
-        }
-        catch (Exception e) when (e is not (OperationCanceledException or ConfigException))
-        {
-            found.Add(Failure(e));
-        }
-        return found;
+        var server = await PrimaryServer.FindAsync(_endpoint, cancellation);
+        await using var sql = await SqlSession.OpenAsync(server, "millrace preflight", 60, cancellation);
+        // Read the slot first: a running connector could advance it past an offset that was read earlier.
+        var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
+        var stored = await kafka.StoredAsync(StoredState.Keys(config), found, cancellation) is { } offsets
+            ? StoredState.Of(offsets) : null;
+        var filter = new TableFilter(config);
+        foreach (var added in stored?.Offset?.Queue.AddedTables ?? [])
+            filter.Add(added);
+        var tables = await new Catalog(sql).TablesAsync(null, cancellation);
+        var (checks, selected) = await new Preflight(sql, config, filter) { Position = stored?.Offset }
+            .RunAsync(tables, stored?.Offset is null ? null : stored.Publication, cancellation);
+        found.InsertRange(0, checks);
+        if (stored is not null && !found.Exists(f => f.Name is TopicOwners.Collision or TopicOwners.InvalidName))
+            found.AddRange(await kafka.TopicsAsync(filter.Captured(tables), cancellation));
+        var isNew = stored is null ? slot is null : stored.Offset?.Wal is not { SnapshotCompleted: true };
+        var takesSnapshot = config[PostgresProperties.SnapshotMode] is var mode and not "no_data"
+            && (isNew || mode == "always");
+        found.AddRange((await new SessionChecks(sql, config).ObstaclesAsync(takesSnapshot, cancellation))
+            .ExceptBy([.. found.Select(f => f.Name)], f => f.Name));
+        if (found.Exists(f => f.Name is "replication_privilege" or "senders_exhausted" or "slot_of_another"))
+            return;
+        await using var replication = await ReplicateAsync(server, slot, cancellation);
+        if (stored is not null && replication is not null)
+            found.AddRange(
+                await PositionAsync(sql, replication.Server, slot, stored, selected, cancellation));
     }
 
     /// <summary>
@@ -88,26 +71,16 @@ public sealed class PostgresPreflight(ConnectorConfig config, string bootstrapSe
         }
     }
 
-    private Finding Failure(Exception error)
-    {
-        var refused = error as ConnectorException ?? PostgresErrors.Fatal(error, _endpoint, _slot)
-            ?? (PostgresErrors.IsRetriable(error) ? null : PostgresErrors.Unexpected(error, _endpoint));
-        return refused is not null ? new Finding("refused", refused.Problem, refused.Remedy)
-            : new Finding("unreachable", PostgresErrors.Describe(error, _endpoint),
-                "start PostgreSQL, or correct database.hostname and database.port")
-            { Severity = Severity.Wait };
-    }
-
     /// <summary>Compares the slot and the publication with what the connector last stored.</summary>
     private async Task<List<Finding>> PositionAsync(NpgsqlConnection sql, ServerIdentity server, ReplicationSlot? slot,
         StoredState stored, SelectedTables selected, CancellationToken cancellation)
     {
         if (stored.Offset is null)
             return slot is null ? [] : await OfForeignSlotAsync(sql, slot, cancellation);
-        if (!stored.Offset.SnapshotCompleted || config[PostgresProperties.SnapshotMode] == "initial_only")
+        if (!stored.Offset.Wal.SnapshotCompleted || config[PostgresProperties.SnapshotMode] == "initial_only")
             return [];
         var gaps = new List<Gap>();
-        if (Gaps.OfSlot(stored.Offset, slot, server, _slot) is { } lost)
+        if (Gaps.OfSlot(stored.Offset.Wal, slot, server, _slot) is { } lost)
             gaps.Add(lost);
         gaps.AddRange(selected.GapsOf(config));
         if (slot is { Active: false } && gaps.TrueForAll(gap => gap.IsWarning(config[SnapshotProperties.GapPolicy]))

@@ -12,7 +12,7 @@ namespace Millrace.Connect.Postgres;
 /// <summary>Verifies that a connector's topics match the tables that it captures, while both are live.</summary>
 public sealed class PostgresVerification(ConnectorConfig config, string bootstrapServers) : CaptureVerification(config)
 {
-    internal override PostgresScanner NewScanner() => new(Config, bootstrapServers);
+    internal override PostgresScanner NewScanner() => new(new PostgresKind().Access(Config, bootstrapServers));
 
     private protected override async IAsyncEnumerable<VerifiedTable> CompareAsync(
         IReadOnlyList<string> only, int chunkSize, [EnumeratorCancellation] CancellationToken cancellation)

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Standard;
 using Millrace.Connect.Config;
 using Millrace.Connect.Runtime;
 using Millrace.Connect.Sinks;
@@ -18,7 +19,7 @@ public static class SqlServerPlugin
 }
 
 /// <param name="newDriver">Creates a connection that is not open yet.</param>
-internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : SourceKind
+internal sealed class SqlServerKind(Func<ISqlServerDriver> newDriver) : StandardKind
 {
     /// <inheritdoc cref="SqlServerSource.CaptureDelay"/>
     public TimeSpan CaptureDelay { get; init; } = TimeSpan.FromSeconds(8);

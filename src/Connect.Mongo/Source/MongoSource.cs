@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Plugins;
+using Millrace.Connect.Cdc.Standard;
 using Millrace.Connect.Config;
 using Millrace.Connect.Mongo.Events;
 using Millrace.Connect.Runtime;
@@ -15,7 +16,7 @@ public static class MongoSource
 }
 
 /// <summary>Describes MongoDB to the CDC core.</summary>
-internal sealed class MongoKind : SourceKind
+internal sealed class MongoKind : StandardKind
 {
     public override string Product => "MongoDB";
 

@@ -16,20 +16,20 @@ internal sealed class MessageEvents
     private static readonly Schema KeySchema =
         Schema.Struct(Namespace + "MessageKey", 1, new Field("prefix", Schema.String.AsOptional()));
 
-    private readonly SourceBlock _source;
+    private readonly WalSourceBlock _source;
     private readonly ColumnType _content;
     private readonly Schema _schema;
     private readonly byte[] _keyPrefix;
     private readonly byte[] _valuePrefix;
     private readonly JsonOutput _output = new();
 
-    public MessageEvents(SourceBlock source, PostgresValueModes modes, ConverterSettings settings)
+    public MessageEvents(WalSourceBlock source, PostgresValueModes modes, ConverterSettings settings)
     {
         _source = source;
         _content = new BinaryTypes(modes).TypeOf("bytea", -1)!;
         _schema = Schema.Struct(Namespace + "MessageValue", 1,
             new Field("op", Schema.String), new Field("ts_ms", Schema.Int64.AsOptional()),
-            new Field("source", SourceBlock.SourceSchema), new Field("transaction", Envelope.TransactionSchema),
+            new Field("source", WalSourceBlock.SourceSchema), new Field("transaction", Envelope.TransactionSchema),
             new Field("message", Schema.Struct(Namespace + "Message", 1,
                 new Field("prefix", Schema.String.AsOptional()), new Field("content", _content.Schema.AsOptional()))));
         _keyPrefix = settings.KeySchemas ? Prefix(KeySchema) : [];

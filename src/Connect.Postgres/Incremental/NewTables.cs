@@ -1,14 +1,13 @@
+using Millrace.Connect.Cdc.Kinds;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Config;
-using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
-using Millrace.Connect.Postgres.Replication;
-using Millrace.Connect.Postgres.Snapshots.Io;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Connect.Sources.Io;
@@ -18,12 +17,12 @@ using Npgsql;
 namespace Millrace.Connect.Postgres.Incremental;
 
 /// <summary>
-/// Starts capturing tables and partitions that were added to the publication after the start. Owned by the streaming
-/// task, the only writer of the stored publication state. The position that queues their snapshots is committed before
+/// Starts capturing tables and partitions that were added to the publication after the start. The stored publication
+/// state changes only during a turn at the stream's head. The position that queues their snapshots is committed before
 /// that state.
 /// </summary>
 internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, SourceWriter output,
-    ConnectorProgress progress, Action<Notice> log)
+    SourceProgress progress, Action<Notice> log)
 {
     private readonly HashSet<uint> _membersAtStart = [.. output.Publication!.Members.Select(m => m.Oid)];
 
@@ -39,7 +38,7 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         var isIncluded = SnapshotSelect.Included(config);
         unread = [.. unread.Where(u => !u.IsNew || isIncluded(u.Table))];
         queue = queue.Add(unread.Where(u => u.Partition is null)
-            .Select(u => new TableSnapshot(u.Table.FullName, "resync") { IsResync = true, Select = SelectOf(u) }));
+            .Select(u => TableSnapshot.Resync(u.Table.FullName) with { Select = SelectOf(u) }));
 
         // The snapshot of one partition must not replace another snapshot of the same table.
         var partitions = unread.Where(u => u.Partition is not null)
@@ -75,9 +74,6 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
     /// </summary>
     public Task CheckAsync(CancellationToken cancellation) => LookAsync(sql, cancellation);
 
-    public Task<uint> NextTransactionAsync(CancellationToken cancellation) =>
-        CapturedTables.NextTransactionAsync(sql, cancellation);
-
     /// <summary>Reads the publication and the tables on any connection, and compares them with the stored state.
     /// </summary>
     /// <exception cref="IOException">This attempt must end; the next one decides how to recover.</exception>
@@ -102,25 +98,23 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
     }
 
     /// <summary>Queues a snapshot of every published table that has not been read, and stores the new state.</summary>
-    /// <param name="queue">The snapshots queued so far.</param>
-    /// <param name="position">The stream's position, between two transactions.</param>
+    /// <param name="head">Has the queue, and the stream's position between two transactions.</param>
     /// <param name="requested">Tables whose snapshots the caller has queued.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    public async Task<SnapshotQueue> CaptureAsync(SnapshotQueue queue, SourceOffset position,
-        IReadOnlyList<TableDescription> requested, CancellationToken cancellation)
+    public async Task CaptureAsync(StreamHead head, IReadOnlyList<string> requested, CancellationToken cancellation)
     {
         var (now, all, chosen, warnings) = await LookAsync(sql, cancellation);
         var before = State;
         var published = chosen.Where(new PublishedTables(now).Names).ToList();
         var unread = (await new UnreadTables(sql).FindAsync(before, all, published, cancellation))
-            .FindAll(u => requested.All(t => t.Oid != u.Table.Oid));
+            .FindAll(u => !requested.Contains(u.Table.FullName));
         var rejected = await RejectedAsync(unread, all, cancellation);
         unread.RemoveAll(u => rejected.Contains(u.Table.Oid));
         published.RemoveAll(t => rejected.Contains(t.Oid));
         if (unread.Count + requested.Count > 0)
         {
-            queue = Queued(queue, unread, config);
-            await output.Writer.CommitAsync(position with { IncrementalSnapshot = queue.ToJson() }, cancellation);
+            head.Queue = Queued(head.Queue, unread, config);
+            await head.CommitAsync(cancellation);
         }
         var next = await new CoverageUpdate(sql, config, filter).NextAsync(before, now, all, published, cancellation);
 
@@ -134,13 +128,12 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
             Warn(gap, config, progress, log);
         Report(unread, before);
         await Added([.. published.ExceptBy(before.Coverage!.Tables, t => t.Oid)], cancellation);
-        return queue;
     }
 
     /// <summary>Reports a gap that does not stop the stream.</summary>
-    public static void Warn(Gap gap, ConnectorConfig config, ConnectorProgress progress, Action<Notice> log)
+    public static void Warn(Gap gap, ConnectorConfig config, SourceProgress progress, Action<Notice> log)
     {
-        progress.Found(gap);
+        progress.Found(gap.Name);
         log($"{gap.As("gap")}. The stream continues; 'millrace cdc verify {config.Name.As("config_name")}' compares "
             + $"the topics with the tables");
     }
@@ -168,7 +161,7 @@ internal sealed class NewTables(NpgsqlConnection sql, ConnectorConfig config, Ta
         {
             var gap = new Gap("table_renamed", $"{TableChecks.Names(renamed)} temporarily had a name that the table "
                 + "lists do not match, and the changes made during that time were skipped");
-            progress.Found(gap);
+            progress.Found(gap.Name);
             log($"{gap.As("gap")}");
         }
         Announce(unread, config, log);

@@ -7,24 +7,36 @@ namespace Millrace.Connect.Postgres.Incremental;
 
 /// <summary>
 /// Requests keepalives while a snapshot waits for the stream to advance, because an idle server does not report its
-/// position on its own. Runs as its own task.
+/// position on its own. Runs as its own task; any thread may use it.
 /// </summary>
-internal sealed class PositionRequests(ReplicationStream stream, PostgresEndpoint endpoint)
+internal sealed class PositionRequests(PostgresEndpoint endpoint)
 {
     private const int RequestsPerNudge = 20;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
     private readonly SemaphoreSlim _wanted = new(0);
+    private ulong _awaited;
+    private ulong _reached;
 
-    /// <summary>Wakes the loop. Safe to call from any thread.</summary>
-    public void Wake() => _wanted.Release();
+    /// <summary>Whether a snapshot waits for the stream to reach a position, so every keepalive counts.</summary>
+    public bool IsWaiting => Volatile.Read(ref _reached) < Volatile.Read(ref _awaited);
 
-    public async Task RunAsync(IIncrementalSnapshot snapshot, CancellationToken cancellation)
+    /// <summary>Requests keepalives until the stream has reached this position.</summary>
+    public void Await(Lsn position)
+    {
+        Volatile.Write(ref _awaited, position.Value);
+        _wanted.Release();
+    }
+
+    /// <summary>Notes the stream's position.</summary>
+    public void Reach(Lsn position) => Volatile.Write(ref _reached, position.Value);
+
+    public async Task RunAsync(ReplicationStream stream, CancellationToken cancellation)
     {
         for (var requests = 0; ;)
         {
-            if (await _wanted.WaitAsync(snapshot.IsWaiting ? Interval : Timeout.InfiniteTimeSpan, cancellation))
+            if (await _wanted.WaitAsync(IsWaiting ? Interval : Timeout.InfiniteTimeSpan, cancellation))
                 requests = 0;
-            if (!snapshot.IsWaiting)
+            if (!IsWaiting)
                 continue;
             await stream.SendStatusAsync(cancellation, wantsKeepalive: true);
 

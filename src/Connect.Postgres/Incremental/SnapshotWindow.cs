@@ -1,14 +1,15 @@
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Snapshots;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Incremental;
 
 /// <summary>
 /// Merges an incremental snapshot's rows into the stream at a position where they agree with the streamed changes.
-/// Pure; owned by the streaming task and created between two transactions. A transaction may be streamed before queries
-/// see it, while its commit waits for a standby. Visibility therefore comes from the query's snapshot, not from an LSN.
-/// Invariants:
+/// Pure; created between two transactions, and used only during a turn at the stream's head. A transaction may be
+/// streamed before queries see it, while its commit waits for a standby. Visibility therefore comes from the query's
+/// snapshot, not from an LSN. Invariants:
 /// 1. When a row is published, the chunk's query saw every streamed transaction that changed it.
 /// 2. No transaction that the query saw is streamed after the row.
 /// </summary>
@@ -49,6 +50,7 @@ internal sealed class SnapshotWindow(PublishedTransactions published)
     /// </summary>
     public bool TryAdd(SnapshotChunk chunk)
     {
+        Invariant.That(Chunk is null);
         _earlier ??= [.. chunk.Seen.Running.Where(t => !_changes.ContainsKey(t) && published.MayHold(t))];
         _earlier.RemoveWhere(chunk.Seen.Sees);
         if (IsOverrun || _earlier.Count > 0)
@@ -80,6 +82,6 @@ internal sealed class SnapshotWindow(PublishedTransactions published)
         return chunk;
     }
 
-    /// <summary>Discards the chunk because the table's schema has changed since it was read.</summary>
+    /// <summary>Discards the chunk because it is no longer wanted, or its table's schema has changed.</summary>
     public void Discard() => Chunk = null;
 }

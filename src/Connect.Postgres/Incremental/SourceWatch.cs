@@ -1,10 +1,10 @@
 using System.Diagnostics;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
 using Millrace.Connect.Postgres.Config;
-using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
@@ -21,7 +21,7 @@ namespace Millrace.Connect.Postgres.Incremental;
 /// is added to the publication and passed to <see cref="NewTables"/>, or reported with the reason why it cannot be.
 /// </summary>
 internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig config, TableFilter filter,
-    NewTables tables, SignalQueue signals, ConnectorProgress progress, Action<Notice> log)
+    NewTables tables, SignalQueue signals, SourceProgress progress, Action<Notice> log)
 {
     /// <summary>Postponed tables are rechecked after this multiple of the last check's duration.</summary>
     private const int BackoffFactor = 10;
@@ -86,7 +86,7 @@ internal sealed class SourceWatch(PostgresEndpoint endpoint, ConnectorConfig con
             found.AddRange(await selection.ObstaclesAsync(
                 left, await selection.PlannerAsync(all, left, cancellation), isRequested: false, cancellation));
         if (found.Count > 0 && left.Exists(t => !_postponed.Contains(t.Oid)))
-            progress.Found(new Gap(TableSelection.Postponed, found[0].Problem));
+            progress.Found(TableSelection.Postponed);
         _postponed = [.. left.Select(t => t.Oid)];
         var choice = await new ChoiceChecks(sql, config, filter).RunAsync(all, cancellation);
         progress.Findings.Replace(f => f.Name == TableSelection.Postponed || ChoiceChecks.Reports(f),

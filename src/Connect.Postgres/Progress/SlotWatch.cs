@@ -1,9 +1,12 @@
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Connect.Postgres.Tables.Io;
+using Millrace.Connect.Runtime;
 using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Progress;
@@ -14,7 +17,7 @@ namespace Millrace.Connect.Postgres.Progress;
 /// slot retains WAL during snapshots, retries, pauses and failures too. Uses its own connection and never stops the
 /// connector.
 /// </summary>
-internal sealed class SlotWatch(ConnectorConfig config, ConnectorProgress progress, Action<Notice> log)
+internal sealed class SlotWatch(ConnectorConfig config, SourceProgress progress, Action<Notice> log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(10);
@@ -56,13 +59,29 @@ internal sealed class SlotWatch(ConnectorConfig config, ConnectorProgress progre
             var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
             var seen = slot is null ? null
                 : new SlotState(_slot, slot, await OldTransactions.ReadAsync(sql, cancellation));
-            progress.Watched(seen);
+            Show(seen);
             if (seen is not null)
                 Warn(seen);
             if (progress.Unestimated is { } table)
                 progress.Estimated(table, await PostgresTables.RowsAsync(sql, table, cancellation));
         }
         while (!IsPaused && await timer.WaitForNextTickAsync(cancellation));
+    }
+
+    private void Show(SlotState? seen)
+    {
+        if (seen is not var (name, slot, old))
+        {
+            progress.Watched(null);
+            return;
+        }
+        var retained = new RetainedLog(name, slot.RetainedBytes, slot.WalStatus)
+        {
+            SafeBytes = slot.SafeWalSize,
+            PinnedBy = old.Names,
+            PinnedSeconds = old.Seconds,
+        };
+        progress.Watched(new LsnPosition(slot.ServerEnd), retained, new LsnPosition(slot.ConfirmedFlush));
     }
 
     /// <summary>Warns when the slot has used half of the WAL it may retain, and each time the rest halves.</summary>

@@ -1,3 +1,5 @@
+using Millrace.Connect.Postgres.Sessions;
+
 namespace Millrace.Connect.Postgres.Progress;
 
 /// <summary>State that one attempt of a connector passes to the next. Attempts run sequentially.</summary>
@@ -12,4 +14,10 @@ internal sealed class StartHistory
 
     /// <summary>The last attempt's stream failed at a position where the publication did not exist.</summary>
     public bool LackedPublication { get; set; }
+
+    /// <summary>Disables streaming of in-progress transactions: the server sends each at its commit.</summary>
+    public bool NeedsWholeTransactions { get; set; }
+
+    /// <summary>The one server that all sessions of the attempt use; null until it has been found.</summary>
+    public PostgresEndpoint? Server { get; set; }
 }

@@ -15,7 +15,7 @@ internal static class Gaps
     /// <param name="slot">The slot; null if there is none.</param>
     /// <param name="server">The server's identity.</param>
     /// <param name="slotName">The slot's name, for messages.</param>
-    public static Gap? OfSlot(SourceOffset stored, ReplicationSlot? slot, ServerIdentity server, string slotName)
+    public static Gap? OfSlot(LsnPosition stored, ReplicationSlot? slot, ServerIdentity server, string slotName)
     {
         var missing = $"changes after {stored.End} can no longer be read";
         if (stored.SystemId.Length > 0 && stored.SystemId != server.SystemId)

@@ -1,21 +1,110 @@
+using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Cdc.Verification;
-using Millrace.Connect.Config;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Sessions;
 
 namespace Millrace.Connect.Postgres.Replication;
 
-/// <summary>An LSN as a position of the CDC core.</summary>
-internal sealed record LsnPosition(Lsn Lsn) : LogPosition
+/// <summary>
+/// A source position as stored in the offsets topic: Debezium's fields, plus fields that identify the server.
+/// </summary>
+/// <param name="End">Everything before this LSN is in Kafka; the stream resumes here.</param>
+/// <param name="LastCommit">End of the last transaction, for source.sequence.</param>
+internal sealed record LsnPosition(Lsn End, Lsn LastCommit, uint TransactionId, long CommitMicros) : LogPosition
 {
-    public static TopicAccess Access(ConnectorConfig config, string bootstrapServers) => new(bootstrapServers, config,
-        SourceOffset.Key(config.Name, config[CaptureProperties.TopicPrefix]),
-        json => new LsnPosition(SourceOffset.FromJson(json).End));
+    /// <summary>A position of which only the LSN is known.</summary>
+    public LsnPosition(Lsn end) : this(end, default, 0, 0)
+    {
+    }
 
-    public override JsonObject ToJson() => new() { ["lsn"] = (long)Lsn.Value };
+    public string SystemId { get; init; } = "";
 
-    public override bool Covers(LogPosition other) => Lsn >= ((LsnPosition)other).Lsn;
+    public int Timeline { get; init; }
 
-    public override string Describe() => Lsn.ToString();
+    /// <summary>False if a snapshot was started but not finished.</summary>
+    public bool SnapshotCompleted { get; init; } = true;
+
+    /// <summary>
+    /// Tables (schema.table) with missing changes that must be re-read. Cleared once their snapshots are queued.
+    /// </summary>
+    public IReadOnlyList<string> Resync { get; init; } = [];
+
+    /// <summary>
+    /// Maps this position to a server that may be a promoted standby. Such a server switched timelines where its copy
+    /// of the WAL ended. That point is after the last transaction read (otherwise there is a gap), but it may be before
+    /// this position, which also advances while nothing commits. The stream then resumes at the switch point.
+    /// </summary>
+    public LsnPosition On(ServerIdentity server) => this with
+    {
+        SystemId = server.SystemId,
+        Timeline = server.Timeline,
+        End = server.SwitchPoint(Timeline) is { } left && left < End ? left : End,
+    };
+
+    public static byte[] Key(string connector, string server) =>
+        JsonSerializer.SerializeToUtf8Bytes(new JsonArray(connector, new JsonObject { ["server"] = server }));
+
+    /// <summary>The source block's fields for rows that are published at this position.</summary>
+    public WalPosition OfRows() => new() { Lsn = End.Value, LastCommitLsn = LastCommit.Value };
+
+    /// <summary>The offset to store. The publication is stored beside it, through the writer.</summary>
+    public CaptureOffset With(SnapshotQueue queue) =>
+        new(this, queue, CaptureState.None) { CommitMicros = CommitMicros };
+
+    public override bool Covers(LogPosition other) => End >= ((LsnPosition)other).End;
+
+    public override long? BytesTo(LogPosition later) => (long)(((LsnPosition)later).End.Value - End.Value);
+
+    public override string Describe() => End.ToString();
+
+    public override JsonObject ToJson()
+    {
+        var value = new JsonObject
+        {
+            ["lsn_proc"] = (long)End.Value,
+            ["messageType"] = "COMMIT",
+            ["lsn_commit"] = (long)LastCommit.Value,
+            ["lsn"] = (long)End.Value,
+            ["txId"] = (long)TransactionId,
+            ["ts_usec"] = CommitMicros,
+            ["snapshot_completed"] = SnapshotCompleted,
+            ["system_id"] = SystemId,
+            ["timeline"] = Timeline,
+        };
+        if (Resync.Count > 0)
+            value["resync"] = new JsonArray([.. Resync.Select(table => JsonValue.Create(table))]);
+        return value;
+    }
+
+    /// <summary>Reads a stored position, ours or Debezium's.</summary>
+    public static LsnPosition Parse(JsonObject value)
+    {
+        var end = Number(value, "lsn_commit") is { } commit and > 0 && value["system_id"] is null
+            ? commit : Number(value, "lsn_proc") ?? Number(value, "lsn") ?? 0;
+        return new LsnPosition(new Lsn((ulong)end), new Lsn((ulong)(Number(value, "lsn_commit") ?? 0)),
+            (uint)(Number(value, "txId") ?? 0), Number(value, "ts_usec") ?? 0)
+        {
+            SystemId = value["system_id"]?.ToString() ?? "",
+            Timeline = (int)(Number(value, "timeline") ?? 0),
+            SnapshotCompleted = value["snapshot_completed"]?.GetValue<bool>()
+                ?? value["snapshot"] is null || value["last_snapshot_record"]?.GetValue<bool>() == true,
+            Resync = [.. value["resync"]?.AsArray().Select(table => table!.ToString()) ?? []],
+        };
+    }
+
+    private static long? Number(JsonObject value, string member) => value[member] is { } node
+        ? long.Parse(node.ToString(), CultureInfo.InvariantCulture)
+        : null;
+}
+
+/// <summary>Gives the position of a PostgreSQL connector's offset its real type.</summary>
+internal static class LsnOffsets
+{
+    extension(CaptureOffset offset)
+    {
+        public LsnPosition Wal => (LsnPosition)offset.Log;
+    }
 }

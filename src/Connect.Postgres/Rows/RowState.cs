@@ -1,18 +1,16 @@
 using System.Globalization;
 using System.Text.Json;
 using Millrace.Connect.Cdc;
-using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Rows.Io;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Tables;
-using Millrace.Connect.Sources;
 using Millrace.Protocol.Encryption;
 
 namespace Millrace.Connect.Postgres.Rows;
 
 /// <summary>
 /// The latest version of each row of the tables in row.state.include.list, so that a change can be published as under
-/// REPLICA IDENTITY FULL. Owned by the streaming task. Invariants:
+/// REPLICA IDENTITY FULL. Used during a turn at the stream's head, or before the first. Invariants:
 /// 1. Each stored row reflects exactly the source transactions before <see cref="Position"/>.
 /// 2. The topics contain every change before that position.
 /// 3. Only that position is confirmed to the server, so that it can resend what is missing here.
@@ -20,13 +18,13 @@ namespace Millrace.Connect.Postgres.Rows;
 /// </summary>
 internal sealed class RowState : IDisposable
 {
-    private const int StoreIntervalMs = 1000;
+    public const int StoreIntervalMs = 1000;
+
     private const string PositionFact = "position";
     private const string SourceFact = "source";
     private const string TableFact = "table ";
     private readonly RowStore _store;
     private readonly string _source;
-    private readonly TransactionWriter _topics;
     private readonly Action<Lsn> _stored;
     private readonly Dictionary<uint, RowLayout> _layouts = [];
     private readonly Dictionary<uint, KeptTable> _streamed = [];
@@ -39,11 +37,10 @@ internal sealed class RowState : IDisposable
     /// <param name="path">The file.</param>
     /// <param name="keys">Encrypt the file; null leaves it unencrypted.</param>
     /// <param name="source">Identifies the database and the slot. Rows from another source are ignored.</param>
-    /// <param name="topics">The writer of the connector's topics.</param>
     /// <param name="stored">Called with each position after it is stored.</param>
-    public RowState(string path, MasterKeys? keys, string source, TransactionWriter topics, Action<Lsn> stored)
+    public RowState(string path, MasterKeys? keys, string source, Action<Lsn> stored)
     {
-        (_source, _topics, _stored) = (source, topics, stored);
+        (_source, _stored) = (source, stored);
         _store = new RowStore(path, keys);
         var facts = _store.Facts();
         if (facts.GetValueOrDefault(SourceFact) != source)
@@ -204,10 +201,6 @@ internal sealed class RowState : IDisposable
         if (StoreAt == long.MaxValue)
             StoreAt = Environment.TickCount64 + StoreIntervalMs;
     }
-
-    /// <summary>Waits until the topics contain all applied changes. Call between transactions.</summary>
-    public Task FollowAsync(SourceOffset offset, CancellationToken cancellation) =>
-        _topics.CommitAsync(offset, cancellation);
 
     /// <summary>Commits the applied changes to disk. The topics must already contain them.</summary>
     public void Store()

@@ -4,8 +4,8 @@ using Millrace.Connect.Postgres.Sessions;
 namespace Millrace.Connect.Postgres.Snapshots;
 
 /// <summary>
-/// A bitmap of which of the last sixteen million transactions were published since the connector started. Owned by the
-/// streaming task.
+/// A bitmap of which of the last sixteen million transactions were published since the connector started. Used only
+/// during a turn at the stream's head.
 /// </summary>
 internal sealed class PublishedTransactions(uint next)
 {

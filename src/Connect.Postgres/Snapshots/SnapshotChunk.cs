@@ -5,7 +5,7 @@ namespace Millrace.Connect.Postgres.Snapshots;
 
 /// <summary>
 /// The ordered rows that one query read from a table, buffered until they are published. Filled by the reader, then
-/// owned by the streaming task.
+/// used only during turns at the stream's head.
 /// </summary>
 /// <param name="seen">The query's transaction snapshot.</param>
 internal sealed class SnapshotChunk(TransactionSnapshot seen)

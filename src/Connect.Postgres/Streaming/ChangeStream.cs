@@ -1,7 +1,7 @@
-using Millrace.Connect.Postgres.Events;
+using Millrace.Connect.Cdc.Progress;
+using Millrace.Connect.Postgres.Incremental;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
-using Millrace.Connect.Postgres.Sessions;
 
 namespace Millrace.Connect.Postgres.Streaming;
 
@@ -11,20 +11,18 @@ namespace Millrace.Connect.Postgres.Streaming;
 /// slot does not retain WAL while the captured tables are idle. Owned by one task.
 /// </summary>
 internal sealed class ChangeStream(ReplicationStream stream, TransactionPublisher transactions,
-    PostgresPublisher publisher, StreamedTransactions inProgress, StreamSettings settings)
+    StreamedTransactions inProgress, PositionRequests requests, SourceProgress progress)
 {
-    private const int MaxWaitMs = 60_000;
     private readonly PgOutputDecoder _decoder = new();
     private long _lastKeepalive = Environment.TickCount64;
-    private long _lastHeartbeat = Environment.TickCount64;
 
-    /// <summary>
-    /// Reads the stream until <paramref name="stop"/> ends it between two transactions, or until
-    /// <paramref name="cancellation"/> aborts it with an exception.
-    /// </summary>
-    public async Task RunAsync(CancellationToken stop, CancellationToken cancellation)
+    /// <summary>The minimum interval between position updates that come only from keepalives.</summary>
+    public required int KeepaliveMs { get; init; }
+
+    /// <summary>Reads the stream until it is cancelled or fails.</summary>
+    public async Task RunAsync(CancellationToken cancellation)
     {
-        transactions.ConvertFrom(stream.ServerEncoding);
+        await transactions.StartAsync(stream.ServerEncoding, cancellation);
         while (true)
         {
             while (stream.TryRead(out var frame))
@@ -37,11 +35,8 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
                     inProgress.Append(frame.Start, frame.Payload.Span);
                 else
                     await transactions.HandleAsync(frame.Start, frame.Payload, cancellation);
-                if (!transactions.IsOpen && stop.IsCancellationRequested)
-                    return;
             }
-            await HeartbeatAsync(cancellation);
-            await FillAsync(transactions.IsOpen ? cancellation : stop, cancellation);
+            await stream.FillAsync(cancellation);
         }
     }
 
@@ -66,70 +61,21 @@ internal sealed class ChangeStream(ReplicationStream stream, TransactionPublishe
         }
     }
 
-    /// <summary>
-    /// Waits for more data until <paramref name="stop"/>. Between transactions it also sends due heartbeats and stores
-    /// the row state; <paramref name="stop"/> does not interrupt those.
-    /// </summary>
-    private async Task FillAsync(CancellationToken stop, CancellationToken cancellation)
-    {
-        var filling = stream.FillAsync(stop);
-        if (filling.IsCompleted || transactions.IsOpen || NextDue() == long.MaxValue)
-        {
-            await filling;
-            return;
-        }
-        var task = filling.AsTask();
-        while (!task.IsCompleted)
-        {
-            var due = Math.Clamp(NextDue() - Environment.TickCount64, 1, MaxWaitMs);
-            await Task.WhenAny(task, Task.Delay(TimeSpan.FromMilliseconds(due), stop));
-            await HeartbeatAsync(cancellation);
-            await transactions.StoreRowsAsync(cancellation);
-        }
-        await task;
-    }
-
-    private long NextDue() => Math.Min(transactions.Rows?.StoreAt ?? long.MaxValue,
-        settings.HeartbeatMs == 0 ? long.MaxValue : _lastHeartbeat + settings.HeartbeatMs);
-
     private async ValueTask KeepaliveAsync(ReplicationFrame frame, CancellationToken cancellation)
     {
-        var now = Environment.TickCount64;
-        var isAwaited = transactions.IsBehind || transactions.IncrementalSnapshot is { IsWaiting: true };
-        var isDue = frame.ReplyRequested || now - _lastKeepalive >= settings.KeepaliveMs;
-        var isNew = frame.KeepaliveEnd > transactions.Offset.End;
-        if (!transactions.IsOpen && ((isDue && isNew) || (isAwaited && frame.KeepaliveEnd >= transactions.Offset.End)))
+        if (!transactions.IsOpen && frame.KeepaliveEnd >= transactions.Position.End)
         {
-            _lastKeepalive = now;
-            await transactions.AdvanceAsync(frame.KeepaliveEnd, cancellation);
+            var now = Environment.TickCount64;
+            var isDue = frame.ReplyRequested || requests.IsWaiting || now - _lastKeepalive >= KeepaliveMs;
+            var isNew = frame.KeepaliveEnd > transactions.Position.End;
+            if ((isDue && isNew) || transactions.IsBehind)
+            {
+                _lastKeepalive = now;
+                await transactions.AdvanceAsync(frame.KeepaliveEnd, cancellation);
+            }
+            progress.Delivered(new LsnPosition(frame.KeepaliveEnd));
         }
-        if (!transactions.IsOpen)
-            settings.Delivered(frame.KeepaliveEnd);
         if (frame.ReplyRequested)
             await stream.SendStatusAsync(cancellation);
     }
-
-    private async ValueTask HeartbeatAsync(CancellationToken cancellation)
-    {
-        if (settings.HeartbeatMs == 0 || transactions.IsOpen
-            || Environment.TickCount64 - _lastHeartbeat < settings.HeartbeatMs)
-            return;
-        _lastHeartbeat = Environment.TickCount64;
-        if (transactions.IsBehind)
-            return;
-        await publisher.HeartbeatAsync(cancellation);
-        await settings.HeartbeatAction(cancellation);
-        await transactions.AdvanceAsync(transactions.Offset.End, cancellation);
-    }
-}
-
-/// <param name="HeartbeatMs">Interval of heartbeat records; 0 for none.</param>
-/// <param name="KeepaliveMs">Minimum interval between position updates that come only from keepalives.</param>
-internal sealed record StreamSettings(int HeartbeatMs, int KeepaliveMs)
-{
-    /// <summary>Called with the position before which everything has been received.</summary>
-    public required Action<Lsn> Delivered { get; init; }
-
-    /// <summary>Runs heartbeat.action.query, if one is configured.</summary>
-    public required Func<CancellationToken, Task> HeartbeatAction { get; init; }
 }

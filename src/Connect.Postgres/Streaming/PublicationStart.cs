@@ -1,3 +1,5 @@
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Checks;
 using Millrace.Connect.Postgres.Checks.Io;
@@ -6,7 +8,6 @@ using Millrace.Connect.Postgres.Incremental;
 using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
-using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Millrace.Protocol;
@@ -19,18 +20,17 @@ namespace Millrace.Connect.Postgres.Streaming;
 /// alters the publication. The publication is inspected first, because altering it hides what was removed from it since
 /// the connector last ran.
 /// </summary>
-internal sealed class PublicationStart(
-    NpgsqlConnection sql, ConnectorConfig config, TableFilter filter, ConnectorProgress progress, Action<Notice> log)
+internal sealed class PublicationStart(NpgsqlConnection sql, ConnectorConfig config, TableFilter filter,
+    SourceProgress progress, StartHistory history, Action<Notice> log)
 {
     private readonly Publication _publication = new(sql, config);
-    private readonly StartHistory _history = progress.Starts;
     private List<TableDescription> _all = [];
     private PublicationState? _before;
     private PublicationState? _found;
     private List<Gap> _warnings = [];
 
     /// <summary>The connector's stored position; null if there is none.</summary>
-    public SourceOffset? Position { get; init; }
+    public CaptureOffset? Position { get; init; }
 
     public IReadOnlyList<TableDescription> Tables { get; private set; } = [];
 
@@ -56,10 +56,10 @@ internal sealed class PublicationStart(
             _all = await new Catalog(sql).TablesAsync(null, cancellation);
         Tables = _all.FindAll(t => captured.Contains(t.Oid));
         var gaps = selected.GapsOf(config);
-        if (_history.LackedPublication && _before is not null && _found is not null
+        if (history.LackedPublication && _before is not null && _found is not null
             && (_before.IsRecreated || _before.Oid != _found.Oid))
             gaps = [Gaps.Recreated(config[PostgresProperties.PublicationName])];
-        _history.LackedPublication = false;
+        history.LackedPublication = false;
         _warnings = gaps.FindAll(gap => gap.IsWarning(config[SnapshotProperties.GapPolicy]));
         return [.. gaps.Except(_warnings)];
     }
@@ -76,7 +76,7 @@ internal sealed class PublicationStart(
             NewTables.Warn(gap, config, progress, log);
         var published = Tables.Where(new PublishedTables(now).Names).ToList();
         await FindUnreadAsync(now, published, cancellation);
-        _history.AwaitsMigration = false;
+        history.AwaitsMigration = false;
         return await new CoverageUpdate(sql, config, filter).NextAsync(_before, now, _all, published, cancellation);
     }
 
@@ -112,11 +112,11 @@ internal sealed class PublicationStart(
         var isNoData = config[PostgresProperties.SnapshotMode] == "no_data";
         if (_before is null)
         {
-            Unread = isNoData && _history.AwaitsTables
+            Unread = isNoData && history.AwaitsTables
                 ? published.ConvertAll(t => new UnreadTable(t) { IsNew = true }) : [];
             return;
         }
-        _history.AwaitsTables = false;
+        history.AwaitsTables = false;
 
         // While publish_via_partition_root had the opposite value, the changes of partitions went to other topics.
         var turned = _found?.ViaRoot == now.ViaRoot ? [] : published.Where(t => t.Kind == 'p' || t.IsPartition);
@@ -137,14 +137,14 @@ internal sealed class PublicationStart(
     /// <summary>Throws on a blocking finding: errors fail the connector, other findings cause a retry.</summary>
     private void Stop(List<Finding> found)
     {
-        var errors = found.FindAll(f => f.Severity == Severity.Error && !(_history.AwaitsMigration
+        var errors = found.FindAll(f => f.Severity == Severity.Error && !(history.AwaitsMigration
             && f.Name is "select_privilege" or "replica_identity" or "publication_privilege" or "no_columns"));
         if (errors.Count > 0)
             throw new ConnectorException(errors);
         if (found.Find(f => f.Severity != Severity.Hint) is not { } awaited)
             return;
-        _history.AwaitsTables |= awaited.Name == "no_table";
-        _history.AwaitsMigration |= awaited.Name is "no_table" or "publication" or "publication_lacks_tables";
+        history.AwaitsTables |= awaited.Name == "no_table";
+        history.AwaitsMigration |= awaited.Name is "no_table" or "publication" or "publication_lacks_tables";
         throw new IOException($"{awaited.Problem}\n  Fix: {awaited.Cure}");
     }
 }

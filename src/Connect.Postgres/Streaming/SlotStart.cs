@@ -1,7 +1,8 @@
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
-using Millrace.Connect.Postgres.Progress;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
@@ -18,7 +19,7 @@ namespace Millrace.Connect.Postgres.Streaming;
 /// that cannot resume exactly at the stored position is never used silently.
 /// </summary>
 internal sealed class SlotStart(
-    NpgsqlConnection sql, ReplicationConnection replication, ConnectorConfig config, ConnectorProgress progress,
+    NpgsqlConnection sql, ReplicationConnection replication, ConnectorConfig config, SourceProgress progress,
     Action<Notice> log)
 {
     private const string GapFix = "start with gap.policy=resync to re-read the affected tables, or start once with "
@@ -28,7 +29,7 @@ internal sealed class SlotStart(
     private static readonly TimeSpan WaitReport = TimeSpan.FromSeconds(5);
     private readonly string _slot = config[PostgresProperties.SlotName];
     private readonly string _mode = config[PostgresProperties.SnapshotMode];
-    private SourceOffset? _stored;
+    private SnapshotQueue _queue = SnapshotQueue.Empty;
 
     public string? ExportedSnapshot { get; private set; }
 
@@ -59,14 +60,15 @@ internal sealed class SlotStart(
             : new Finding(gap.Name, gap.Missing, $"none needed: {action}") { Severity = Severity.Hint };
     }
 
-    /// <param name="stored">The stored position; null if the connector is new.</param>
+    /// <param name="offset">The stored position; null if the connector is new.</param>
     /// <param name="server">The server's identity.</param>
     /// <param name="gaps">Gaps in the publication since the connector last ran; a gap in the slot is added.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     public async Task<StartPlan> PlanAsync(
-        SourceOffset? stored, ServerIdentity server, List<Gap> gaps, CancellationToken cancellation)
+        CaptureOffset? offset, ServerIdentity server, List<Gap> gaps, CancellationToken cancellation)
     {
-        _stored = stored;
+        var stored = offset?.Wal;
+        _queue = offset?.Queue ?? SnapshotQueue.Empty;
         var slot = await ReplicationSlot.ReadAsync(sql, _slot, cancellation);
         if (_mode == "initial_only")
             return stored is { SnapshotCompleted: true }
@@ -92,7 +94,8 @@ internal sealed class SlotStart(
         if (slot is { IsFailover: false } && FailsOver())
             await replication.QueryAsync(
                 $"ALTER_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} (FAILOVER true)", cancellation);
-        return new StartPlan(stored.On(server), _mode == "always" ? new SnapshotPlan(ReplacesSlot: false) : null);
+        return new StartPlan(stored.On(server).With(_queue),
+            _mode == "always" ? new SnapshotPlan(ReplacesSlot: false) : null);
     }
 
     /// <summary>
@@ -104,23 +107,21 @@ internal sealed class SlotStart(
     /// <param name="writer">Stores the positions.</param>
     /// <param name="server">The server's identity.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    public async Task<SourceOffset> CreateAsync(IReadOnlyList<string> resync, IReadOnlyList<TableSnapshot> sweeps,
+    public async Task<CaptureOffset> CreateAsync(IReadOnlyList<string> resync, IReadOnlyList<TableSnapshot> sweeps,
         TransactionWriter writer, ServerIdentity server, CancellationToken cancellation)
     {
         // The new snapshot replaces every queued read, but it does not find deleted rows.
-        var before = SnapshotQueue.FromJson(_stored?.IncrementalSnapshot);
-        var queue = before with { Tables = [] };
-        if (sweeps.UnionBy(before.Tables.Where(t => t.IsRead), t => t.Table).ToList() is { Count: > 0 } due)
+        var queue = _queue with { Tables = [] };
+        if (sweeps.UnionBy(_queue.Tables.Where(t => t.IsRead), t => t.Table).ToList() is { Count: > 0 } due)
             queue = queue.Add(due);
-        var begun = new SourceOffset(server.WalEnd, default, 0, 0)
+        var begun = new LsnPosition(server.WalEnd)
         {
             SystemId = server.SystemId,
             Timeline = server.Timeline,
             SnapshotCompleted = false,
             Resync = resync,
-            IncrementalSnapshot = queue == SnapshotQueue.Empty ? null : queue.ToJson(),
         };
-        await writer.CommitAsync(begun, cancellation);
+        await writer.CommitAsync(begun.With(queue), cancellation);
         var creating = replication.QueryAsync(
             $"CREATE_REPLICATION_SLOT {PostgresEndpoint.Quoted(_slot)} LOGICAL pgoutput "
                 + (FailsOver() ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT"), cancellation);
@@ -128,7 +129,7 @@ internal sealed class SlotStart(
             await ReportWaitAsync(cancellation);
         var row = (await creating).Single();
         ExportedSnapshot = row[2];
-        return begun with { End = Lsn.Parse(row[1] ?? "0/0"), SnapshotCompleted = true };
+        return (begun with { End = Lsn.Parse(row[1] ?? "0/0"), SnapshotCompleted = true }).With(queue);
     }
 
     private async Task<StartPlan> FirstStartAsync(
@@ -137,11 +138,11 @@ internal sealed class SlotStart(
         if (slot is null)
             return new StartPlan(null, new SnapshotPlan(ReplacesSlot: true) { Rows = _mode != "no_data" });
         if (_mode == "no_data")
-            return new StartPlan(new SourceOffset(slot.ConfirmedFlush, default, 0, 0)
+            return new StartPlan(new LsnPosition(slot.ConfirmedFlush)
             {
                 SystemId = server.SystemId,
                 Timeline = server.Timeline,
-            }, null);
+            }.With(_queue), null);
         if (_mode == "when_needed" && !slot.Active)
         {
             await DropAsync(slot, cancellation);
@@ -153,18 +154,18 @@ internal sealed class SlotStart(
     /// <summary>
     /// Plans the recovery from gaps according to gap.policy, or a full snapshot under snapshot.mode=when_needed.
     /// </summary>
-    private async Task<StartPlan> CloseAsync(List<Gap> gaps, SourceOffset stored, ReplicationSlot? slot,
+    private async Task<StartPlan> CloseAsync(List<Gap> gaps, LsnPosition stored, ReplicationSlot? slot,
         ServerIdentity server, CancellationToken cancellation)
     {
         foreach (var gap in gaps)
-            progress.Found(gap);
+            progress.Found(gap.Name);
         var missing = string.Join("; ", gaps);
         var isResync = config[SnapshotProperties.GapPolicy] == "resync";
         if (!isResync && _mode != "when_needed")
             throw new ConnectorException(missing, FixFor(gaps));
         log($"{missing.As("missing")}: reading {(isResync ? "the affected tables" : "the tables")} again");
         if (isResync && !gaps.Any(gap => gap.NeedsSlot))
-            return new StartPlan(stored.On(server), null)
+            return new StartPlan(stored.On(server).With(_queue), null)
             {
                 Resync = gaps,
             };
@@ -207,7 +208,7 @@ internal sealed class SlotStart(
 }
 
 /// <param name="Start">Where the stream begins, if that is known before the snapshot.</param>
-internal sealed record StartPlan(SourceOffset? Start, SnapshotPlan? Snapshot)
+internal sealed record StartPlan(CaptureOffset? Start, SnapshotPlan? Snapshot)
 {
     /// <summary>Gaps that leave the slot usable; their tables are re-read in an incremental snapshot.</summary>
     public IReadOnlyList<Gap> Resync { get; init; } = [];

@@ -1,32 +1,34 @@
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Model;
+using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Incremental;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Replication.Io;
 using Millrace.Connect.Postgres.Rows;
 using Millrace.Connect.Postgres.Sessions;
-using Millrace.Connect.Sources;
+using Millrace.Connect.Postgres.Types;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Postgres.Streaming;
 
 /// <summary>
-/// Converts the messages of source transactions to records in commit order, and writes each transaction's position
-/// after its records. A change is identified by its commit LSN and its index in the transaction, never by its own LSN,
-/// which the rows of one COPY share. Owned by one task.
+/// Passes the messages of source transactions to the CDC core in commit order. A change is identified by its commit LSN
+/// and its index in the transaction, never by its own LSN, which the rows of one COPY share. Owned by one task.
+/// Invariant: the output is not used while transactions are replayed for the row state, so nothing runs beside that.
 /// </summary>
-internal sealed class TransactionPublisher(
-    TableCatalog tables, PostgresPublisher publisher, TransactionWriter writer, SourceOffset start, bool withMetadata)
+internal sealed class TransactionPublisher(ConnectorConfig config, TableCatalog tables, IChangeOutput output,
+    LsnPosition start, StreamCursor cursor, PositionRequests requests)
 {
     private readonly PgOutputDecoder _decoder = new();
     private readonly Lsn _published = start.End;
-    private readonly Dictionary<string, long> _counts = new(StringComparer.Ordinal);
-    private SourcePosition _position;
+    private readonly WalSourceBlock _source = (WalSourceBlock)output.Source;
+    private readonly MessageFilter _messageFilter = new(config);
+    private readonly bool _withMetadata = config[CaptureProperties.ProvideTransactionMetadata];
     private WalPosition _wal;
-    private bool _beginPending;
+    private Lsn _commitLsn;
+    private long _commitMicros;
     private bool _isPublished;
-    private long _total;
-
-    public IIncrementalSnapshot? IncrementalSnapshot { get; init; }
 
     /// <summary>Reads source.xmin; null if disabled.</summary>
     public Func<CancellationToken, ValueTask<uint>>? Xmin { get; init; }
@@ -43,13 +45,21 @@ internal sealed class TransactionPublisher(
     /// <summary>Whether the stream is replaying transactions that may already be in the topics.</summary>
     public bool IsBehind => Rows is not null && Rows.Reached < _published;
 
-    /// <summary>The position before which everything has been passed to the writer.</summary>
-    public SourceOffset Offset { get; private set; } = start;
+    /// <summary>The position before which everything has been passed to the output.</summary>
+    public LsnPosition Position { get; private set; } = start;
 
     public bool IsOpen { get; private set; }
 
-    /// <summary>Sets the encoding of the text in the messages that follow; null for UTF-8.</summary>
-    public void ConvertFrom(ServerEncoding? encoding) => _decoder.ServerEncoding = encoding;
+    private MessageEvents Messages => field ??= new(_source, config.ValueModes(), config.ConverterSettings());
+
+    /// <param name="encoding">The encoding of the text in the messages; null for UTF-8.</param>
+    /// <param name="cancellation">Cancels the wait for the first turn.</param>
+    public ValueTask StartAsync(ServerEncoding? encoding, CancellationToken cancellation)
+    {
+        _decoder.ServerEncoding = encoding;
+        requests.Reach(Position.End);
+        return IsBehind ? default : output.AdvanceAsync(Position, cancellation);
+    }
 
     public async ValueTask HandleAsync(Lsn start, ReadOnlyMemory<byte> message, CancellationToken cancellation)
     {
@@ -104,40 +114,31 @@ internal sealed class TransactionPublisher(
     /// <summary>Advances, between transactions, to a position before which nothing remains to be published.</summary>
     public async ValueTask AdvanceAsync(Lsn end, CancellationToken cancellation)
     {
-        Offset = Offset with { End = end };
-        Rows?.Reach(end);
-        await CompleteAsync(cancellation);
-    }
-
-    /// <summary>
-    /// Stores the row state if that is due, after committing the topics up to the same position. Called between
-    /// transactions. Returns whether it stored the state.
-    /// </summary>
-    public async ValueTask<bool> StoreRowsAsync(CancellationToken cancellation)
-    {
-        if (Rows is null || Environment.TickCount64 < Rows.StoreAt)
-            return false;
-        await writer.CommitAsync(Offset, cancellation);
-        Rows.Store();
-        return true;
+        await output.BeginAsync(null, 0, cancellation);
+        await CompleteAsync(Position with { End = end }, cancellation);
     }
 
     private async ValueTask BeginAsync(PgOutputDecoder begin, Lsn start, CancellationToken cancellation)
     {
-        IsOpen = true;
-        tables.Transaction = begin.TransactionId;
+        _commitLsn = begin.CommitLsn;
+        _commitMicros = begin.CommitMicros;
         _isPublished = Rows is not null && begin.CommitLsn < _published;
-        _position = new SourcePosition { CommitOrder = begin.CommitLsn.Value, CommitMicros = begin.CommitMicros };
+        Invariant.That(!_isPublished || IsBehind);
         _wal = new WalPosition
         {
             TransactionId = begin.TransactionId,
-            LastCommitLsn = Offset.LastCommit.Value,
+            LastCommitLsn = Position.LastCommit.Value,
             Lsn = start.Value,
-            Xmin = Xmin is null ? 0 : await Xmin(cancellation),
         };
-        _beginPending = withMetadata;
-        _total = 0;
-        _counts.Clear();
+        if (!_isPublished)
+        {
+            await output.BeginAsync(_withMetadata ? _wal.MetadataId : null, _commitMicros, cancellation);
+            output.CommitOrder = _commitLsn.Value;
+            cursor.Transaction = begin.TransactionId;
+            _wal.Xmin = Xmin is null ? 0 : await Xmin(cancellation);
+        }
+        IsOpen = true;
+        tables.Transaction = begin.TransactionId;
     }
 
     private async ValueTask ChangeAsync(
@@ -145,21 +146,17 @@ internal sealed class TransactionPublisher(
     {
         if (!IsOpen)
             throw new InvalidDataException("pgoutput: a change outside of a transaction");
-        Rows?.Apply(relation, change, new Lsn(_position.CommitOrder));
-        if (_isPublished || tables.Find(relation) is not { } table
-            || publisher.EventsOf(table, change) is not (> 0 and var events))
+        Rows?.Apply(relation, change, _commitLsn);
+        if (_isPublished || tables.Find(relation) is not { } table)
             return;
         if (table.UnknownLabel(change.After) is { } label)
             table = await tables.WithLabelAsync(table, relation, label, cancellation);
-        await PublishBeginAsync(cancellation);
         _wal.Lsn = start.Value;
-        publisher.At = _wal;
-        if (withMetadata)
-            Count($"{table.Schema}.{table.Table}", events);
-        IncrementalSnapshot?.Changed(table, relation, change, _wal.TransactionId);
-        if (Complete is not null)
+        _source.At = _wal;
+        cursor.Relation = relation;
+        if (Complete is not null && output.Publishes(table, change))
             await Complete(table, relation, change, _wal.TransactionId, cancellation);
-        await publisher.PublishAsync(table, change, _position, cancellation);
+        await output.PublishAsync(table, change, cancellation);
     }
 
     /// <summary>
@@ -168,81 +165,66 @@ internal sealed class TransactionPublisher(
     /// </summary>
     private async ValueTask MessageAsync(LogicalMessage message, Lsn start, CancellationToken cancellation)
     {
-        if (!publisher.Captures(message) || (IsOpen ? _isPublished : Rows is not null && start <= _published))
+        var isPublished = IsOpen ? _isPublished : Rows is not null && start <= _published;
+        if (isPublished || !_messageFilter.Includes(message.Prefix))
             return;
         if (message.IsTransactional)
         {
-            await PublishBeginAsync(cancellation);
             _wal.Lsn = start.Value;
-            publisher.At = _wal;
-            if (withMetadata)
-                Count("message", 1);
-            await publisher.MessageAsync(message, _position, cancellation);
+            await SendAsync(message, _wal, await output.CountAsync("message", cancellation), cancellation);
             return;
         }
-        publisher.At = new WalPosition { LastCommitLsn = Offset.LastCommit.Value, Lsn = start.Value };
-        await publisher.MessageAsync(message, new SourcePosition { CommitMicros = Offset.CommitMicros }, cancellation);
         if (!IsOpen)
-            await AdvanceAsync(start < Offset.End ? Offset.End : start, cancellation);
+            await output.BeginAsync(null, 0, cancellation);
+        await SendAsync(message, new WalPosition { LastCommitLsn = Position.LastCommit.Value, Lsn = start.Value },
+            new SourcePosition { CommitMicros = Position.CommitMicros }, cancellation);
+        if (!IsOpen)
+            await CompleteAsync(start < Position.End ? Position : Position with { End = start }, cancellation);
     }
 
-    private void Count(string collection, int events)
+    private ValueTask SendAsync(
+        LogicalMessage message, WalPosition at, SourcePosition position, CancellationToken cancellation)
     {
-        var before = _counts.GetValueOrDefault(collection);
-        _position.TotalOrder = _total + 1;
-        _position.CollectionOrder = before + 1;
-        _total += events;
-        _counts[collection] = before + events;
+        _source.At = at;
+        return output.SendMessageAsync(Messages.Key(message), Messages.Value(message, position), cancellation);
     }
 
-    private async ValueTask CommitAsync(Lsn end, Lsn start, CancellationToken cancellation)
+    private ValueTask CommitAsync(Lsn end, Lsn start, CancellationToken cancellation)
     {
         if (!IsOpen)
             throw new InvalidDataException("pgoutput: a commit outside of a transaction");
-        Rows?.Reach(end);
-        if (_isPublished)
-        {
-            IsOpen = false;
-            await StoreRowsAsync(cancellation);
-            return;
-        }
-        if (withMetadata && !_beginPending)
-        {
-            _wal.Lsn = start.Value;
-            await publisher.EndAsync(_position with { Transaction = _wal.MetadataId }, _counts, cancellation);
-        }
         IsOpen = false;
-        Offset = Offset with
+        if (_isPublished)
+            return ReplayedAsync(end, cancellation);
+        _wal.Lsn = start.Value;
+        if (_withMetadata)
+            output.MetadataId = _wal.MetadataId;
+        return CompleteAsync(Position with
         {
             End = end,
             LastCommit = end,
             TransactionId = _wal.TransactionId,
-            CommitMicros = _position.CommitMicros,
-        };
-        await CompleteAsync(cancellation);
+            CommitMicros = _commitMicros,
+        }, cancellation);
     }
 
-    private async ValueTask CompleteAsync(CancellationToken cancellation)
+    /// <summary>Ends a transaction that the topics already contain, so the row state may be stored at once.</summary>
+    private ValueTask ReplayedAsync(Lsn end, CancellationToken cancellation)
     {
-        if (IncrementalSnapshot is not null)
-            Offset = await IncrementalSnapshot.ContinueAsync(Offset, cancellation);
-        if (IncrementalSnapshot is { HasWaiters: true })
-        {
-            await writer.CommitAsync(Offset, cancellation);
-            IncrementalSnapshot.Respond();
-        }
-        else if (!await StoreRowsAsync(cancellation))
-        {
-            await writer.CompleteAsync(Offset, cancellation);
-        }
+        Rows!.Reach(end);
+        if (Environment.TickCount64 >= Rows.StoreAt)
+            Rows.Store();
+        return IsBehind ? default : output.AdvanceAsync(Position, cancellation);
     }
 
-    private async ValueTask PublishBeginAsync(CancellationToken cancellation)
+    /// <summary>Ends the turn. Every position is stored, because the slot retains WAL until one is confirmed.</summary>
+    private ValueTask CompleteAsync(LsnPosition end, CancellationToken cancellation)
     {
-        if (!_beginPending)
-            return;
-        _beginPending = false;
-        await publisher.BeginAsync(_position with { Transaction = _wal.MetadataId }, cancellation);
+        Position = end;
+        Rows?.Reach(end.End);
+        requests.Reach(end.End);
+        output.StorePosition();
+        return output.CommitAsync(end, cancellation);
     }
 }
 

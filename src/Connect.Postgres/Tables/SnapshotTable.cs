@@ -20,7 +20,7 @@ internal sealed record SnapshotTable(TableDescription Table, string? Select = nu
     /// <param name="oldest">The snapshot's xmin.</param>
     public TableSnapshot RestAfter(long pages, uint file, uint oldest)
     {
-        var rest = new TableSnapshot(Table.FullName, "initial") { Select = Select };
+        var rest = new TableSnapshot(Table.FullName, TableSnapshot.InitialSignal) { Select = Select };
         return pages == 0 ? rest : rest with
         {
             Filter = string.Create(CultureInfo.InvariantCulture,

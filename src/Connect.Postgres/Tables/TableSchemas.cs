@@ -45,7 +45,7 @@ internal sealed class TableSchemas(TableFilter filter, ConnectorConfig config)
         var names = new TableNames(table.Schema, table.Name, topic, _schemaNames.Schema(topic));
         var leaves = table.Partitions.Where(p => p.Kind == 'r').ToList();
         return new TableSchema(
-            names, captured, Whole(key, all) ?? [], _converters, SourceBlock.SourceSchema, KeyConstant(table))
+            names, captured, Whole(key, all) ?? [], _converters, WalSourceBlock.SourceSchema, KeyConstant(table))
         {
             Identity = Whole(table.KeyColumns, all) ?? (captured.Count > 0 ? captured : plain),
             Row = all,

@@ -2,10 +2,10 @@ using Millrace.Client;
 using Millrace.Client.Routing;
 using Millrace.Connect.Cdc;
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
@@ -24,15 +24,15 @@ internal sealed class PostgresScanner : ITableScanner
     /// <summary>The row filter of each published table, as pg_publication_tables has it.</summary>
     private Dictionary<string, string?> _rowFilters = [];
 
-    public PostgresScanner(ConnectorConfig config, string bootstrapServers)
+    public PostgresScanner(TopicAccess access)
     {
-        _config = config;
+        var config = _config = access.Config;
         Filter = new TableFilter(config);
         Session = new TableSession(PostgresEndpoint.Of(config), "millrace verify", Filter,
             new TableSchemas(Filter, config), config[PostgresProperties.PublicationName]);
-        Source = new Events.SourceBlock(
+        Source = new WalSourceBlock(
             "0", config[CaptureProperties.TopicPrefix], config[PostgresProperties.Database], replaceNull: false);
-        Access = LsnPosition.Access(config, bootstrapServers);
+        Access = access;
     }
 
     public TableFilter Filter { get; }
@@ -49,7 +49,7 @@ internal sealed class PostgresScanner : ITableScanner
     {
         using var router = new RequestRouter(_config.ClientSettings(Access.BootstrapServers));
         var stored = await StoredState.PeekAsync(router, _config, cancellation);
-        foreach (var added in SnapshotQueue.FromJson(stored.Offset?.IncrementalSnapshot).AddedTables)
+        foreach (var added in stored.Offset?.Queue.AddedTables ?? [])
             Filter.Add(added);
         await Session.OpenAsync(cancellation);
         Tables = await MatchAsync([".*"], cancellation);

@@ -12,7 +12,7 @@ namespace Millrace.Connect.Cdc;
 /// Converts row changes to records: one event per change, a tombstone after a delete, and a delete plus a create for a
 /// changed key. Owned by one task.
 /// </summary>
-internal class ChangePublisher
+internal sealed class ChangePublisher
 {
     private readonly IRecordWriter _writer;
     private readonly IRecordWriter _keyedTruncates;
@@ -20,6 +20,7 @@ internal class ChangePublisher
     private readonly ICaptureProgress _progress;
     private readonly Envelope _envelope;
     private readonly ISourceBlock _source;
+    private readonly TopicNaming _topics;
     private readonly ControlRecords _control;
     private readonly RecordPipeline _pipeline;
     private readonly RecordHeader[] _context = [];
@@ -58,7 +59,7 @@ internal class ChangePublisher
         _tombstones = config[CaptureProperties.TombstonesOnDelete];
         _skipped = [.. config[CaptureProperties.SkippedOperations].Where(o => o.Length == 1).Select(o => o[0])];
         _skipsUnchanged = config.All.GetValueOrDefault(CaptureProperties.SkipMessagesWithoutChange) == "true";
-        Topics = new TopicNaming(config);
+        _topics = new TopicNaming(config);
         if (!config[CaptureProperties.ExtendedHeadersEnabled])
             return;
         _context =
@@ -69,8 +70,6 @@ internal class ChangePublisher
             RecordHeader.Text("__debezium.context.runId", runId),
         ];
     }
-
-    protected TopicNaming Topics { get; }
 
     public ValueTask PublishAsync(
         TableSchema table, RowChange change, in SourcePosition position, CancellationToken cancellation)
@@ -125,7 +124,7 @@ internal class ChangePublisher
         }
     }
 
-    public bool Skips(Operation operation) => _skipped.Contains((char)operation);
+    private bool Skips(Operation operation) => _skipped.Contains((char)operation);
 
     /// <summary>
     /// Returns the number of events that a change produces; 0 if it is skipped. skipped.operations applies to events,
@@ -142,20 +141,20 @@ internal class ChangePublisher
     public ValueTask HeartbeatAsync(CancellationToken cancellation)
     {
         var (key, value) = _control.Heartbeat(_server, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        return SendAsync(Topics.Heartbeat, key, value, [], cancellation);
+        return SendAsync(_topics.Heartbeat, key, value, [], cancellation);
     }
 
     public ValueTask BeginAsync(SourcePosition position, CancellationToken cancellation)
     {
         var (key, value) = _control.Begin(position);
-        return SendAsync(Topics.Transaction, key, value, [], cancellation);
+        return SendAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
     public ValueTask EndAsync(
         SourcePosition position, IReadOnlyDictionary<string, long> counts, CancellationToken cancellation)
     {
         var (key, value) = _control.End(position, counts);
-        return SendAsync(Topics.Transaction, key, value, [], cancellation);
+        return SendAsync(_topics.Transaction, key, value, [], cancellation);
     }
 
     private async ValueTask TombstoneAsync(ValueTask before, string topic, Payload key, CancellationToken cancellation)
@@ -212,7 +211,10 @@ internal class ChangePublisher
     public ValueTask SendAsync(string topic, in Payload key, in Payload value, CancellationToken cancellation) =>
         SendAsync(topic, key, value, _context, cancellation);
 
-    protected ValueTask SendAsync(string topic, in Payload key, in Payload value, IReadOnlyList<RecordHeader> headers,
+    public ValueTask MessageAsync(in Payload key, in Payload value, CancellationToken cancellation) =>
+        SendAsync(_topics.Message, key, value, [], cancellation);
+
+    private ValueTask SendAsync(string topic, in Payload key, in Payload value, IReadOnlyList<RecordHeader> headers,
         CancellationToken cancellation) => _pipeline.WriteAsync(_writer, topic, key, value, headers, cancellation);
 
     private Payload KeyOf(TableSchema table, Row row, BeforeKind before, Row? old)

@@ -19,13 +19,13 @@ public static class ConnectorReports
             Source = status.LagBytes is null && status.LagSeconds is null ? null : new SourceReport(
                 status.Position, status.LagBytes ?? 0, status.LagSeconds ?? 0)
             {
-                Slot = status.Slot ?? "",
+                Slot = status.Retained?.Holder ?? "",
                 LastCommit = status.LastCommitTime,
-                RetainedWalBytes = status.RetainedWalBytes ?? 0,
-                SafeWalBytes = status.SafeWalBytes,
-                WalStatus = status.WalStatus ?? "",
-                PinnedBy = status.PinnedBy,
-                PinnedSeconds = status.PinnedSeconds,
+                RetainedWalBytes = status.Retained?.Bytes ?? 0,
+                SafeWalBytes = status.Retained?.SafeBytes,
+                WalStatus = status.Retained?.State ?? "",
+                PinnedBy = status.Retained?.PinnedBy,
+                PinnedSeconds = status.Retained?.PinnedSeconds ?? 0,
             },
             Topics = [.. status.Topics.Select(t =>
                 new TopicReport(t.Topic, t.Table, t.Committed, t.Waiting, t.WaitingBytes, t.WaitingSeconds))],

@@ -47,36 +47,38 @@ public sealed record ConnectorStatus(
     /// <summary>Warnings that do not stop the connector, such as a rule that matches no column.</summary>
     public IReadOnlyList<Finding> Findings { get; init; } = [];
 
-    /// <summary>The replication slot's name; null before the first poll or if the slot does not exist.</summary>
-    public string? Slot { get; init; }
-
-    /// <summary>Bytes of WAL that the server retains for the slot; null before the first poll.</summary>
-    public long? RetainedWalBytes { get; init; }
-
-    /// <summary>Bytes of WAL that the server can write before it invalidates the slot; null if unlimited.</summary>
-    public long? SafeWalBytes { get; init; }
-
-    /// <summary>The slot's wal_status: reserved, extended, unreserved or lost; null before the first poll.</summary>
-    public string? WalStatus { get; init; }
-
-    /// <summary>
-    /// Open transactions that force the server to retain WAL regardless of the connector's position; null if there are
-    /// none.
+    /// <summary>The log that the database keeps for this connector; null if it keeps none, and before the first poll.
     /// </summary>
-    public string? PinnedBy { get; init; }
+    public RetainedLog? Retained { get; init; }
 
-    /// <summary>Age of the oldest transaction in <see cref="PinnedBy"/>; 0 if there are none.</summary>
-    public double PinnedSeconds { get; init; }
-
-    /// <summary>Bytes of WAL between the connector's position and the server's; null before the first poll.</summary>
+    /// <summary>Bytes of log between the connector's position and the server's; null before the first poll.</summary>
     public long? LagBytes { get; init; }
 
     /// <summary>
-    /// Seconds since the server's WAL ended at the connector's current position, sampled once a second; null before the
+    /// Seconds since the server's log ended at the connector's current position, sampled once a second; null before the
     /// first poll.
     /// </summary>
     public double? LagSeconds { get; init; }
 
     /// <summary>The topics of the captured tables, and any other topics that have received records.</summary>
     public IReadOnlyList<TopicLag> Topics { get; init; } = [];
+}
+
+/// <summary>The part of its log that a database retains until a connector has acknowledged it.</summary>
+/// <param name="Holder">The database's object that retains it, such as a replication slot.</param>
+/// <param name="Bytes">Its size.</param>
+/// <param name="State">The database's word for whether it is still complete, such as reserved or lost.</param>
+public sealed record RetainedLog(string Holder, long Bytes, string State)
+{
+    /// <summary>Bytes that the server can write before it discards the log; null if unlimited.</summary>
+    public long? SafeBytes { get; init; }
+
+    /// <summary>
+    /// Open transactions that force the server to retain the log regardless of the connector's position; null if there
+    /// are none.
+    /// </summary>
+    public string? PinnedBy { get; init; }
+
+    /// <summary>Age of the oldest transaction in <see cref="PinnedBy"/>; 0 if there are none.</summary>
+    public double PinnedSeconds { get; init; }
 }

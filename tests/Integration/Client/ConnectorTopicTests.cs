@@ -2,7 +2,8 @@ using System.Collections.Concurrent;
 using Millrace.Admin;
 using Millrace.Admin.Topics;
 using Millrace.Client;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
@@ -122,7 +123,7 @@ public sealed class ConnectorTopicTests : IAsyncDisposable
         var stored = StoredState.Of(await output.OpenAsync(failed.SetException, Cancellation));
         await output.Writer.WriteAsync(new SourceRecord(topic, default, new byte[1]), Cancellation);
         await await Task.WhenAny(failed.Task,
-            output.Writer.CommitAsync(new SourceOffset(new Lsn(++_position), default, 0, 0), Cancellation));
-        return stored.Offset?.End;
+            output.Writer.CommitAsync(new LsnPosition(new Lsn(++_position)).With(SnapshotQueue.Empty), Cancellation));
+        return stored.Offset?.Wal.End;
     }
 }

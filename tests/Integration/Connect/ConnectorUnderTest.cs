@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Cdc.Tasks;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Runtime;
 using Millrace.Shared;
@@ -12,14 +12,14 @@ namespace Millrace.Integration.Connect;
 /// <summary>A connector in this process with its log lines.</summary>
 internal sealed class ConnectorUnderTest : IAsyncDisposable
 {
-    private readonly PostgresConnector _connector;
+    private readonly SourceConnector _connector;
     private readonly CancellationTokenSource _stop = new();
 
     public ConnectorUnderTest(
         IReadOnlyDictionary<string, string> properties, string bootstrap, bool flushOnStop = true,
         IConnectorLease? lease = null)
     {
-        _connector = new PostgresConnector(PostgresConfig.Of(properties), bootstrap,
+        _connector = new SourceConnector(new PostgresKind(), PostgresConfig.Of(properties), bootstrap,
             notice => Log.Enqueue(notice.Text))
         {
             FlushOnStop = flushOnStop,

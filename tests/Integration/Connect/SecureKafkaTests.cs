@@ -3,7 +3,6 @@ using Confluent.Kafka.Admin;
 using Millrace.Admin.Access;
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 using Millrace.Integration.Commands;
 using Millrace.Shared;
 using AclOperation = Millrace.Admin.Access.AclOperation;
@@ -120,8 +119,9 @@ public sealed class SecureKafkaTests(Servers servers)
 
         async Task ProblemsAsync(params string[] expected)
         {
-            var preflight = new PostgresPreflight(PostgresConfig.Of(properties), $"127.0.0.1:{_plain}");
-            var found = (await preflight.RunAsync(Cancellation)).Where(f => f.Name == "kafka_refused").ToList();
+            var preflight = await new PostgresPlugin().PreflightAsync(
+                PostgresConfig.Of(properties), $"127.0.0.1:{_plain}", Cancellation);
+            var found = preflight.Where(f => f.Name == "kafka_refused").ToList();
             Assert.Equal(expected.Length, found.Count);
             Assert.All(expected.Zip(found), pair => Assert.EndsWith(pair.First, pair.Second.Problem));
         }

@@ -4,7 +4,6 @@ using Confluent.Kafka;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 using Millrace.Protocol.Messages;
 using Millrace.Shared;
 using Millrace.Testing;

@@ -1,6 +1,7 @@
 using Confluent.Kafka;
 using Millrace.Client;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Cdc.Signals;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Sessions;
@@ -31,14 +32,14 @@ public sealed class SourceWriterTests(Servers servers)
             await first.OpenAsync(_ => { }, Cancellation);
             other.BeginTransaction();
             await other.ProduceAsync("offsets-behind", new Message<string, string> { Key = "k" }, Cancellation);
-            await first.Writer.CommitAsync(new SourceOffset(new Lsn(5), default, 0, 0), Cancellation);
+            await first.Writer.CommitAsync(new LsnPosition(new Lsn(5)).With(SnapshotQueue.Empty), Cancellation);
         }
         var waits = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var second = NewSink("behind", _ => waits.TrySetResult());
         var opening = second.OpenAsync(_ => { }, Cancellation);
         await Task.WhenAny(opening, waits.Task);
         other.CommitTransaction(Timeout);
-        Assert.Equal(new Lsn(5), StoredState.Of(await opening).Offset?.End);
+        Assert.Equal(new Lsn(5), StoredState.Of(await opening).Offset?.Wal.End);
     }
 
     [Fact]
@@ -93,7 +94,7 @@ public sealed class SourceWriterTests(Servers servers)
             Cancellation);
         using var second = NewSink("replaced", _ => { });
         await second.OpenAsync(_ => { }, Cancellation);
-        await first.Writer.CompleteAsync(new SourceOffset(new Lsn(5), default, 0, 0), Cancellation);
+        await first.Writer.CompleteAsync(new LsnPosition(new Lsn(5)).With(SnapshotQueue.Empty), Cancellation);
         await disposed.Task.WaitAsync(Timeout, Cancellation);
     }
 
@@ -113,7 +114,7 @@ public sealed class SourceWriterTests(Servers servers)
         {
             await sink.OpenAsync(_ => { }, Cancellation);
             await sink.Writer.WriteAsync(new SourceRecord(topic, default, value), Cancellation);
-            await sink.Writer.CommitAsync(new SourceOffset(new Lsn(5), default, 0, 0), Cancellation);
+            await sink.Writer.CommitAsync(new LsnPosition(new Lsn(5)).With(SnapshotQueue.Empty), Cancellation);
         }
         await CommitMarkers.AwaitAsync(servers.Bootstrap, topic);
         Assert.Equal(value.Length, Assert.Single(Logs.ReadBytes(servers.Bootstrap, topic, 1)[0]).Message.Value.Length);

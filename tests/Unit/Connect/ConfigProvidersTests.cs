@@ -1,5 +1,5 @@
 using Millrace.Connect.Config;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 
 namespace Millrace.Unit.Connect;
 

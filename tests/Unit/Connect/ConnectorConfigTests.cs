@@ -1,5 +1,6 @@
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Sources.Io;
 

@@ -8,7 +8,7 @@ namespace Millrace.Unit.Connect;
 
 public sealed class GapsTests
 {
-    private static readonly SourceOffset Stored = new(new Lsn(100), default, 0, 0) { SystemId = "7", Timeline = 1 };
+    private static readonly LsnPosition Stored = new(new Lsn(100), default, 0, 0) { SystemId = "7", Timeline = 1 };
     private static readonly ServerIdentity Server = new("7", 1, new Lsn(500));
     private static readonly PublicationMember Orders = new(20, 5, "public.orders", "", "");
     private static readonly PublicationState Before = new(1, "insert, update, delete", [Orders]);

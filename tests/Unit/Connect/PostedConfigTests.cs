@@ -1,7 +1,7 @@
 using Millrace.Connect.Cdc.Config;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Sources.Io;
 
 namespace Millrace.Unit.Connect;

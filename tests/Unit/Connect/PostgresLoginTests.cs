@@ -1,6 +1,6 @@
 using System.Text;
 using Millrace.Connect.Config;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 

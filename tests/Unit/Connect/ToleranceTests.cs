@@ -1,9 +1,11 @@
 using Millrace.Connect;
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Config;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Progress;
+using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Types;
 using Millrace.Connect.Sources;
 
@@ -62,14 +64,13 @@ public sealed class ToleranceTests : IRecordWriter
         });
         var type = new TemporalTypes(config.ValueModes()).TypeOf("date", -1)!;
         var table = new TableSchema(new TableNames("public", "t", "shop.public.t", "shop.public.t"),
-            [new TableColumn("day", "day", 0, type, false)], [], config.ConverterSettings(), SourceBlock.SourceSchema);
+            [new TableColumn("day", "day", 0, type, false)], [], config.ConverterSettings(),
+            WalSourceBlock.SourceSchema);
         var change = new RowChange { Operation = Operation.Create };
         change.After.Reset(System.Text.Encoding.UTF8.GetBytes(date));
         change.After.Add(ValueKind.Text, 0, date.Length);
-        var publisher = new PostgresPublisher(config, "run", this, new ConnectorProgress(), _log.Add)
-        {
-            At = new WalPosition { Lsn = 7 },
-        };
+        var publisher = new ChangePublisher(config, "run", WalSourceBlock.Of(config, new WalPosition { Lsn = 7 }), this,
+            new SourceProgress(), _log.Add);
         await publisher.PublishAsync(table, change, default, CancellationToken.None);
     }
 }

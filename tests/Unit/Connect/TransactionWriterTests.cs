@@ -1,4 +1,6 @@
+using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Postgres.Replication;
+using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Sources;
 
 namespace Millrace.Unit.Connect;
@@ -10,7 +12,7 @@ public sealed class TransactionWriterTests
     public void TransactionsWithoutRecordsFillTheQueueToo()
     {
         using var writer = new TransactionWriter(topics: null!, capacity: 1000);
-        var end = new SourceOffset(default, default, 0, 0);
+        var end = new LsnPosition(default(Lsn)).With(SnapshotQueue.Empty);
         Assert.Contains(Enumerable.Range(0, 100),
             _ => !writer.CompleteAsync(end, TestContext.Current.CancellationToken).AsTask().IsCompleted);
     }

@@ -1,6 +1,6 @@
 using System.Text;
 using Millrace.Connect.Config;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;
 using Millrace.Schemas.Formats;

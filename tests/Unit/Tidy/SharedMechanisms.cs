@@ -46,17 +46,14 @@ public sealed class SharedMechanisms
         static bool IsIn(string path, string prefix) => path.StartsWith(prefix, StringComparison.Ordinal);
     }
 
-    /// <summary>A new source is a SourceKind. Only PostgreSQL runs its own attempts, and no other may.</summary>
-    [Fact]
-    public void NoFurtherSourceHasItsOwnControlFlow()
-    {
-        var connectors = SourceFile.Code
-            .Where(file => file.Path.StartsWith("src/Connect.", StringComparison.Ordinal))
-            .Where(file => Regex.IsMatch(file.Text, @": CaptureConnector\b"))
-            .Select(file => file.Path);
-
-        Assert.Equal(["src/Connect.Postgres/PostgresConnector.cs"], connectors);
-    }
+    /// <summary>A source is a SourceKind or a RecordSource, and leaves attempts, signals and heartbeats to the core.
+    /// </summary>
+    [Theory]
+    [InlineData(@": CaptureConnector\b")]
+    [InlineData(@"new SourceWriter\(")]
+    [InlineData(@"new (SignalTopic|SignalFile|KeySweep)\(")]
+    [InlineData(@"[nN]otices\.(InProgress|TableCompleted)Async")]
+    public void NoSourceHasItsOwnControlFlow(string pattern) => OnlyItsOwnerDoesIt("src/Connect/Cdc/", pattern);
 
     /// <summary>A broker setting with a fixed name is read by its key, so that a misspelt name does not compile.
     /// </summary>
@@ -74,8 +71,8 @@ public sealed class SharedMechanisms
         string[] byName =
         [
             "src/Connect.Http/Requests/HttpApi.cs", // the client's TLS settings, under a prefix
-            "src/Connect/Cdc/Model/SourceKind.cs", // database.hostname, which each source defines itself
-            "src/Connect/Cdc/Tasks/SourceStart.cs", // database.names, likewise
+            "src/Connect/Cdc/Standard/StandardKind.cs", // database.hostname, which each source defines itself
+            "src/Connect/Cdc/Standard/SourceStart.cs", // database.names, likewise
         ];
         const string Read = @"(?i:config|broker)\.(All\[|(String|Text|Find|Int|Long|Bool|List)\()""";
 

@@ -1,8 +1,8 @@
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Publications;
 using Millrace.Connect.Postgres.Publications.Io;
-using Millrace.Connect.Postgres.Replication;
 using Millrace.Connect.Postgres.Tables;
 using Millrace.Connect.Postgres.Tables.Io;
 using Npgsql;
@@ -19,7 +19,7 @@ internal sealed class Preflight(NpgsqlConnection sql, ConnectorConfig config, Ta
     private readonly ReadChecks _reads = new(sql, config, filter);
 
     /// <summary>The connector's stored position, which decides what a start reads; null if there is none.</summary>
-    public SourceOffset? Position { get; init; }
+    public CaptureOffset? Position { get; init; }
 
     /// <param name="tables">All tables in the catalog.</param>
     /// <param name="stored">The publication as it was while the connector last ran; null if it never did.</param>

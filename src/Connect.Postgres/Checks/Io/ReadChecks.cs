@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Rules;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
@@ -16,14 +17,14 @@ internal sealed class ReadChecks(NpgsqlConnection sql, ConnectorConfig config, T
     /// <summary>The tables that a start reads, each with the SELECT that replaces it.</summary>
     /// <param name="selected">The tables that the connector captures.</param>
     /// <param name="position">The stored position; null if there is none.</param>
-    public List<SnapshotTable> ReadByStart(SelectedTables selected, SourceOffset? position)
+    public List<SnapshotTable> ReadByStart(SelectedTables selected, CaptureOffset? position)
     {
         var mode = config[PostgresProperties.SnapshotMode];
         var isIncluded = SnapshotSelect.Included(config);
-        var isInitial = mode != "no_data" && (position is not { SnapshotCompleted: true } || mode == "always");
-        var queued = SnapshotQueue.FromJson(position?.IncrementalSnapshot).Tables
-            .Where(t => t.IsResync || t.Signal == "initial").ToLookup(t => t.Table);
-        var resync = (position?.Resync ?? []).ToHashSet();
+        var isInitial = mode != "no_data" && (position?.Wal is not { SnapshotCompleted: true } || mode == "always");
+        var queued = (position?.Queue.Tables ?? [])
+            .Where(t => t.IsResync || t.Signal == TableSnapshot.InitialSignal).ToLookup(t => t.Table);
+        var resync = (position?.Wal.Resync ?? []).ToHashSet();
         var covered = mode == "no_data" ? null : selected.Before?.Coverage?.Tables.ToHashSet();
         var gaps = selected.GapsOf(config).FindAll(gap => !gap.IsWarning(config[SnapshotProperties.GapPolicy]));
         var read = new List<SnapshotTable>();

@@ -43,6 +43,9 @@ internal sealed class WireBuffer(Stream stream)
         return true;
     }
 
+    /// <summary>Whether a frame of this type has begun to arrive, and is the next one.</summary>
+    public bool IsNext(char type) => _start < _end && _buffer[_start] == type;
+
     /// <summary>Waits for more bytes.</summary>
     public async ValueTask FillAsync(CancellationToken cancellation)
     {

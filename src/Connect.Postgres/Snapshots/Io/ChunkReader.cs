@@ -1,7 +1,7 @@
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
-using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
 using Millrace.Connect.Postgres.Config;
 using Millrace.Connect.Postgres.Sessions;
@@ -15,10 +15,10 @@ namespace Millrace.Connect.Postgres.Snapshots.Io;
 /// <summary>
 /// Reads captured tables in chunks on its own connection, one transaction per chunk. Owned by one task.
 /// </summary>
-internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) : IAsyncDisposable
+internal sealed class ChunkReader(SnapshotContext context) : IAsyncDisposable
 {
-    private readonly TableSession _session = new(context.Endpoint, $"millrace {context.Config.Name} snapshot", filter,
-        context.Schemas, context.Config[PostgresProperties.PublicationName]);
+    private readonly TableSession _session = new(context.Endpoint, $"millrace {context.Config.Name} snapshot",
+        context.Filter, context.Schemas, context.Config[PostgresProperties.PublicationName]);
 
     private readonly int _maxSize = context.Config[SnapshotProperties.ChunkSize];
     private readonly Row _row = new();
@@ -65,7 +65,7 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
         var key = await KeyAsync(read, progress.SurrogateKey, cancellation);
         progress = await StartAsync(read, key, progress, cancellation);
         var query = new ChunkQuery(read, key, progress);
-        var kept = progress.Select is null && filter.KeepsRows(table)
+        var kept = progress.Select is null && context.Filter.KeepsRows(table)
             ? await ShapeQuery.RunAsync(_session.Sql, table.Oid, view.High, cancellation) : null;
         var size = _fitting.Table == table.Oid ? _fitting.Rows : _maxSize;
         var chunk = new SnapshotChunk(view.Seen) { High = view.High };
@@ -77,7 +77,7 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
             chunk = new SnapshotChunk(view.Seen) { High = view.High };
             await TryReadRowsAsync(read, query, size, isLimited: false, chunk, cancellation);
         }
-        var hasRoom = chunk.Bytes < ChunkedSnapshot.MaxChunkBytes / 2;
+        var hasRoom = chunk.Bytes < Chunk.MaxBytes / 2;
         _fitting = (table.Oid, hasRoom ? (int)Math.Min(2L * size, _maxSize) : size);
         if (query.IsByPages)
             chunk.Last = [$"{query.NextPage}"];
@@ -129,7 +129,7 @@ internal sealed class ChunkReader(SnapshotContext context, TableFilter filter) :
         {
             await _session.CopyAsync(query.Rows(range, size - chunk.Count), line =>
             {
-                fits = !isLimited || chunk.Bytes < ChunkedSnapshot.MaxChunkBytes;
+                fits = !isLimited || chunk.Bytes < Chunk.MaxBytes;
                 if (!fits)
                     return;
                 last = line.ToArray();

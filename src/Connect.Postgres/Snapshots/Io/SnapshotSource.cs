@@ -84,9 +84,6 @@ internal sealed class SnapshotSource(PostgresEndpoint endpoint, ConnectorConfig 
         return seen;
     }
 
-    /// <summary>Sets the LSN of the preceding commit, for the source block of the snapshot's rows.</summary>
-    public void Follows(Lsn lastCommit) => Position = Position with { LastCommitLsn = lastCommit.Value };
-
     /// <summary>A connection for another reader.</summary>
     public async Task<ReplicationConnection> ConnectAsync(CancellationToken cancellation)
     {

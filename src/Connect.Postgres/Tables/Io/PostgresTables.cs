@@ -34,26 +34,17 @@ public static class PostgresTables
 
     /// <param name="config">The configuration; only its connection properties are used.</param>
     /// <param name="cancellation">Cancels the query.</param>
-    /// <exception cref="ConnectorException">The database is unreachable or rejects the request.</exception>
     public static async Task<IReadOnlyList<TableChoice>> ListAsync(
         ConnectorConfig config, CancellationToken cancellation)
     {
-        var endpoint = PostgresEndpoint.Of(config);
-        try
-        {
-            await using var sql = await SqlSession.OpenAsync(endpoint, "millrace console", 15, cancellation);
-            await using var command = new NpgsqlCommand(Sql, sql);
-            await using var reader = await command.ExecuteReaderAsync(cancellation);
-            var tables = new List<TableChoice>();
-            while (await reader.ReadAsync(cancellation))
-                tables.Add(new TableChoice(reader.GetString(0), reader.GetInt64(1) is var rows and >= 0 ? rows : null,
-                    reader.GetInt64(2), reader.GetBoolean(3)));
-            return tables;
-        }
-        catch (Exception e) when (e is not OperationCanceledException)
-        {
-            throw PostgresErrors.Fatal(e, endpoint, "") ?? new ConnectorException(PostgresErrors.Describe(e, endpoint),
-                "start PostgreSQL, or correct database.hostname and database.port", e);
-        }
+        await using var sql =
+            await SqlSession.OpenAsync(PostgresEndpoint.Of(config), "millrace console", 15, cancellation);
+        await using var command = new NpgsqlCommand(Sql, sql);
+        await using var reader = await command.ExecuteReaderAsync(cancellation);
+        var tables = new List<TableChoice>();
+        while (await reader.ReadAsync(cancellation))
+            tables.Add(new TableChoice(reader.GetString(0), reader.GetInt64(1) is var rows and >= 0 ? rows : null,
+                reader.GetInt64(2), reader.GetBoolean(3)));
+        return tables;
     }
 }

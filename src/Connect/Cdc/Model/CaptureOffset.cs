@@ -1,9 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Millrace.Connect.Cdc.Signals;
-using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
-using Millrace.Connect.Sources.Io;
 
 namespace Millrace.Connect.Cdc.Model;
 
@@ -18,47 +16,27 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
     /// <summary>The commit time of the last transaction; 0 before the first of this run.</summary>
     public long CommitMicros { get; init; }
 
-    public ISourceOffset State => Stored;
+    public ISourceOffset? State => Stored == CaptureState.None ? null : Stored;
 
     public StreamStart Start =>
         new(Log, Stored.Source is { } state ? JsonNode.Parse(state.ToJson(), null, Deep) : null);
 
     private static JsonDocumentOptions Deep => new() { MaxDepth = 256 };
 
-    public static OffsetKeys Keys(SourceKind kind, ConnectorConfig config)
-    {
-        var state = kind.Partition(config);
-        state["state"] = "millrace";
-        return new(JsonSerializer.SerializeToUtf8Bytes(new JsonArray(config.Name, kind.Partition(config))),
-            JsonSerializer.SerializeToUtf8Bytes(new JsonArray(config.Name, state)));
-    }
-
-    /// <summary>Returns null if nothing is stored, or only a position within an unfinished snapshot of Debezium's.
-    /// </summary>
-    /// <exception cref="ConnectorException">The stored value is no position of this source.</exception>
-    public static CaptureOffset? Of(SourceKind kind, StoredOffsets stored)
-    {
-        try
-        {
-            return stored.Position is null || JsonNode.Parse(stored.Position)!.AsObject() is var json
-                && kind.IsInSnapshot(json) ? null : Of(kind, stored.Position, stored.State);
-        }
-        catch (Exception e) when (IsMalformed(e))
-        {
-            throw new ConnectorException("cannot parse the stored position: " + e.Message,
-                "choose another connector name or offset.storage.topic to start from scratch", e);
-        }
-    }
-
     /// <summary>Parses a position and a state. <see cref="IsMalformed"/> knows its errors.</summary>
-    public static CaptureOffset Of(SourceKind kind, byte[] position, byte[]? state)
+    public static CaptureOffset Of(Func<JsonObject, LogPosition> parse, byte[] position, byte[]? state)
     {
         var json = JsonNode.Parse(position)!.AsObject();
         var stored = state is null ? null : JsonNode.Parse(state, null, Deep);
-        return new(kind.ParsePosition(json), SnapshotQueue.FromJson(json[QueueMember]?.AsObject()), new CaptureState(
+        return new(parse(json), SnapshotQueue.FromJson(json[QueueMember]?.AsObject()), new CaptureState(
             stored?["source"] is { } source ? new StoredJson(source) : null,
             stored?["lists"].Deserialize<Dictionary<string, string>>()));
     }
+
+    /// <summary>The failure for a stored value that is no position of its source.</summary>
+    public static ConnectorException Unparsable(Exception error) => new(
+        "cannot parse the stored position: " + error.Message,
+        "choose another connector name or offset.storage.topic to start from scratch", error);
 
     public static bool IsMalformed(Exception error) => error is JsonException or InvalidOperationException
         or FormatException or NullReferenceException or OverflowException or ArgumentException;
@@ -84,6 +62,9 @@ internal sealed record CaptureOffset(LogPosition Log, SnapshotQueue Queue, Captu
 /// connector; null if they are not known.</param>
 internal sealed record CaptureState(ISourceOffset? Source, IReadOnlyDictionary<string, string>? Lists) : ISourceOffset
 {
+    /// <summary>Nothing is stored, or the source sets a state in a form of its own at the writer.</summary>
+    public static CaptureState None { get; } = new(null, null);
+
     public byte[] ToJson() =>
     [
         .. "{\"lists\":"u8, .. JsonSerializer.SerializeToUtf8Bytes(Lists),

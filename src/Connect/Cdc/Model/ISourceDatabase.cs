@@ -103,7 +103,7 @@ internal interface ISnapshotView : IAsyncDisposable
 internal interface IChangeOutput
 {
     /// <summary>The block of the streamed events. The source sets its fields before each change.</summary>
-    SourceBlock Source { get; }
+    ISourceBlock Source { get; }
 
     /// <summary>Starts a transaction. The connector reports STREAMING from the first call of any method.</summary>
     /// <param name="id">Its ID in transaction metadata; null if it has no metadata.</param>
@@ -114,11 +114,33 @@ internal interface IChangeOutput
     /// <summary>Changes source.ts_ms within a transaction.</summary>
     long CommitMicros { set; }
 
+    /// <summary>Sets <see cref="SourcePosition.CommitOrder"/> for the open transaction.</summary>
+    ulong CommitOrder { set; }
+
+    /// <summary>Changes the open transaction's ID in metadata, for a source whose ID differs between the records.
+    /// </summary>
+    string MetadataId { set; }
+
+    /// <summary>Whether the configuration lets a change through.</summary>
+    bool Publishes(TableSchema table, RowChange change);
+
     /// <summary>Publishes a change of the open transaction, unless the configuration skips it.</summary>
     ValueTask PublishAsync(TableSchema table, RowChange change, CancellationToken cancellation);
 
     /// <summary>Sends another record in the open transaction, such as a schema change.</summary>
     ValueTask SendAsync(string topic, Payload key, Payload value, CancellationToken cancellation);
+
+    /// <summary>Counts an event without a row in the open transaction's metadata, and returns its place.</summary>
+    ValueTask<SourcePosition> CountAsync(string collection, CancellationToken cancellation);
+
+    /// <summary>Sends a logical message in the open transaction, to the topic for messages.</summary>
+    ValueTask SendMessageAsync(Payload key, Payload value, CancellationToken cancellation);
+
+    /// <summary>
+    /// Stores the open transaction's end at once, even if it has no records, for a database that retains its log until
+    /// a position is acknowledged.
+    /// </summary>
+    void StorePosition();
 
     /// <summary>Passes on a signal that the open transaction contains, for a source without tables.</summary>
     void Signal(Signal signal);

@@ -29,6 +29,9 @@ internal interface ITableReader : IAsyncDisposable
     /// <summary>The table's schema at the time of the query. It is used on other threads too.</summary>
     TableSchema Schema { get; }
 
+    /// <summary>Whether it is already known that a row follows the one that was read last.</summary>
+    bool HasNext => false;
+
     /// <summary>Fills the row, which is valid until the next call. Returns false after the last one.</summary>
     ValueTask<bool> ReadAsync(Row row, CancellationToken cancellation);
 
@@ -49,4 +52,14 @@ internal sealed class UnreadableTableException(string status, string problem, st
     public string Problem { get; } = problem;
 
     public string Remedy { get; } = remedy;
+
+    /// <summary>Whether there is no such captured table, so that no repetition of the read can succeed.</summary>
+    public bool IsMissing { get; private init; }
+
+    /// <param name="lists">The properties that choose the tables.</param>
+    public static UnreadableTableException Missing(string lists) =>
+        new("UNKNOWN_SCHEMA", "the table does not exist or is not captured", $"check its name and {lists}")
+        {
+            IsMissing = true,
+        };
 }

@@ -23,7 +23,7 @@ internal sealed class TableRules
     private volatile ImmutableHashSet<string> _added = [];
 
     /// <param name="config">The connector's properties.</param>
-    /// <param name="lists">The prefixes of the include and exclude lists, as in <see cref="SourceKind.Lists"/>.</param>
+    /// <param name="lists">The prefixes of the include and exclude lists, of schemas and of tables.</param>
     public TableRules(ConnectorConfig config, (string Schema, string Table) lists)
     {
         _config = config;

@@ -52,11 +52,6 @@ internal sealed class SnapshotReport(Notifications notifications, CaptureProgres
         _logged = now;
     }
 
-    public void Skipped(string why) => log(why);
-
-    public ValueTask TableCompletedAsync(IRuleTable table, CancellationToken cancellation) =>
-        TableCompletedAsync(table, _rows, cancellation);
-
     public ValueTask TableCompletedAsync(IRuleTable table, long rows, CancellationToken cancellation)
     {
         _left--;

@@ -10,6 +10,8 @@ internal sealed class SourceProgress : CaptureProgress
     private LogPosition? _committed;
     private LogPosition? _delivered;
     private LogPosition? _end;
+    private LogPosition? _acknowledged;
+    private RetainedLog? _retained;
 
     /// <param name="offset">The position that is on stable storage.</param>
     /// <param name="transactions">The number of source transactions in this commit.</param>
@@ -32,11 +34,15 @@ internal sealed class SourceProgress : CaptureProgress
     }
 
     /// <param name="end">The end of the log; null if the database is unreachable.</param>
-    public void Watched(LogPosition? end)
+    /// <param name="retained">The log that the database keeps for this connector, if it does.</param>
+    /// <param name="acknowledged">The connector's position as the database knows it, if it does.</param>
+    public void Watched(LogPosition? end, RetainedLog? retained = null, LogPosition? acknowledged = null)
     {
         lock (Lock)
         {
             _end = end;
+            _retained = retained;
+            _acknowledged = acknowledged;
             if (end is not null)
                 _timeLag.Seen(end, Environment.TickCount64);
         }
@@ -44,8 +50,14 @@ internal sealed class SourceProgress : CaptureProgress
 
     protected override ConnectorStatus WithPosition(ConnectorStatus status, bool isAllCommitted)
     {
-        var position = (isAllCommitted ? _delivered : null) ?? _committed;
-        status = status with { Position = _committed?.Describe() ?? "", Reached = position?.ToJson().ToJsonString() };
+        var stored = _committed ?? _acknowledged;
+        var position = (isAllCommitted ? _delivered : null) ?? stored;
+        status = status with
+        {
+            Position = stored?.Describe() ?? "",
+            Reached = position?.ToJson().ToJsonString(),
+            Retained = _retained,
+        };
         return _end is null || position is null ? status
             : status with
             {

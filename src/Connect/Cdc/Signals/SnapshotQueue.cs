@@ -58,6 +58,12 @@ internal sealed record SnapshotQueue
 /// <param name="Signal">The ID of the signal that requested the snapshot.</param>
 internal sealed record TableSnapshot(string Table, string Signal)
 {
+    /// <summary>Stands for the signal of the reads that an initial or blocking snapshot has left.</summary>
+    public const string InitialSignal = "initial";
+
+    /// <summary>Stands for the signal of the reads that follow a gap or a new table.</summary>
+    public const string ResyncSignal = "resync";
+
     /// <summary>
     /// Whether the table has lost changes: it must be read completely, and keys without a row must be deleted from its
     /// topic.
@@ -95,4 +101,6 @@ internal sealed record TableSnapshot(string Table, string Signal)
     public long Rows { get; init; }
 
     public int Chunks { get; init; }
+
+    public static TableSnapshot Resync(string table) => new(table, ResyncSignal) { IsResync = true };
 }

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
 using Millrace.Connect.Sources;
 
@@ -12,32 +12,36 @@ namespace Millrace.Connect.Cdc.Snapshots;
 /// </summary>
 internal sealed class RangeReader : IRecordWriter, IDisposable
 {
-    private readonly CaptureContext _context;
-    private readonly ISnapshotView _view;
+    private readonly ConnectorConfig _config;
+    private readonly RangePlan _plan;
     private readonly int _number;
-    private readonly ChannelWriter<RowBatch> _batches;
+    private readonly SourcePosition _position;
     private readonly ChangePublisher _publisher;
+    private readonly RowChange _row = new() { Operation = Operation.Read };
     private readonly RowChange _held = new() { Operation = Operation.Read };
-    private readonly Row _row = new();
     private TransactionPart _part = new();
 
-    public RangeReader(CaptureContext context, ISnapshotView view, int number, ChannelWriter<RowBatch> batches)
+    public RangeReader(CaptureContext context, RangePlan plan, int number, SourcePosition position)
     {
-        (_context, _view, _number, _batches) = (context, view, number, batches);
-        _publisher = context.NewPublisher(context.Kind.NewSourceBlock(context.Config, view.Position), this);
+        _config = context.Config;
+        _plan = plan;
+        _number = number;
+        _position = position;
+        _publisher = context.NewPublisher(plan.NewSourceBlock(), this);
     }
 
-    public async Task ReadAsync(SnapshotRange range, SourcePosition position, CancellationToken cancellation)
+    public async Task ReadAsync(SnapshotRange range, ChannelWriter<RowBatch> batches, CancellationToken cancellation)
     {
+        TakePart(range.IsLarge).Dispose();
         try
         {
-            await using var reader = await _view.ReadAsync(_number, range.Query, cancellation);
-            await ReadAsync(range, reader, position, cancellation);
+            await using var reader = await _plan.ReadAsync(_number, range, cancellation);
+            await ReadAsync(range, reader, batches, cancellation);
         }
         catch (UnreadableTableException e)
         {
-            TakePart(isLarge: false).Dispose();
-            await _batches.WriteAsync(new RowBatch(range, null, new TransactionPart()) { Error = e }, cancellation);
+            await batches.WriteAsync(
+                new RowBatch(range, null, new TransactionPart()) { Error = e, IsEnd = true }, cancellation);
         }
     }
 
@@ -50,37 +54,51 @@ internal sealed class RangeReader : IRecordWriter, IDisposable
     public void Dispose() => _part.Dispose();
 
     private async Task ReadAsync(
-        SnapshotRange range, ITableReader reader, SourcePosition position, CancellationToken cancellation)
+        SnapshotRange range, ITableReader reader, ChannelWriter<RowBatch> batches, CancellationToken cancellation)
     {
         RowChange? first = null;
-        var (read, rows) = (0L, 0);
-        while (await reader.ReadAsync(_row, cancellation))
+        var rows = 0;
+        var isFirst = true;
+        var isHeld = false;
+        while (await reader.ReadAsync(_row.After, cancellation))
         {
-            if (++read == 2)
-                first = Copy(_held.After);
-            else if (read > 2)
-                await _publisher.PublishUncountedAsync(reader.Schema, _held, position, cancellation);
-            if (read > 1 && (++rows >= RowBatch.MaxRows || _part.IsFull))
-            {
-                await _batches.WriteAsync(new RowBatch(range, reader.Schema, TakePart(isLarge: true))
-                {
-                    First = first,
-                    Rows = rows,
-                    LastKey = range.IsResumable ? reader.KeyOf(_held.After) : null,
-                }, cancellation);
-                (first, rows) = (null, 0);
-            }
+            if (isHeld)
+                await AddAsync(_held);
 
-            _held.After.CopyFrom(_row);
+            // A row that may be the last is copied, because the next read overwrites it.
+            isHeld = !reader.HasNext;
+            if (isHeld)
+                _held.After.CopyFrom(_row.After);
+            else
+                await AddAsync(_row);
         }
 
-        await _batches.WriteAsync(new RowBatch(range, reader.Schema, TakePart(isLarge: false))
+        await batches.WriteAsync(new RowBatch(range, reader.Schema, TakePart(isLarge: false))
         {
             First = first,
-            Last = read == 0 ? null : Copy(_held.After),
-            Rows = read == 0 ? 0 : rows + 1,
+            Last = isHeld ? Copy(_held.After) : null,
+            Rows = isHeld ? rows + 1 : rows,
             IsEnd = true,
         }, cancellation);
+
+        async ValueTask AddAsync(RowChange row)
+        {
+            if (isFirst)
+                first = Copy(row.After);
+            else
+                await _publisher.PublishUncountedAsync(reader.Schema, row, _position, cancellation);
+            isFirst = false;
+            if (++rows < RowBatch.MaxRows && !_part.IsFull)
+                return;
+            await batches.WriteAsync(new RowBatch(range, reader.Schema, TakePart(isLarge: true))
+            {
+                First = first,
+                Rows = rows,
+                LastKey = range.HasKeyOrder ? reader.KeyOf(row.After) : null,
+            }, cancellation);
+            first = null;
+            rows = 0;
+        }
     }
 
     private static RowChange Copy(Row row)
@@ -90,55 +108,15 @@ internal sealed class RangeReader : IRecordWriter, IDisposable
         return change;
     }
 
-    /// <summary>Without transforms, the records of a large table are encoded as batches of its topic here.</summary>
     private TransactionPart TakePart(bool isLarge)
     {
         var taken = _part;
-        _part = !isLarge ? new TransactionPart() : _context.Config[CaptureProperties.Transforms].Count > 0
-            ? new TransactionPart(1 << 20)
-            : new TransactionPart { Batch = new TopicBatch(_context.Config.Compression()) };
+        _part = isLarge ? NewLargePart() : new TransactionPart();
         return taken;
     }
-}
 
-/// <summary>A part of a table that one reader reads.</summary>
-/// <param name="table">The table.</param>
-/// <param name="remaining">Its bounds, as an incremental snapshot would continue it.</param>
-internal sealed class SnapshotRange(SourceTable table, TableSnapshot remaining)
-{
-    public SourceTable Table => table;
-
-    /// <summary>What is not in the topic yet. Only the consumer of the batches changes it.</summary>
-    public TableSnapshot Remaining { get; set; } = remaining;
-
-    public TableQuery Query { get; } = new(table)
-    {
-        OrderBy = remaining.Key ?? [],
-        After = remaining.Last,
-        UpTo = remaining.Maximum,
-        Filter = remaining.Filter,
-        Select = remaining.Select,
-    };
-
-    /// <summary>Whether the rows come in the order of a key, so that the last key says what remains.</summary>
-    public bool IsResumable => Query.OrderBy.Count > 0;
-}
-
-/// <summary>Consecutive rows of a range: perhaps its first row, then records, then perhaps its last row.</summary>
-internal sealed record RowBatch(SnapshotRange Range, TableSchema? Schema, TransactionPart Records)
-{
-    public const int MaxRows = 2000;
-
-    public RowChange? First { get; init; }
-
-    public RowChange? Last { get; init; }
-
-    public int Rows { get; init; }
-
-    public IReadOnlyList<string>? LastKey { get; init; }
-
-    public bool IsEnd { get; init; }
-
-    /// <summary>Why the rest of the range cannot be read.</summary>
-    public UnreadableTableException? Error { get; init; }
+    /// <summary>Without transforms, the records of a large table are encoded as batches of its topic here.</summary>
+    private TransactionPart NewLargePart() => _config[CaptureProperties.Transforms].Count > 0
+        ? new TransactionPart(1 << 20)
+        : new TransactionPart { Batch = new TopicBatch(_config.Compression()) };
 }

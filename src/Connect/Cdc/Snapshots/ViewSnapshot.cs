@@ -1,77 +1,50 @@
-using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Threading.Channels;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Progress;
 using Millrace.Connect.Cdc.Rules;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Config;
+using Millrace.Protocol;
 
 namespace Millrace.Connect.Cdc.Snapshots;
 
 /// <summary>
-/// An initial or blocking snapshot: parallel readers read key ranges of one consistent view. Invariants:
-/// 1. Each stored position lists the ranges that remain, so incremental snapshots can continue after a crash.
-/// 2. No position is stored while a range without an order is unfinished. These are read first.
+/// An initial or blocking snapshot: parallel readers read the ranges of one consistent view. Single use; owned by one
+/// task. Invariants:
+/// 1. Each stored position lists what remains, so incremental snapshots can continue after a crash.
+/// 2. No position is stored while a row that it counts as published is held back for its marker.
 /// </summary>
-/// <param name="context">The attempt.</param>
-/// <param name="view">The view, with as many readers as snapshot.max.threads says.</param>
-/// <param name="offset">The position to store with the rows.</param>
-internal sealed class ViewSnapshot(CaptureContext context, ISnapshotView view, CaptureOffset offset)
+internal sealed class ViewSnapshot(CaptureContext context, RangePlan plan)
 {
-    public const string InitialSignal = "initial";
-    private const int MinRangeRows = 20_000;
+    /// <summary>The batches that a reader may have ready before its range's turn.</summary>
+    private const int BatchesAhead = 4;
 
     private readonly int _readers = context.Config[SnapshotProperties.MaxThreads];
-    private readonly SnapshotReport _report = new(context.Notifications, context.Progress, context.Source.Log);
-    private readonly Dictionary<SourceTable, TableCount> _tables = new(ReferenceEqualityComparer.Instance);
-    private readonly SourcePosition _position = new() { CommitMicros = CaptureContext.NowMicros, Snapshot = "true" };
-
-    private readonly ChangePublisher _publisher =
-        context.NewPublisher(context.Kind.NewSourceBlock(context.Config, view.Position), context.Writer);
-
-    private ImmutableList<TableSnapshot> _remaining = [];
-    private int _unordered;
+    private readonly SnapshotReport _report = context.NewReport();
+    private readonly Dictionary<IRuleTable, TableCount> _tables = new(ReferenceEqualityComparer.Instance);
+    private readonly SourcePosition _position = new() { CommitMicros = plan.TakenMicros, Snapshot = "true" };
+    private readonly ChangePublisher _publisher = context.NewPublisher(plan.NewSourceBlock(), context.Writer);
+    private readonly Channel<Work> _work = Channel.CreateUnbounded<Work>();
     private RowBatch? _held;
     private bool _anyPublished;
 
-    /// <summary>Whether a table without a key is skipped if DDL has changed it; otherwise the attempt ends.</summary>
-    public bool IsBlocking { get; init; }
-
-    private CaptureOffset Offset => offset with
-    {
-        Queue = offset.Queue with { Tables = _remaining.AddRange(offset.Queue.Tables) },
-    };
-
-    /// <summary>The reads of an initial snapshot, as the properties choose them.</summary>
-    public static IEnumerable<(SourceTable, TableSnapshot)> Initial(
-        CaptureContext context, IEnumerable<SourceTable> captured) =>
-        captured.Where<SourceTable>(SnapshotSelect.Included(context.Config)).Select(table =>
-            (table, new TableSnapshot(table.FullName, InitialSignal)
-            {
-                IsAttach = true,
-                Select = SnapshotSelect.Override(context.Config, table, context.Source.Tables.IgnoresCase),
-                Filter = context.Kind.SnapshotFilter(context.Config, table),
-            }));
-
     /// <summary>Reads the tables. The caller stores the returned position, which ends the last transaction.</summary>
-    public async Task<CaptureOffset> RunAsync(
-        IEnumerable<(SourceTable Table, TableSnapshot Read)> reads, CancellationToken cancellation)
+    public async Task<CaptureOffset> RunAsync(CancellationToken cancellation)
     {
-        var ranges = new ConcurrentQueue<SnapshotRange>(await PlanAsync(reads, cancellation));
+        var ranges = await plan.DivideAsync(cancellation);
+        foreach (var range in ranges)
+        {
+            _tables.TryAdd(range.Table, new TableCount());
+            _tables[range.Table].Ranges++;
+        }
+
         await _report.StartedAsync([.. _tables.Keys], cancellation);
-        var batches = Channel.CreateBounded<RowBatch>(_readers + 1);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var reading = Task.WhenAll(Enumerable.Range(0, _readers)
-            .Select(number => Task.Run(() => ReadAsync(number, ranges, batches.Writer, stop.Token), stop.Token)));
+            .Select(number => Task.Run(() => ReadAsync(number, stop.Token), stop.Token)));
         try
         {
-            for (var left = _tables.Values.Sum(table => table.Ranges); left > 0;)
-            {
-                var batch = await NextAsync(batches.Reader, cancellation);
-                await TakeAsync(batch, cancellation);
-                left -= batch.IsEnd || batch.Error is not null ? 1 : 0;
-            }
+            await PublishAsync(ranges, cancellation);
         }
         finally
         {
@@ -79,9 +52,10 @@ internal sealed class ViewSnapshot(CaptureContext context, ISnapshotView view, C
             await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await ReleaseAsync(null, cancellation);
+        Invariant.That(_tables.Values.All(table => table.Ranges == 0));
+        await ReleaseAsync(isLast: true, cancellation);
         await _report.CompletedAsync(cancellation);
-        return Offset;
+        return plan.Finish();
     }
 
     private static async ValueTask<RowBatch> NextAsync(ChannelReader<RowBatch> batches, CancellationToken cancellation)
@@ -90,105 +64,96 @@ internal sealed class ViewSnapshot(CaptureContext context, ISnapshotView view, C
         return await batches.ReadAsync(cancellation);
     }
 
-    private async Task<List<SnapshotRange>> PlanAsync(
-        IEnumerable<(SourceTable Table, TableSnapshot Read)> reads, CancellationToken cancellation)
+    /// <summary>
+    /// Hands out the ranges just ahead of the readers, one more for each that ends. In an ordered plan each range has a
+    /// channel of its own; otherwise all share one.
+    /// </summary>
+    private async Task PublishAsync(IReadOnlyList<SnapshotRange> ranges, CancellationToken cancellation)
     {
-        var ranges = new List<SnapshotRange>();
-        foreach (var (table, whole) in reads)
+        var shared = plan.IsOrdered ? null : Channel.CreateBounded<RowBatch>(_readers + 1);
+        var ahead = new Queue<Work>();
+        for (var next = 0; next < ranges.Count || ahead.Count > 0;)
         {
-            var read = whole.Key is not null || whole.Select is not null || table.Key.Count == 0 ? whole
-                : whole with { Key = table.Key };
-            var parts = (int)Math.Min(_readers == 1 ? 1 : 4 * _readers, (table.Rows ?? 0) / MinRangeRows);
-            var bounds = parts > 1 && whole.Key is null && read.Key is not null
-                ? await view.SplitAsync(table, parts, cancellation) : [];
-            foreach (var bound in bounds)
+            while (ahead.Count <= _readers && next < ranges.Count)
             {
-                ranges.Add(new SnapshotRange(table, read with { Maximum = bound }));
-                read = read with { Last = bound };
+                var work = new Work(ranges[next++], shared ?? Channel.CreateBounded<RowBatch>(BatchesAhead));
+                ahead.Enqueue(work);
+                _work.Writer.TryWrite(work);
             }
 
-            ranges.Add(new SnapshotRange(table, read));
-            _tables.TryAdd(table, new TableCount());
-            _tables[table].Ranges += bounds.Count + 1;
+            var (oldest, batches) = ahead.Dequeue();
+            if (plan.IsOrdered)
+                await StartAsync(oldest.Table, cancellation); // The status names the table while its reader waits.
+            RowBatch batch;
+            do
+            {
+                batch = await NextAsync(batches.Reader, cancellation);
+                await TakeAsync(batch, cancellation);
+            }
+            while (!batch.IsEnd);
         }
-
-        _remaining = [.. ranges.Where(range => range.IsResumable).Select(range => range.Remaining)];
-        _unordered = ranges.Count - _remaining.Count;
-        return [.. ranges.OrderBy(range => range.IsResumable)];
     }
 
-    private async Task ReadAsync(int number, ConcurrentQueue<SnapshotRange> ranges, ChannelWriter<RowBatch> batches,
-        CancellationToken cancellation)
+    /// <summary>Runs one reader. An error is passed to the consumer through the range's channel.</summary>
+    private async Task ReadAsync(int number, CancellationToken cancellation)
     {
+        var work = await _work.Reader.ReadAsync(cancellation);
         try
         {
-            using var reader = new RangeReader(context, view, number, batches);
-            while (ranges.TryDequeue(out var range))
-                await reader.ReadAsync(range, _position, cancellation);
+            using var reader = new RangeReader(context, plan, number, _position);
+            for (; ; work = await _work.Reader.ReadAsync(cancellation))
+                await reader.ReadAsync(work.Range, work.Batches.Writer, cancellation);
         }
         catch (Exception e)
         {
-            batches.TryComplete(e);
+            work.Batches.Writer.TryComplete(e);
         }
+    }
+
+    private ValueTask StartAsync(IRuleTable table, CancellationToken cancellation)
+    {
+        if (_tables[table].IsStarted)
+            return default;
+        _tables[table].IsStarted = true;
+        return _report.TableStartedAsync(table, cancellation);
     }
 
     private async Task TakeAsync(RowBatch batch, CancellationToken cancellation)
     {
         var (range, count) = (batch.Range, _tables[batch.Range.Table]);
         if (batch.Rows > 0)
-            await ReleaseAsync(batch, cancellation);
-        if (!count.IsStarted)
-        {
-            count.IsStarted = true;
-            context.Progress.Estimated(range.Table.FullName, range.Table.Rows);
-            await _report.TableStartedAsync(range.Table, cancellation);
-        }
-
+            await ReleaseAsync(isLast: false, cancellation);
+        await StartAsync(range.Table, cancellation);
         if (batch.First is { } first)
             await PublishAsync(batch, first, null, cancellation);
         count.Rows += batch.Rows;
         _report.Rows(batch.Rows);
         _publisher.Count(batch.Rows);
-        Advance(batch);
-        _held = batch.Last is null ? _held : batch;
-        await context.Writer.WriteAsync(
-            batch.Records, _held is null && _unordered == 0 && !batch.IsEnd ? Offset : null, cancellation);
-        if ((batch.IsEnd || batch.Error is not null) && --count.Ranges == 0)
+        plan.Advance(batch);
+        if (batch.Last is not null)
+            _held = batch;
+        await context.Writer.WriteAsync(batch.Records, batch.IsEnd ? null : Checkpoint(range), cancellation);
+        if (batch.IsEnd && --count.Ranges == 0)
             await _report.TableCompletedAsync(range.Table, count.Rows, cancellation);
     }
 
-    /// <summary>Takes a batch's rows out of what remains.</summary>
-    private void Advance(RowBatch batch)
+    private CaptureOffset? Checkpoint(SnapshotRange? within)
     {
-        var range = batch.Range;
-        if (batch.Error is { } error)
-        {
-            if (!range.IsResumable && !IsBlocking)
-                throw range.Query.Select is null ? new IOException(error.Message, error)
-                    : new ConnectorException(error.Problem, error.Remedy, error);
-            _report.Skipped(range.IsResumable
-                ? $"{error.Problem}; an incremental snapshot reads {range.Table.FullName}" : error.Message);
-        }
-
-        if (!range.IsResumable)
-            _unordered -= batch.IsEnd || batch.Error is not null ? 1 : 0;
-        else if (batch.IsEnd)
-            _remaining = _remaining.Remove(range.Remaining, ReferenceEqualityComparer.Instance);
-        else if (batch.LastKey is { } key)
-            _remaining = _remaining.Replace(range.Remaining, range.Remaining = range.Remaining with { Last = key },
-                ReferenceEqualityComparer.Instance);
+        Invariant.That(_held is null);
+        return plan.Checkpoint(within);
     }
 
-    /// <summary>Publishes the last row of the previous range, once it is known what follows it.</summary>
-    private async Task ReleaseAsync(RowBatch? next, CancellationToken cancellation)
+    /// <summary>Publishes the last row of the previous range, once it is known whether a row follows it.</summary>
+    private async Task ReleaseAsync(bool isLast, CancellationToken cancellation)
     {
         if (_held is not { } held)
             return;
         _held = null;
-        await PublishAsync(held, held.Last!, next is null ? "last" : !_anyPublished ? "first"
-            : _tables[held.Range.Table].Ranges == 0 ? "last_in_data_collection" : null, cancellation);
-        if (next is not null && _unordered == 0)
-            await context.Writer.CompleteAsync(Offset, cancellation);
+        var endsTable = _anyPublished && _tables[held.Range.Table].Ranges == 0;
+        await PublishAsync(held, held.Last!, isLast ? "last" : endsTable ? "last_in_data_collection" : null,
+            cancellation);
+        if (!isLast && Checkpoint(null) is { } position)
+            await context.Writer.CompleteAsync(position, cancellation);
     }
 
     private ValueTask PublishAsync(RowBatch batch, RowChange row, string? marker, CancellationToken cancellation)
@@ -199,8 +164,11 @@ internal sealed class ViewSnapshot(CaptureContext context, ISnapshotView view, C
         return _publisher.PublishUncountedAsync(batch.Schema!, row, _position with { Snapshot = marker }, cancellation);
     }
 
+    private sealed record Work(SnapshotRange Range, Channel<RowBatch> Batches);
+
     private sealed class TableCount
     {
+        /// <summary>The ranges that have not ended.</summary>
         public int Ranges { get; set; }
 
         public long Rows { get; set; }

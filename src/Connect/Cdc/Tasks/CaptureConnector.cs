@@ -14,7 +14,7 @@ namespace Millrace.Connect.Cdc.Tasks;
 /// Runs a CDC source in one attempt after another. Retries transient failures with exponential backoff, and fails on
 /// errors that the user must fix.
 /// </summary>
-public abstract class CaptureConnector : IConnector
+internal abstract class CaptureConnector : IConnector
 {
     private const long ResumeIntervalMs = 30_000;
     private static readonly TimeSpan SignalTimeout = TimeSpan.FromSeconds(10);

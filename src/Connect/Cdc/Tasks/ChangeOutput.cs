@@ -1,3 +1,4 @@
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
@@ -10,13 +11,16 @@ namespace Millrace.Connect.Cdc.Tasks;
 
 /// <summary>
 /// Converts a source's transactions to records, each followed by its position. A transaction is one turn at the
-/// stream's head. Owned by the streaming task.
+/// stream's head. Owned by the streaming task. Invariants:
+/// 1. Records are written only within a transaction, and transactions do not overlap.
+/// 2. No position passes a signal of the stream before that is applied.
 /// </summary>
 internal sealed class ChangeOutput : IChangeOutput
 {
     private readonly CaptureContext _context;
     private readonly StreamHead _head;
     private readonly SourceSignals _signals;
+    private readonly ChunkedSnapshot _snapshot;
     private readonly ChangePublisher _publisher;
     private readonly bool _withMetadata;
     private readonly Dictionary<string, long> _counts = new(StringComparer.Ordinal);
@@ -28,20 +32,26 @@ internal sealed class ChangeOutput : IChangeOutput
     private bool _isOpen;
     private bool _mustStore;
 
-    public ChangeOutput(CaptureContext context, StreamHead head, SourceSignals signals)
+    public ChangeOutput(CaptureContext context, StreamHead head, SourceSignals signals, ChunkedSnapshot snapshot)
     {
-        (_context, _head, _signals) = (context, head, signals);
+        (_context, _head, _signals, _snapshot) = (context, head, signals, snapshot);
         Source = context.Kind.NewSourceBlock(context.Config, head.Offset.Log);
         _publisher = context.NewPublisher(Source, context.Writer);
         _withMetadata = context.Config[CaptureProperties.ProvideTransactionMetadata];
     }
 
-    public SourceBlock Source { get; }
+    public ISourceBlock Source { get; }
 
     /// <summary>Completes when the source has connected to its log.</summary>
     public Task Started => _started.Task;
 
     public long CommitMicros { set => _position.CommitMicros = value; }
+
+    public ulong CommitOrder { set => _position.CommitOrder = value; }
+
+    public string MetadataId { set => _position.Transaction = _withMetadata ? value : null; }
+
+    public bool Publishes(TableSchema table, RowChange change) => _publisher.EventsOf(table, change) > 0;
 
     public async ValueTask BeginAsync(string? id, long commitMicros, CancellationToken cancellation)
     {
@@ -53,12 +63,12 @@ internal sealed class ChangeOutput : IChangeOutput
 
     public ValueTask PublishAsync(TableSchema table, RowChange change, CancellationToken cancellation)
     {
-        Expect(isOpen: true);
+        Invariant.That(_isOpen);
         _signals.Changed(table, change);
         if (_publisher.EventsOf(table, change) is not (> 0 and var events))
             return default;
         _mustStore = true;
-        _head.Window?.Changed(table, change);
+        _snapshot.Changed(table, change);
         if (!ReferenceEquals(table, _lastTable))
             _context.Progress.Capture((_lastTable = table).Topic, table.Names);
         // The counter is shared between threads, so a large transaction updates it in steps.
@@ -70,8 +80,27 @@ internal sealed class ChangeOutput : IChangeOutput
 
     public ValueTask SendAsync(string topic, Payload key, Payload value, CancellationToken cancellation)
     {
-        _mustStore = true;
+        StorePosition();
         return _publisher.SendAsync(topic, key, value, cancellation);
+    }
+
+    public async ValueTask<SourcePosition> CountAsync(string collection, CancellationToken cancellation)
+    {
+        if (_position.Transaction is not null)
+            await CountAsync(collection, 1, cancellation);
+        return _position;
+    }
+
+    public ValueTask SendMessageAsync(Payload key, Payload value, CancellationToken cancellation)
+    {
+        StorePosition();
+        return _publisher.MessageAsync(key, value, cancellation);
+    }
+
+    public void StorePosition()
+    {
+        Invariant.That(_isOpen);
+        _mustStore = true;
     }
 
     public void Signal(Signal signal) => _signals.Add(signal);
@@ -84,7 +113,7 @@ internal sealed class ChangeOutput : IChangeOutput
 
     public void Resync(string table)
     {
-        _head.Queue = _head.Queue.Add([new TableSnapshot(table, SourceStart.ResyncSignal) { IsResync = true }]);
+        _head.Queue = _head.Queue.Add([TableSnapshot.Resync(table)]);
         _mustStore = true;
         SchemaChanged();
     }
@@ -102,7 +131,7 @@ internal sealed class ChangeOutput : IChangeOutput
 
     public async ValueTask CommitAsync(LogPosition end, CancellationToken cancellation)
     {
-        Expect(isOpen: true);
+        Invariant.That(_isOpen);
         if (_total > 0)
             await _publisher.EndAsync(_position, _counts, cancellation);
         CountChanges();
@@ -129,25 +158,20 @@ internal sealed class ChangeOutput : IChangeOutput
 
     private Task EnterAsync(CancellationToken cancellation)
     {
-        Expect(isOpen: false);
+        Invariant.That(!_isOpen);
         if (!_started.Task.IsCompleted)
         {
             _context.Progress.Enter(ConnectorState.Streaming);
-            _context.Source.Log.Info($"streaming from {_head.Offset.Log.As("start_end")}");
+            _context.Log.Info($"streaming from {_head.Offset.Log.As("start_end")}");
             _started.SetResult();
         }
 
         return _head.EnterAsync(cancellation);
     }
 
-    private void Expect(bool isOpen)
-    {
-        if (_isOpen != isOpen)
-            throw new InvalidOperationException(isOpen ? "no transaction is open" : "a transaction is still open");
-    }
-
     private void Leave()
     {
+        Invariant.That(!_signals.HasStreamed);
         _context.Progress.Delivered(_head.Offset.Log);
         _head.Leave();
     }
@@ -161,13 +185,19 @@ internal sealed class ChangeOutput : IChangeOutput
     private async ValueTask PublishWithMetadataAsync(
         TableSchema table, RowChange change, int events, CancellationToken cancellation)
     {
+        await CountAsync($"{table.Schema}.{table.Table}", events, cancellation);
+        await _publisher.PublishUncountedAsync(table, change, _position, cancellation);
+    }
+
+    /// <summary>Gives the next events their order in the transaction. Its first event follows its BEGIN record.
+    /// </summary>
+    private async ValueTask CountAsync(string collection, int events, CancellationToken cancellation)
+    {
         if (_total == 0)
             await _publisher.BeginAsync(_position, cancellation);
-        var collection = $"{table.Schema}.{table.Table}";
         var before = _counts.GetValueOrDefault(collection);
         (_position.TotalOrder, _position.CollectionOrder) = (_total + 1, before + 1);
         _total += events;
         _counts[collection] = before + events;
-        await _publisher.PublishUncountedAsync(table, change, _position, cancellation);
     }
 }

@@ -1,35 +1,71 @@
-using Millrace.Connect.Cdc.Model;
+using System.Text;
+using System.Text.Json;
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
+using Millrace.Protocol;
+using Millrace.Schemas.Json;
 
 namespace Millrace.Connect.Cdc.Tasks;
 
-/// <summary>The signals of a <see cref="SourceKind"/>. Used only during a turn at the stream's head.</summary>
-internal sealed class SourceSignals(CaptureContext context, StreamHead head, SignalQueue arrived)
-    : SignalHandler(context.Config, arrived, context.Notices, context.Source.Log)
+/// <summary>
+/// Collects the signals of all channels and applies them. Used only during a turn at the stream's head. Invariants:
+/// 1. A signal's effect is stored together with the position after the signal.
+/// 2. A sender learns of success only once that position is on stable storage, except for a blocking snapshot.
+/// </summary>
+internal sealed class SourceSignals(CaptureContext context, SourceSession session, StreamHead head)
 {
+    private readonly SignalHandler _handler = new(context, session, head);
+
+    private readonly string _table = context.Config[SnapshotProperties.SignalEnabledChannels].Contains("source")
+        ? context.Config[SnapshotProperties.SignalDataCollection] : "";
+
     /// <summary>Signals in the stream. They end with the attempt, because the next one reads them again.</summary>
     private readonly Queue<Signal> _streamed = new();
 
     public bool HasStreamed => _streamed.Count > 0;
 
-    protected override StringComparison Comparison =>
-        context.Source.Tables.IgnoresCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
+    private StringComparison Comparison => session.Comparison;
 
-    public override void Add(Signal signal) => _streamed.Enqueue(signal);
+    /// <summary>Takes a signal from the stream.</summary>
+    public void Add(Signal signal) => _streamed.Enqueue(signal);
+
+    /// <summary>A row that is inserted into the signal table is a signal.</summary>
+    public void Changed(TableSchema table, RowChange change)
+    {
+        if (_table.Length == 0 || change.Operation != Operation.Create || change.After.Count < 3 || table.HasOwnEnvelope
+            || !_table.EndsWith(table.Table, Comparison) || !_table.Equals($"{table.Schema}.{table.Table}", Comparison))
+            return;
+        var (id, type, data) = (Text(0), Text(1), Text(2));
+        if (Signal.ParseData(data) is { } parsed)
+            Add(new Signal(id, type, parsed));
+        else
+            context.Log($"signal {id.As("id")}: its data is not a JSON object: {data.As("data")}");
+
+        string Text(int column)
+        {
+            if (change.After.Kind(column) != ValueKind.Text)
+                return "";
+            if (table.Row.ElementAtOrDefault(column)?.Type is not { IsUtf8: false } encoded)
+                return Encoding.UTF8.GetString(change.After.Text(column));
+            var json = new JsonOutput();
+            encoded.Write(change.After.Text(column), json);
+            return JsonElement.Parse(json.Written).ToString();
+        }
+    }
 
     /// <summary>Applies the waiting signals, and stores their effect with the position after them.</summary>
     /// <exception cref="TablesAddedException">The stream must start again.</exception>
     public async Task ApplyAllAsync(CancellationToken cancellation)
     {
-        var (version, senders) = (context.Source.Tables.Version, new List<Signal>());
+        var senders = new List<Signal>();
         try
         {
-            while (_streamed.TryDequeue(out var signal) || TryTake(out signal))
+            while (_streamed.TryDequeue(out var signal) || context.Signals.TryTake(out signal))
             {
                 senders.Add(signal);
-                head.Queue = await ApplyAsync(signal, head.Queue, head.Offset.Log.Describe(), cancellation);
+                await _handler.ApplyAsync(signal, cancellation);
             }
 
             await head.CommitAsync(cancellation);
@@ -42,76 +78,10 @@ internal sealed class SourceSignals(CaptureContext context, StreamHead head, Sig
             throw;
         }
 
+        Invariant.That(ReferenceEquals(head.Written, head.Offset));
         senders.ForEach(signal => signal.Response?.TrySetResult(null));
-        if (context.Source.Tables.Version != version)
+        if (session.MustRestart)
             throw new TablesAddedException();
-    }
-
-    protected override async Task<IReadOnlyList<string>> MatchAsync(
-        IReadOnlyList<string> expressions, CancellationToken cancellation) =>
-        expressions.Count == 0 ? [] : SourceTable.Match(expressions, await CapturedAsync(cancellation));
-
-    protected override async Task<Exception?> FindUnknownAsync(
-        IReadOnlyList<string> expressions, CancellationToken cancellation)
-    {
-        var captured = await CapturedAsync(cancellation);
-        return SourceTable.Match(expressions, captured).Except(captured.Select(t => t.FullName)).FirstOrDefault()
-            is not { } unknown ? null : new UnreadableTableException("UNKNOWN_SCHEMA",
-                $"{unknown} names no captured table",
-                $"check the name, or capture the table with 'millrace cdc add {context.Config.Name} TABLE'");
-    }
-
-    protected override async Task<SnapshotQueue> BlockAsync(
-        Signal signal, IReadOnlyList<string> names, SnapshotQueue queue, CancellationToken cancellation)
-    {
-        await using var database = await context.OpenAsync(cancellation);
-        var isSelect = context.Kind.Properties.Relational;
-        var reads = (await context.CapturedAsync(database, cancellation)).Where(t => names.Contains(t.FullName))
-            .Select(table => (table, new TableSnapshot(table.FullName, signal.Id)
-            {
-                Select = isSelect ? signal.FilterOf(table.FullName) : null,
-                Filter = isSelect ? null : signal.FilterOf(table.FullName),
-            }));
-        await using var view = await database.OpenViewAsync(
-            context.Config[SnapshotProperties.MaxThreads], head.Offset.Log, cancellation);
-        var snapshot = new ViewSnapshot(context, view, head.Offset with { Queue = queue }) { IsBlocking = true };
-        return (await snapshot.RunAsync(reads, cancellation)).Queue;
-    }
-
-    protected override async Task<SnapshotQueue> AddAsync(
-        Signal signal, SnapshotQueue queue, CancellationToken cancellation)
-    {
-        await using var database = await context.OpenAsync(cancellation);
-        var all = await database.TablesAsync(cancellation);
-        var names = signal.DataCollections;
-        if (names.Except(all.Select(t => t.FullName)).FirstOrDefault() is { } unknown)
-        {
-            Refuse(signal, new UnreadableTableException(
-                "UNKNOWN_SCHEMA", $"there is no table {unknown}", "give its exact, qualified name"));
-            return queue;
-        }
-
-        var captured = all.Where(t => names.Contains(t.FullName) || context.Source.Tables.Includes(t)).ToList();
-        var found = await new SourceChecks(context.Source).RunAsync(database, all, captured, cancellation);
-        if (found.FindAll(f => f.Severity != Severity.Hint) is { Count: > 0 } errors)
-        {
-            Refuse(signal, new ConnectorException(errors));
-            return queue;
-        }
-
-        foreach (var name in names)
-            context.Source.Tables.Add(name);
-        await Notices.StartedAsync(signal.Id, names, cancellation);
-        return queue.Add(names.Select(name => new TableSnapshot(name, signal.Id) { IsAttach = true })) with
-        {
-            AddedTables = [.. queue.AddedTables.Union(names)],
-        };
-    }
-
-    private async Task<List<SourceTable>> CapturedAsync(CancellationToken cancellation)
-    {
-        await using var database = await context.OpenAsync(cancellation);
-        return await context.CapturedAsync(database, cancellation);
     }
 }
 

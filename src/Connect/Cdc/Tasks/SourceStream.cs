@@ -1,5 +1,5 @@
+using Millrace.Connect.Cdc.Kinds;
 using Millrace.Connect.Cdc.Model;
-using Millrace.Connect.Cdc.Signals;
 using Millrace.Connect.Cdc.Signals.Io;
 using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Config;
@@ -11,67 +11,100 @@ namespace Millrace.Connect.Cdc.Tasks;
 /// Runs a source's stream, and beside it the incremental snapshots, signals, heartbeats and checks, until one of them
 /// fails or the connector stops.
 /// </summary>
-internal sealed class SourceStream : IDisposable
+internal sealed class SourceStream : IAsyncDisposable
 {
     /// <summary>How often a position is stored that has moved without records.</summary>
     private const int IdleIntervalMs = 500;
 
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+
     private readonly CaptureContext _context;
-    private readonly SignalQueue _arrived;
+    private readonly SourceSession _session;
     private readonly StreamHead _head;
+    private readonly IChunkSource _chunks;
+    private readonly ChunkedSnapshot _snapshot;
     private readonly SourceSignals _signals;
     private readonly ChangeOutput _output;
     private readonly SemaphoreSlim _wake = new(0);
     private readonly int _heartbeatMs;
 
-    public SourceStream(CaptureContext context, CaptureOffset start, SignalQueue arrived)
+    public SourceStream(CaptureContext context, SourceSession session, CaptureOffset start)
     {
-        (_context, _arrived) = (context, arrived);
+        (_context, _session) = (context, session);
         _head = new StreamHead(context, start);
-        _signals = new SourceSignals(context, _head, arrived);
-        _output = new ChangeOutput(context, _head, _signals);
+        _chunks = session.NewChunkSource(_head);
+        _snapshot = new ChunkedSnapshot(context, _head, _chunks);
+        _signals = new SourceSignals(context, session, _head);
+        _output = new ChangeOutput(context, _head, _signals, _snapshot);
         _heartbeatMs = context.Config[CaptureProperties.HeartbeatIntervalMs];
     }
 
-    /// <param name="database">The source.</param>
-    /// <param name="start">Where the stream starts.</param>
-    /// <param name="found">The findings of the start's checks.</param>
-    /// <param name="cancellation">Stops the stream.</param>
-    public async Task RunAsync(
-        ISourceDatabase database, StreamStart start, IReadOnlyList<Finding> found, CancellationToken cancellation)
+    /// <summary>Whether the end commits the whole transactions that were read. If false, it acts like a crash.
+    /// </summary>
+    public bool FlushOnStop { get; init; } = true;
+
+    private bool CanFlush => FlushOnStop && !_context.Output.HasFailed;
+
+    public async Task RunAsync(CancellationToken cancellation)
     {
-        var (config, log) = (_context.Config, _context.Source.Log);
+        var (config, log, arrived) = (_context.Config, _context.Log, _context.Signals);
         var channels = config[SnapshotProperties.SignalEnabledChannels];
-        _context.Notices.Show(_head.Queue);
+        var start = _head.Offset;
+        _context.Notices.Show(start.Queue);
+        if (start.Queue.Tables is { Count: > 0 } pending)
+            log.Info($"incremental snapshot pending for: {string.Join(", ", pending.Select(t => t.Table).Distinct())}");
         using var topic = !channels.Contains("kafka") ? null
-            : new SignalTopic(_context.Topics.BootstrapServers, config, _head.Queue.SignalOffset, _arrived, log);
-        using var file = channels.Contains("file") ? new SignalFile(config, _arrived, log) : null;
-        await using var snapshot = new ChunkedSnapshot(_context, _head);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        _arrived.Arrived += Wake;
+            : new SignalTopic(_context.Topics.BootstrapServers, config, start.Queue.SignalOffset, arrived, log);
+        using var file = channels.Contains("file") ? new SignalFile(config, arrived, log) : null;
+        using var stop = new CancellationTokenSource();
+        Func<CancellationToken, Task>[] beside =
+            [_snapshot.RunAsync, TickAsync, HeartbeatActionAsync, .. _session.TasksBeside(_head)];
+        arrived.Arrived += Wake;
         Task[] tasks =
         [
-            Task.Run(() => database.StreamAsync(start, _output, stop.Token), stop.Token),
-            BesideAsync(snapshot.RunAsync, stop.Token),
-            BesideAsync(TickAsync, stop.Token),
-            BesideAsync(HeartbeatActionAsync, stop.Token),
-            BesideAsync(new RepeatedChecks(_context, _head, found).RunAsync, stop.Token),
+            Task.Run(() => _session.StreamAsync(start, _output, stop.Token), stop.Token),
+            .. beside.Select(run => BesideAsync(run, stop.Token)),
         ];
-        var first = await Task.WhenAny(tasks);
-        await stop.CancelAsync();
-        await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _arrived.Arrived -= Wake;
+        var first = Task.WhenAny(tasks);
+        await ((Task)first).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await EndAsync(tasks, stop);
+        arrived.Arrived -= Wake;
         _context.Progress.Delivered(null);
-        await first;
         cancellation.ThrowIfCancellationRequested();
+        await await first;
         throw new IOException("the database has ended the stream");
     }
 
-    /// <summary>Commits the whole transactions that were read, unless one is half written.</summary>
-    public Task FlushAsync(CancellationToken cancellation) =>
-        _head.TryEnter() ? _head.CommitAsync(cancellation) : Task.CompletedTask;
+    public async ValueTask DisposeAsync()
+    {
+        await _chunks.DisposeAsync();
+        _head.Dispose(); // A signal's sender may still release _wake, which holds no handle.
+    }
 
-    public void Dispose() => _head.Dispose(); // A signal's sender may still release _wake, which holds no handle.
+    /// <summary>
+    /// Ends the tasks, and commits the whole transactions that were read, unless one is half written. A clean shutdown
+    /// first lets the current turn finish.
+    /// </summary>
+    private async Task EndAsync(Task[] tasks, CancellationTokenSource stop)
+    {
+        using var timeout = new CancellationTokenSource(StopTimeout);
+        Task? entering = null;
+        if (CanFlush && !tasks.Any(task => task.IsCompleted))
+        {
+            entering = _head.EnterAsync(stop.Token);
+            await Task.WhenAny([entering, Task.Delay(Timeout.Infinite, timeout.Token), .. tasks]);
+        }
+
+        await stop.CancelAsync();
+        await Task.WhenAll([entering ?? Task.CompletedTask, .. tasks])
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!CanFlush || !(entering is { IsCompletedSuccessfully: true } || _head.TryEnter()))
+            return;
+        var flushed = _head.CommitAsync(timeout.Token);
+        await flushed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (flushed.IsCompletedSuccessfully)
+            await _session.FlushedAsync();
+    }
 
     private void Wake() => _wake.Release();
 
@@ -93,7 +126,7 @@ internal sealed class SourceStream : IDisposable
                 await _output.HeartbeatAsync(cancellation);
             }
 
-            if (_signals.IsWaiting)
+            if (!_context.Signals.IsEmpty)
                 await _signals.ApplyAllAsync(cancellation);
             else if (isBeat || !ReferenceEquals(_head.Offset, _head.Written))
                 await _head.CompleteAsync(cancellation);
@@ -106,18 +139,15 @@ internal sealed class SourceStream : IDisposable
     /// <summary>A failure is only logged: the statement is there to keep the log moving, not to stop it.</summary>
     private async Task HeartbeatActionAsync(CancellationToken cancellation)
     {
-        var statement = _context.Config[CaptureProperties.HeartbeatActionQuery];
-        while (_heartbeatMs > 0 && statement.Length > 0)
+        while (_heartbeatMs > 0 && _context.Config[CaptureProperties.HeartbeatActionQuery].Length > 0)
         {
             try
             {
-                await using var database = await _context.OpenAsync(cancellation);
-                for (; ; await Task.Delay(_heartbeatMs, cancellation))
-                    await database.ExecuteAsync(statement, cancellation);
+                await _session.HeartbeatActionAsync(cancellation);
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
-                _context.Source.Log($"heartbeat.action.query failed: {e.Message.As("e_message")}");
+                _context.Log($"heartbeat.action.query failed: {e.Message.As("e_message")}");
             }
 
             await Task.Delay(_heartbeatMs, cancellation);

@@ -299,6 +299,24 @@ public sealed class SqlServerSourceTests(Servers servers) : IAsyncDisposable
     }
 
     [Fact]
+    public async Task TableWithoutAKeyIsReadOnRequest()
+    {
+        await _server.CreateAsync("keyless");
+        Shop.Tables["keyless"].HasKey = false;
+        await _server.ApplyAsync([new("keyless", 1, "v"), new("keyless", 2, "v")]);
+        await using var rig = Rig("snapshot.mode=no_data");
+        await rig.StartAsync();
+
+        Assert.Null(await rig.AskAsync("execute-snapshot", "keyless"));
+
+        await rig.UntilAsync(() => rig.Log.Any(line => line.Contains("keyless: ", StringComparison.Ordinal)));
+        Assert.Contains($"[{rig.Name}] incremental snapshot of shop.dbo.keyless: SUCCEEDED, 2 rows", rig.Log);
+        var events = await EventsAsync(rig, "keyless", 2);
+        Assert.Equal(["r  1,v", "r  2,v"], events.Select(Summary));
+        Assert.All(events, change => Assert.Equal("incremental", $"{change["source"]!["snapshot"]}"));
+    }
+
+    [Fact]
     public async Task ParallelSnapshotReadsEachRowOnce()
     {
         const int Count = 40_000;

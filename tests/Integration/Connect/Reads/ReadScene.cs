@@ -1,5 +1,4 @@
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 using Millrace.Integration.Connect.Source;
 
 namespace Millrace.Integration.Connect.Reads;

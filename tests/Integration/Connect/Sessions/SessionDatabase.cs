@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Integration.Connect.Sessions;
 
@@ -25,8 +24,8 @@ internal sealed class SessionDatabase(PrivatePostgres postgres, string bootstrap
     public ConnectorUnderTest Start() => new(Properties, bootstrap);
 
     public Task<IReadOnlyList<Finding>> PreflightAsync() =>
-        new PostgresPreflight(PostgresConfig.Of(Properties), bootstrap).RunAsync(
-            TestContext.Current.CancellationToken);
+        new PostgresPlugin().PreflightAsync(
+            PostgresConfig.Of(Properties), bootstrap, TestContext.Current.CancellationToken);
 
     /// <summary>The keys and new rows in the topic of table t, once the connector has caught up.</summary>
     public async Task<List<(JsonNode Key, JsonNode? After)>> RowsAsync(ConnectorUnderTest connector)

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Millrace.Connect;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Sessions;
 using Millrace.Connect.Postgres.Sessions.Io;
 using Millrace.Shared;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Integration.Connect.Source;
 
@@ -44,8 +43,8 @@ internal sealed class CaptureScene(Servers servers, string name)
         ScalarAsync("SELECT string_agg(tablename, ' ' ORDER BY tablename) FROM pg_publication_tables");
 
     public Task<IReadOnlyList<Finding>> PreflightAsync() =>
-        new PostgresPreflight(PostgresConfig.Of(Properties), servers.Bootstrap)
-            .RunAsync(TestContext.Current.CancellationToken);
+        new PostgresPlugin().PreflightAsync(
+            PostgresConfig.Of(Properties), servers.Bootstrap, TestContext.Current.CancellationToken);
 
     /// <summary>Runs the SQL and waits until the connector has caught up; returns its events as table:op+id.</summary>
     public async Task<string> EventsAsync(ConnectorUnderTest connector, string sql = "SELECT", string? prefix = null)

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Integration.Connect.Source;
 
@@ -36,8 +35,8 @@ internal sealed record CapturedDatabase(Servers Servers, string Name, Dictionary
     }
 
     public Task<IReadOnlyList<Finding>> PreflightAsync() =>
-        new PostgresPreflight(PostgresConfig.Of(Properties), Servers.Bootstrap)
-            .RunAsync(TestContext.Current.CancellationToken);
+        new PostgresPlugin().PreflightAsync(
+            PostgresConfig.Of(Properties), Servers.Bootstrap, TestContext.Current.CancellationToken);
 
     /// <summary>Asserts that the preflight and the start both refuse with one finding of that name.</summary>
     public async Task<Finding> RefusedAsync(string finding)

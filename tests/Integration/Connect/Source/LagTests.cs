@@ -22,7 +22,7 @@ public sealed class LagTests(Servers servers)
         await using (var first = new ConnectorUnderTest(properties, servers.Bootstrap))
         {
             await first.CaughtUpAsync(postgres, "postgres");
-            await first.UntilAsync(() => first.Status is { LagBytes: 0, LagSeconds: 0, WalStatus: "reserved" });
+            await first.UntilAsync(() => first.Status is { LagBytes: 0, LagSeconds: 0, Retained.State: "reserved" });
             Assert.Equal("public.a", first.Status.Topics.Single(t => t.Topic == "watched.public.a").Table);
         }
         properties["message.key.columns"] = "public.a:missing";
@@ -32,7 +32,7 @@ public sealed class LagTests(Servers servers)
             await postgres.SqlAsync("postgres", "SELECT pg_switch_wal() FROM pg_logical_emit_message(true, 'x', 'y')");
         await Poll.Until(() => failed.Log.Any(l => l.Contains("more and it is invalidated", StringComparison.Ordinal)),
             () => $"{failed.Status}\n{string.Join('\n', failed.Log)}");
-        Assert.True(failed.Status is { LagBytes: > 16 << 20, RetainedWalBytes: > 16 << 20 }, $"{failed.Status}");
+        Assert.True(failed.Status is { LagBytes: > 16 << 20, Retained.Bytes: > 16 << 20 }, $"{failed.Status}");
     }
 
     /// <summary>The database's now() is an hour ahead, so that a transaction is old at once.</summary>

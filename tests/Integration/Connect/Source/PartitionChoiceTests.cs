@@ -1,6 +1,5 @@
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Integration.Connect.Source;
 

@@ -2,7 +2,6 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 using Millrace.Integration.Commands;
 using Millrace.Shared;
 
@@ -160,8 +159,8 @@ public sealed class PreflightTests(Servers servers)
     }
 
     private Task<IReadOnlyList<Finding>> FindingsAsync(Dictionary<string, string> properties) =>
-        new PostgresPreflight(PostgresConfig.Of(properties), servers.Bootstrap).RunAsync(
-            TestContext.Current.CancellationToken);
+        new PostgresPlugin().PreflightAsync(
+            PostgresConfig.Of(properties), servers.Bootstrap, TestContext.Current.CancellationToken);
 
     private async Task<Dictionary<string, string>> CreateAsync(string database, string tables)
     {

@@ -1,6 +1,5 @@
 using Millrace.Connect;
 using Millrace.Connect.Postgres;
-using Millrace.Connect.Postgres.Config;
 
 namespace Millrace.Integration.Connect.Source;
 
@@ -123,8 +122,8 @@ public sealed class PublicationTests(Servers servers)
         var properties = await CreateAsync(Name, "CREATE TABLE r (id int) PARTITION BY RANGE (id); "
             + "CREATE TABLE r_1 PARTITION OF r FOR VALUES FROM (0) TO (10); ALTER TABLE r REPLICA IDENTITY FULL");
         properties["publish.via.partition.root"] = "true";
-        var found = await new PostgresPreflight(PostgresConfig.Of(properties), servers.Bootstrap)
-            .RunAsync(TestContext.Current.CancellationToken);
+        var found = await new PostgresPlugin().PreflightAsync(
+            PostgresConfig.Of(properties), servers.Bootstrap, TestContext.Current.CancellationToken);
         var refused = Assert.Single(found, f => f.Name == "replica_identity");
         Assert.Contains("r_1", refused.Problem, StringComparison.Ordinal);
     }
@@ -193,8 +192,9 @@ public sealed class PublicationTests(Servers servers)
         properties["publication.autocreate.mode"] = "disabled";
         properties["gap.check.interval.ms"] = "100";
         var found = Assert.Single(
-            await new PostgresPreflight(PostgresConfig.Of(properties), servers.Bootstrap)
-                .RunAsync(TestContext.Current.CancellationToken), f => f.Name == "publication_lacks_operations");
+            await new PostgresPlugin().PreflightAsync(
+                PostgresConfig.Of(properties), servers.Bootstrap, TestContext.Current.CancellationToken),
+            f => f.Name == "publication_lacks_operations");
         await using var connector = new ConnectorUnderTest(properties, servers.Bootstrap);
         await connector.LoggedAsync(found.Problem);
         await connector.CaughtUpAsync(servers.Postgres, Name);
@@ -258,8 +258,8 @@ public sealed class PublicationTests(Servers servers)
             Name, $"{Partitioned}CREATE PUBLICATION p_{Name} FOR TABLE r WITH (publish_via_partition_root)");
         (properties["publication.autocreate.mode"], properties["publish.via.partition.root"]) = ("disabled", "true");
 
-        var found = await new PostgresPreflight(PostgresConfig.Of(properties), servers.Bootstrap)
-            .RunAsync(TestContext.Current.CancellationToken);
+        var found = await new PostgresPlugin().PreflightAsync(
+            PostgresConfig.Of(properties), servers.Bootstrap, TestContext.Current.CancellationToken);
 
         Assert.Contains(found, f => f.Problem == $"publication p_{Name} does not contain public.a");
     }

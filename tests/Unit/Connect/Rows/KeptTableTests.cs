@@ -66,7 +66,7 @@ public sealed class KeptTableTests
         List<TableColumn> columns = [.. names.Select((name, i) => new TableColumn(name, name, i, type, false))];
         var settings = new ConverterSettings(false, false, false, false);
         var schema = new TableSchema(
-            new TableNames("public", "t", "t", "t"), columns, [], settings, SourceBlock.SourceSchema)
+            new TableNames("public", "t", "t", "t"), columns, [], settings, WalSourceBlock.SourceSchema)
         {
             Row = columns,
             OldKey = [columns[0]],

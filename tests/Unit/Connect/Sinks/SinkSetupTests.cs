@@ -11,7 +11,7 @@ using Millrace.Connect.Jdbc.Sql;
 using Millrace.Connect.Jdbc.Values;
 using Millrace.Connect.Mongo;
 using Millrace.Connect.Objects.Layout;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Sinks;
 using Millrace.Connect.Sinks.Tasks;
 using Millrace.Schemas.Data;

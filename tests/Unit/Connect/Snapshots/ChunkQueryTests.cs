@@ -10,7 +10,7 @@ public sealed class ChunkQueryTests
 {
     private static readonly TableRead Read = new(new TableDescription(7, "public", "t", 'r', 'd', []),
         new TableSchema(new TableNames("public", "t", "t", "t"), [], [], new(false, false, false, false),
-            SourceBlock.SourceSchema),
+            WalSourceBlock.SourceSchema),
         new TableAccess())
     {
         Requested = new HashSet<string>(),

@@ -1,8 +1,11 @@
 using Millrace.Connect.Cdc;
+using Millrace.Connect.Cdc.Snapshots;
 using Millrace.Connect.Cdc.Verification;
 using Millrace.Connect.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Postgres.Events;
 using Millrace.Connect.Postgres.Snapshots;
+using Millrace.Connect.Transforms;
 using Millrace.Schemas.Data;
 
 namespace Millrace.Unit.Connect.Snapshots;
@@ -22,13 +25,20 @@ public sealed class SweepTests
     {
         var found = new SweptKeys { Topic = "swept" };
         found.Keys.Add((RowDigests.Of("{\"id\":\"1\"}"u8), "{\"id\":\"1\"}"u8.ToArray(), 0));
-        var sweep = new Sweep(Task.FromResult(found));
+        var config = PostgresConfig.Of(new Dictionary<string, string>
+        {
+            ["topic.prefix"] = "shop",
+            ["database.hostname"] = "h",
+            ["database.user"] = "u",
+            ["database.dbname"] = "d",
+        });
+        var sweep = new SweepWindow(new RecordPipeline(config, _ => { }));
         var table = new TableSchema(new TableNames("public", changed, changed, changed), [Id], [Id],
-            new ConverterSettings(false, false, false, false), SourceBlock.SourceSchema);
+            new ConverterSettings(false, false, false, false), WalSourceBlock.SourceSchema);
         var change = new RowChange { Operation = Operation.Create };
         Fill(change.After, ValueKind.Text);
-        sweep.Changed(table, change, 9);
-        Assert.Equal(deleted, sweep.Keys(found, new PublishedTransactions(1))!.Count());
+        sweep.Changed(table, change);
+        Assert.Equal(deleted, sweep.Tombstones(found).Count());
     }
 
     [Fact]

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Millrace.Connect;
 using Millrace.Connect.Config;
-using Millrace.Connect.Postgres.Config;
+using Millrace.Connect.Postgres;
 using Millrace.Connect.Transforms;
 using Millrace.Schemas.Converters;
 using Millrace.Schemas.Data;

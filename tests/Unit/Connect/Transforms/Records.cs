@@ -27,7 +27,7 @@ internal static class Records
     };
 
     private static readonly Schema Envelope =
-        Millrace.Connect.Cdc.Envelope.SchemaOf(Topic, Row, SourceBlock.SourceSchema);
+        Millrace.Connect.Cdc.Envelope.SchemaOf(Topic, Row, WalSourceBlock.SourceSchema);
 
     private static readonly Schema Key =
         new("struct") { Name = Topic + ".Key", Fields = [new Field("id", Schema.Int32)] };
