@@ -11,7 +11,8 @@ internal abstract class Catalog(Database database) : IAsyncDisposable
     public abstract Task<List<TableDefinition>> TablesAsync(CancellationToken cancellation);
 
     /// <summary>Reads what another product can have of each table, by the tables' full names.</summary>
-    public abstract Task<Dictionary<string, TableOutline>> OutlinesAsync(CancellationToken cancellation);
+    public abstract Task<Dictionary<string, TableOutline>> OutlinesAsync(
+        IReadOnlyList<TableDefinition> tables, CancellationToken cancellation);
 
     /// <summary>The schema of the tables that come from another product; null where names have none.</summary>
     public virtual Task<string?> DefaultSchemaAsync(CancellationToken cancellation) => Task.FromResult<string?>(null);

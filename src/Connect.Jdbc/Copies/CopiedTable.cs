@@ -33,10 +33,11 @@ internal sealed record CopiedTable(TableDefinition Source, TableName Name, List<
         Catalog source, Catalog target, DatabasePair pair, CancellationToken cancellation)
     {
         var (from, to) = (source.Database.Dialect, target.Database.Dialect);
-        var outlines = from.Product == to.Product ? null : await source.OutlinesAsync(cancellation);
+        var all = await source.TablesAsync(cancellation);
+        var outlines = from.Product == to.Product ? null : await source.OutlinesAsync(all, cancellation);
         var schema = await target.DefaultSchemaAsync(cancellation);
         var tables = new List<CopiedTable>();
-        foreach (var table in await source.TablesAsync(cancellation))
+        foreach (var table in all)
         {
             if (!pair.Selection.Includes(table.FullName)
                 || await source.Database.DescribeAsync(table.Name, cancellation) is not { Columns: var columns })

@@ -36,8 +36,9 @@ internal sealed partial class MySqlCatalog(Database database) : Catalog(database
         return tables;
     }
 
-    public override Task<Dictionary<string, TableOutline>> OutlinesAsync(CancellationToken cancellation) =>
-        MySqlOutlines.ReadAsync(Database, cancellation);
+    public override Task<Dictionary<string, TableOutline>> OutlinesAsync(
+        IReadOnlyList<TableDefinition> tables, CancellationToken cancellation) =>
+        MySqlOutlines.ReadAsync(Database, tables, cancellation);
 
     /// <summary>Each session of the sink holds a lock whose name only it has.</summary>
     public override async Task<bool> IsSameDatabaseAsync(Catalog other, CancellationToken cancellation) =>

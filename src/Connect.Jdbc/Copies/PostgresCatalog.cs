@@ -40,7 +40,8 @@ internal sealed class PostgresCatalog(Database database) : Catalog(database)
         return tables;
     }
 
-    public override Task<Dictionary<string, TableOutline>> OutlinesAsync(CancellationToken cancellation) =>
+    public override Task<Dictionary<string, TableOutline>> OutlinesAsync(
+        IReadOnlyList<TableDefinition> tables, CancellationToken cancellation) =>
         PostgresOutlines.ReadAsync(Database, cancellation);
 
     public override async Task<string?> DefaultSchemaAsync(CancellationToken cancellation) =>

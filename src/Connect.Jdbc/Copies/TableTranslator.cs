@@ -163,7 +163,8 @@ internal sealed class TableTranslator
             return null;
         return new TablePart($"ALTER TABLE {_dialect.Quote(table.Name)} ADD CONSTRAINT "
             + $"{_dialect.Quote(Unique(table, key.Name))} FOREIGN KEY ({Quote(key.Columns)}) REFERENCES "
-            + $"{_dialect.Quote(parent.Name)} ({Quote(key.ParentColumns)}) {key.Actions}", Refuses: true, key.Parent);
+            + $"{_dialect.Quote(parent.Name)} ({Quote(key.ParentColumns)}) {key.Actions}".TrimEnd(),
+            Refuses: true, key.Parent);
     }
 
     private bool CanJoin((CopiedColumn? Own, CopiedColumn? Parent) ends) => ends is ({ } own, { } parent)

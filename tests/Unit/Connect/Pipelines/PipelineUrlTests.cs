@@ -1,0 +1,83 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using Millrace.Configuration;
+using Millrace.Connect;
+using Millrace.Connect.Config;
+using Millrace.Connect.Pipelines;
+
+namespace Millrace.Unit.Connect.Pipelines;
+
+/// <summary>The connectors that pairs of URLs become. Nothing here connects.</summary>
+public sealed class PipelineUrlTests
+{
+    private const string Server = "app:hunter2@127.0.0.1";
+
+    private static readonly string[] Sources =
+    [
+        $"postgres://{Server}/shop?sslmode=require", $"mysql://{Server}/shop", $"mariadb://{Server}:3307/my%20shop",
+        $"sqlserver://{Server}/shop?sslmode=require", $"mongodb://{Server},127.0.0.1:27018/shop?replicaSet=rs0",
+    ];
+
+    [Fact]
+    public void EachPairHasConnectorsWhosePropertiesAllHaveAnEffect()
+    {
+        using var rsa = RSA.Create(2048);
+        var key = rsa.ExportPkcs8PrivateKeyPem();
+        var account = JsonSerializer.Serialize(
+            new { type = "service_account", client_email = "a@example.com", private_key = key });
+        DatabaseUrl[] targets =
+        [
+            .. Sources.Select(url => DatabaseUrl.Parse("target", url)),
+            .. ((string[])[$"redshift://{Server}/dev", "redis://127.0.0.1", "rediss://:hunter2@127.0.0.1/3",
+                $"opensearch://{Server}", $"elasticsearch://{Server}/shop?sslmode=disable",
+                $"iceberg://{Server}:8181/api/lake?iceberg.catalog.warehouse=w"])
+                .Select(url => DatabaseUrl.Parse("target", url)),
+            DatabaseUrl.Parse("target", "bigquery://project/shop", account),
+            DatabaseUrl.Parse("target", "snowflake://app@127.0.0.1/shop/raw", key),
+        ];
+        foreach (var source in Sources.Select(url => DatabaseUrl.Parse("source", url)))
+        {
+            Check(PipelineProperties.OfSource("shop", source, new PipelineRequest("", "")));
+            foreach (var target in targets)
+                Check(PipelineProperties.OfSink("shop", "shop", source, target, hasSchemas: true));
+        }
+
+        static void Check(Dictionary<string, string> properties)
+        {
+            Assert.Empty(Plugins.All.Validate(properties).Ignored);
+            Assert.DoesNotMatch("hunter2|PRIVATE KEY", string.Join('\n', Secrets.Hide(properties).Values));
+        }
+    }
+
+    [Fact]
+    public void ASourceConnectorLeadsBackToItsDatabase()
+    {
+        foreach (var url in Sources.Select(text => DatabaseUrl.Parse("source", text)))
+        {
+            var back = PipelineProperties.SourceUrl(PipelineProperties.OfSource("shop", url, new("", "")));
+            Assert.Equal(
+                ($"{url}", "app", "hunter2", url.TlsMode), ($"{back}", back.User, back.Password, back.TlsMode));
+        }
+    }
+
+    [Theory]
+    [InlineData("db1/shop", "is not a URL")]
+    [InlineData("oracle://app:hunter2@127.0.0.1/shop", "cannot be oracle://")]
+    [InlineData("postgresql://127.0.0.1/shop", "lacks its user")]
+    [InlineData("postgresql://app:hunter2/x@127.0.0.1/shop", "%2F")]
+    [InlineData("mysql://app:hunter2@127.0.0.1,127.0.0.2/shop", "must name one server")]
+    [InlineData("mysql://app@127.0.0.1/shop?password=hunter2", "give only sslmode")]
+    [InlineData("mongodb://app:hunter2@127.0.0.1", "[,...]/DATABASE")]
+    [InlineData("redis://:hunter2@127.0.0.1/shop", "[/NUMBER]")]
+    [InlineData("redis://127.0.0.1?sslmode=require", "takes neither sslmode")]
+    [InlineData("redis://127.0.0.1?topics=other", "which the pipeline sets")]
+    [InlineData("opensearch://127.0.0.1?sslmode=require", "sslmode=disable for HTTP")]
+    [InlineData("snowflake://app:hunter2@127.0.0.1/shop", "DATABASE/SCHEMA")]
+    public void AWrongUrlIsNamedWithoutItsPassword(string url, string expected)
+    {
+        var refusal = Assert.Throws<ConnectorException>(
+            () => PipelineProperties.OfSession("shop", DatabaseUrl.Parse("target", url)));
+        Assert.Contains(expected, refusal.Message);
+        Assert.DoesNotContain("hunter2", refusal.Message);
+    }
+}
