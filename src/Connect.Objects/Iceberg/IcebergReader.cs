@@ -45,6 +45,16 @@ internal sealed class IcebergReader(ConnectorConfig config) : ISinkReader
     public Task<long?> CountAsync(string topic, CancellationToken cancellation) => Task.FromResult(
         _settings.HasTablesOfItsOwn ? _indexes.GetValueOrDefault(_settings.OfTopic(topic)[0])?.Count : null);
 
+    /// <summary>Counting would read all files, so a table with files counts, even if their rows are deleted.</summary>
+    public async Task<bool> HasRowsAsync(string topic, CancellationToken cancellation)
+    {
+        var name = _settings.OfTopic(topic)[0];
+        if (await _catalog.LoadAsync(name, _settings.Branch(name), cancellation) is not { } table)
+            return false;
+        using var files = new TableFiles(_catalog, table);
+        return await Manifests.ReadListAsync(table, files, cancellation) is [_, ..];
+    }
+
     public ValueTask DisposeAsync()
     {
         _catalog.Dispose();

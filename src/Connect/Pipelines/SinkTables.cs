@@ -42,9 +42,9 @@ internal sealed class SinkTables(DatabaseUrl source, DatabaseUrl target, IReadOn
         await using var reader = await sink.OpenReaderAsync(config, cancellation);
         foreach (var name in tables.Select(nameOf))
         {
-            if (reader is not null && await reader.CountAsync(name, cancellation) > 0)
+            if (reader is not null && await reader.HasRowsAsync(name, cancellation))
                 found.Add(new Finding("target_not_empty", $"the target's table {name} has rows",
-                    "empty it, give another target, or leave the table out with --exclude"));
+                    "empty or drop it, give another target, or leave the table out with --exclude"));
         }
         return found;
     }

@@ -33,4 +33,8 @@ public interface ISinkReader : IAsyncDisposable
     /// <summary>Counts the target's rows that come from a topic, to find extra ones; null if it cannot.</summary>
     /// <param name="topic">The topic after transforms.</param>
     Task<long?> CountAsync(string topic, CancellationToken cancellation) => Task.FromResult<long?>(null);
+
+    /// <summary>Whether the table of a topic is known to have rows, before any has been read.</summary>
+    async Task<bool> HasRowsAsync(string topic, CancellationToken cancellation) =>
+        await CountAsync(topic, cancellation) > 0;
 }

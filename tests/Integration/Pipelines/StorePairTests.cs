@@ -125,6 +125,7 @@ public sealed class StorePairTests(Servers servers)
             """));
         Assert.Equal("7.00", (string?)row["total"]);
         await server.RunAsync(0, "pipeline", "delete", _name);
+        Assert.Contains("table orders has rows", await server.RunAsync(2, "replicate", PostgresUrl, url));
     }
 
     private static Task<List<BsonDocument>> AllAsync(IMongoCollection<BsonDocument> collection) =>
