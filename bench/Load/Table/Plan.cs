@@ -25,6 +25,9 @@ internal static class Plan
     /// <summary>The longest warm-up of one server process.</summary>
     public static TimeSpan WarmUp { get; } = TimeSpan.FromSeconds(Number("BENCH_WARM_UP", 40));
 
+    /// <summary>The rows that the part replicate copies. Its other sizes follow from this.</summary>
+    public static int Rows { get; } = (int)Number("BENCH_ROWS", 1_000_000);
+
     /// <summary>Whether Kafka and Debezium are measured too.</summary>
     public static bool HasPeer { get; } =
         Number("BENCH_ALONE", 0) == 0 && Peers.Find("bin", "kafka-broker") is not null;

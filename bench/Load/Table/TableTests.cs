@@ -19,6 +19,8 @@ public sealed class TableTests
             Note("scrub", await Record.ExceptionAsync(() => ScrubPart.RunAsync(report)));
         if (Plan.Has("cdc"))
             Note("cdc", await Record.ExceptionAsync(() => CdcPart.RunAsync(report)));
+        if (Plan.Has("replicate"))
+            Note("replicate", await Record.ExceptionAsync(() => ReplicatePart.RunAsync(report)));
         if (Plan.Has("start"))
             Guard("start", () => NodeParts.Start(report));
         await File.WriteAllTextAsync(
