@@ -55,6 +55,8 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget
 
     public bool KeysByOffset(ConnectorConfig config) => new MongoSettings(config, flavor).KeysByOffset;
 
+    public bool HoldsTransactions(ConnectorConfig config) => IsKeyed(config);
+
     public bool TakesDocumentEvents(ConnectorConfig config) =>
         new MongoSettings(config, flavor).Events == MongoEvents.Debezium;
 
@@ -91,7 +93,8 @@ public sealed class MongoSink(MongoFlavor flavor) : ISink, IPipelineTarget
                 $"grant the role readWrite on {config[MongoProperties.Database]}"));
         if (!mongo.HasTransactions)
             findings.Add(Hint("offsets_not_in_target", "the server has no transactions, so records may be written "
-                + "twice after a crash, and a frozen task is not fenced",
+                + "twice after a crash, a frozen task is not fenced, and readers can see a part of a "
+                + "source transaction",
                 "run it as a replica set; one node is enough"));
         if (await WritesTimeSeriesAsync(mongo, cancellation))
             findings.Add(Hint("time_series", "a time series collection takes no transactions, so records may be "

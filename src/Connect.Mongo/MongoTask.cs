@@ -11,6 +11,7 @@ namespace Millrace.Connect.Mongo;
 /// Writes documents and offsets in one transaction.
 /// 1. A partition's offset names the session that owns it, and no other session can commit its records.
 /// 2. A new owner kills the previous session, whose open transaction would otherwise block it for a minute.
+/// 3. A partial batch leaves the transaction open. MongoDB has no savepoints, so a refusal after one ends the task.
 /// A server without transactions gets the same writes, and the consumer group keeps the offsets.
 /// </summary>
 internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle session, SinkContext context) : ISinkTask
@@ -72,7 +73,8 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
             await TruncateAsync(truncate, batch.Ranges, cancellation);
             records = [];
         }
-        await CommitAsync(batch.Ranges, async () =>
+        var isPart = batch.IsPartial || session.IsInTransaction;
+        await CommitAsync(batch.Ranges, staysOpen: () => batch.IsPartial, async () =>
         {
             var names = new Dictionary<string, string>();
             string NameOf(SinkRecord record) => names.TryGetValue(record.Topic, out var known) ? known
@@ -81,9 +83,10 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
             {
                 var name = topic.Key;
                 var collection = mongo.Collection(name);
-                await (await _series.OpenAsync(name, cancellation) ? _series.InsertAsync(name, topic, cancellation)
-                    : _settings.Events == MongoEvents.None ? WriteAsync(collection, topic, cancellation)
-                    : CopyAsync(collection, topic, cancellation));
+                foreach (var run in isPart ? WithoutRepeatedKeys(topic) : [topic])
+                    await (await _series.OpenAsync(name, cancellation) ? _series.InsertAsync(name, run, cancellation)
+                        : _settings.Events == MongoEvents.None ? WriteAsync(collection, run, cancellation)
+                        : CopyAsync(collection, run, cancellation));
             }
         }, cancellation);
     }
@@ -108,6 +111,23 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
 
     private static BsonDocument Set(string field, BsonValue value) => new("$set", new BsonDocument(field, value));
 
+    /// <summary>Writing only a key's last change can violate a unique index that the changes in their order do not.
+    /// </summary>
+    private static IEnumerable<IEnumerable<SinkRecord>> WithoutRepeatedKeys(IEnumerable<SinkRecord> records)
+    {
+        var (run, keys) = (new List<SinkRecord>(), new HashSet<Value>());
+        foreach (var record in records)
+        {
+            if (!record.IsTombstone && !record.Key.IsNull && !keys.Add(record.Key))
+            {
+                yield return run;
+                (run, keys) = ([], [record.Key]);
+            }
+            run.Add(record);
+        }
+        yield return run;
+    }
+
     private BsonValue IdOf(TopicPartition partition) => new BsonDocument
     {
         ["connector"] = context.Name,
@@ -115,9 +135,12 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         ["partition"] = partition.Partition,
     };
 
-    private async Task CommitAsync(IEnumerable<SinkRange> ranges, Func<Task> write, CancellationToken cancellation)
+    /// <param name="staysOpen">Asked after the write: whether the next call continues the transaction.</param>
+    private async Task CommitAsync(
+        IEnumerable<SinkRange> ranges, Func<bool> staysOpen, Func<Task> write, CancellationToken cancellation)
     {
-        if (mongo.HasTransactions)
+        var hasEarlierParts = session.IsInTransaction;
+        if (mongo.HasTransactions && !hasEarlierParts)
             session.StartTransaction();
         try
         {
@@ -129,7 +152,7 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
                     throw new SinkUnavailableException($"another task has taken over {range.Partition}");
             }
             await write();
-            if (mongo.HasTransactions)
+            if (mongo.HasTransactions && !staysOpen())
                 await session.CommitTransactionAsync(cancellation);
         }
         catch (Exception e) when (RefusalOf(e) is not null || e is SinkRecordException or FormatException
@@ -137,6 +160,10 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         {
             if (session.IsInTransaction)
                 await session.AbortTransactionAsync(cancellation);
+            if (hasEarlierParts)
+                throw new ConnectorException("MongoDB cannot take a part of a source transaction, at "
+                    + $"{string.Join(", ", ranges.Select(range => $"offset {range.From} of {range.Partition}"))}: "
+                    + (RefusalOf(e) ?? e.Message), "remove the cause and restart the connector", e);
 
             // The runtime halves the batch, which also restores the order that a unique index may need.
             if (RefusalOf(e) is { } reason)
@@ -240,16 +267,21 @@ internal sealed class MongoTask(MongoConnection mongo, IClientSessionHandle sess
         writes.Count == 0 ? null : await collection.BulkWriteAsync(session,
             writes.OrderBy(write => write is InsertOneModel<BsonDocument>), new() { IsOrdered = true }, cancellation);
 
-    /// <summary>Deletes in several transactions, because one has limits of size and time. Each is fenced.</summary>
+    /// <summary>
+    /// Deletes in several transactions, because one has limits of size and time. Each is fenced. The last continues
+    /// with the batch, and an open transaction takes them all.
+    /// </summary>
     private async Task TruncateAsync(SinkRecord record, IReadOnlyList<SinkRange> ranges, CancellationToken cancellation)
     {
         var name = _settings.CollectionOf(record.Topic);
         if (!_settings.OwnsCollection(record.Topic))
             throw new SinkRecordException($"a truncate would empty {name}, which topics share", null, record);
         var collection = mongo.Collection(name);
+        var wasOpen = session.IsInTransaction;
+        var unchanged = ranges.Select(range => range with { To = range.From }).ToList();
         for (var isDone = false; !isDone;)
         {
-            await CommitAsync(ranges.Select(range => range with { To = range.From }), async () =>
+            await CommitAsync(unchanged, () => wasOpen || isDone, async () =>
             {
                 var some = await collection.Find(session, new BsonDocument()).Project(new BsonDocument("_id", 1))
                     .Limit(DeletesPerTransaction).ToListAsync(cancellation);

@@ -36,8 +36,8 @@ public static class SinkProperties
         ChangeReader.DefaultPlaceholder,
         "The source's placeholder for unchanged TOASTed values; hex: introduces bytes");
     public static readonly StringSetting Transactions = new(All, "transactions.topic", "",
-        "The source's transaction topic, PREFIX.transaction. With it, a PostgreSQL or MySQL target gets whole source "
-        + "transactions in commit order");
+        "The source's transaction topic, PREFIX.transaction. With it, a PostgreSQL, MySQL or MongoDB target gets "
+        + "whole source transactions in commit order");
     public static readonly ListSetting AllowedLosses = new(All, Losses.Property, "",
         "Changes that a value may undergo to fit the target's type; any other change refuses the record", Losses.Rule);
     public static readonly StringSetting FlattenedDeletes = new(All, "flattened.deletes", "default",

@@ -112,7 +112,8 @@ internal static class SinkConfig
     {
         if (!sink.HoldsTransactions(config))
             report.Add(SinkProperties.Transactions, topic,
-                "needs the relational sink with PostgreSQL, MySQL or MariaDB, and an offsets.table");
+                "needs a PostgreSQL, MySQL or MariaDB target with an offsets.table, or a MongoDB "
+                + "target that takes _id from the key");
         if (!topic.Contains('.', StringComparison.Ordinal))
             report.Add(SinkProperties.Transactions, topic,
                 "must be the source's topic.prefix, a dot and its topic.transaction");
